@@ -127,7 +127,8 @@ struct vlan_tag
 /* All that a program keeps on its stack, as one object, and the key written in whole words only. Without CAP_PERFMON
  * the verifier of older kernels (seen with 6.1) refuses a part of a stack word to be written where a whole one was
  * before, and left alone the compiler does that, in one variable or by giving two the same place. Likewise the loops
- * are unrolled: it follows every branch of a counted loop twice, and gives up. */
+ * are unrolled: it follows every branch of a counted loop twice, and gives up. It begins as zeros: the verifier of newer kernels (seen
+ * with 7.3) does not count what bpf_skb_load_bytes() has written as written. */
 struct work
 {
     __u64 leased;
@@ -373,15 +374,15 @@ static __always_inline bool is_tag(__be16 proto)
  * likes. */
 static __always_inline int ethernet(struct __sk_buff *skb, enum direction direction, enum hook hook)
 {
-    struct work work;
     __u32 offset = sizeof(struct ethhdr);
-    work.leased = leased();
-    if (work.leased && (direction == IN || skb->ingress_ifindex != 0)) {
+    bool has_lease = leased();
+    if (has_lease && (direction == IN || skb->ingress_ifindex != 0)) {
         return TC_ACT_UNSPEC;
     }
-    if (hook == TCX && !work.leased && yields(skb, FILTER(0, direction))) {
+    if (hook == TCX && !has_lease && yields(skb, FILTER(0, direction))) {
         return TC_ACT_UNSPEC;
     }
+    struct work work = {.leased = has_lease};
     if (bpf_skb_load_bytes(skb, offsetof(struct ethhdr, h_proto), &work.proto, sizeof(work.proto)) != 0) {
         return unreadable(&work);
     }
@@ -400,11 +401,10 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
 /* Devices without a link-layer header (tun, WireGuard, IP tunnels): the packet begins with its IP version. */
 static __always_inline int bare(struct __sk_buff *skb, enum direction direction, enum hook hook)
 {
-    struct work work;
     if (leased() || (hook == TCX && yields(skb, FILTER(1, direction)))) {
         return TC_ACT_UNSPEC;
     }
-    work.leased = 0;
+    struct work work = {.leased = 0};
     if (bpf_skb_load_bytes(skb, 0, &work.type, sizeof(work.type)) != 0) {
         return drop(FENCE_DROP_UNREADABLE);
     }
