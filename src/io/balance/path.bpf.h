@@ -258,17 +258,23 @@ static __always_inline int follow(struct __sk_buff *skb, struct work *work, cons
  * and keeps the packet until there is an answer. Or routers send to all nodes what only the owner answers. NOT_TAKEN: neither. */
 static __always_inline int pass_on(struct __sk_buff *skb, struct work *work, const struct place *place)
 {
-    bool along = place->state == PLACE_ALONG && place->beside[0];
-    __u64 *until = work->is_guest || along ? NULL : bpf_map_lookup_elem(&moving, &work->vip);
-    if (work->is_guest || !(along || (until && work->now_ns < *until))) {
+    if (work->is_guest) {
         return NOT_TAKEN;
     }
-    work->pass_to[0] = work->packet.target[0];
-    work->pass_to[1] = work->packet.target[1];
-    if (along) {
-        CHECKED();
+    if (place->state == PLACE_ALONG && place->beside[0]) {
         work->pass_to[0] = place->beside[0];
         work->pass_to[1] = place->beside[1];
+    } else {
+        __u64 *until = bpf_map_lookup_elem(&moving, &work->vip);
+        if (!until) {
+            return NOT_TAKEN;
+        }
+        CHECKED();
+        if (work->now_ns >= *until) {
+            return NOT_TAKEN;
+        }
+        work->pass_to[0] = work->packet.target[0];
+        work->pass_to[1] = work->packet.target[1];
     }
     return send_to(skb, work, skb->ifindex, work->pass_to, 0);
 }
