@@ -21,13 +21,13 @@ static void refuse(const struct api_call *call, int slot)
 
     switch (api_vip_state(call->view, slot, why)) {
     case VIP_DISABLED:
-        api_no(call, CONTROL_UNSAFE, api_hint(call, "enable it first: vipctl vip enable %s", vip->name), "nobody holds %s: it is disabled",
+        api_no(call, CONTROL_UNSAFE, api_phrase(call, "enable it first: vipctl vip enable %s", vip->name), "nobody holds %s: it is disabled",
                vip->name);
         return;
     case VIP_UNHELD:
     case VIP_UNKNOWN:
         api_no(call, api_has_quorum(call->view) ? CONTROL_UNSAFE : CONTROL_NO_QUORUM,
-               api_hint(call, "vipctl explain vip %s tells why", vip->name), "nobody holds %s: %s", vip->name, why);
+               api_phrase(call, "vipctl explain vip %s tells why", vip->name), "nobody holds %s: %s", vip->name, why);
         return;
     case VIP_HELD: /* as this node sees it; the holder, which was asked, says otherwise */
     case VIP_MOVING:

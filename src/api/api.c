@@ -2,52 +2,22 @@
 
 #include "api/private.h"
 
-static enum control_code code_of(enum outcome_code code)
+static const struct
 {
-    switch (code) {
-    case OUTCOME_DONE:
-        return CONTROL_DONE;
-    case OUTCOME_STALE:
-    case OUTCOME_CONFLICT:
-        return CONTROL_CONFLICT;
-    case OUTCOME_NOT_FOUND:
-        return CONTROL_NOT_FOUND;
-    case OUTCOME_INVALID:
-        return CONTROL_USAGE;
-    case OUTCOME_LIMIT:
-    case OUTCOME_FAILED:
-        return CONTROL_FAILED;
-    case OUTCOME_UNSAFE:
-        return CONTROL_UNSAFE;
-    case OUTCOME_NO_QUORUM:
-        return CONTROL_NO_QUORUM;
-    case OUTCOME_TIMEOUT:
-        return CONTROL_TIMEOUT;
-    }
-    return CONTROL_FAILED;
-}
-
-static const char *hint_of(enum outcome_code code)
-{
-    switch (code) {
-    case OUTCOME_UNSAFE:
-        return "--force does it nevertheless";
-    case OUTCOME_STALE:
-        return "it was changed at the same time: look at it and try again";
-    case OUTCOME_NO_QUORUM:
-        return "vipctl status and vipctl doctor show which nodes are missing";
-    case OUTCOME_LIMIT:
-        return "docs/limits.md states the limits";
-    case OUTCOME_DONE:
-    case OUTCOME_CONFLICT:
-    case OUTCOME_NOT_FOUND:
-    case OUTCOME_INVALID:
-    case OUTCOME_TIMEOUT:
-    case OUTCOME_FAILED:
-        return NULL;
-    }
-    return NULL;
-}
+    enum control_code code;
+    const char *hint;
+} OUTCOMES[] = {
+    [OUTCOME_DONE] = { CONTROL_DONE, NULL },
+    [OUTCOME_STALE] = { CONTROL_CONFLICT, "it was changed at the same time: look at it and try again" },
+    [OUTCOME_CONFLICT] = { CONTROL_CONFLICT, NULL },
+    [OUTCOME_NOT_FOUND] = { CONTROL_NOT_FOUND, NULL },
+    [OUTCOME_INVALID] = { CONTROL_USAGE, NULL },
+    [OUTCOME_LIMIT] = { CONTROL_FAILED, "docs/limits.md states the limits" },
+    [OUTCOME_FAILED] = { CONTROL_FAILED, NULL },
+    [OUTCOME_UNSAFE] = { CONTROL_UNSAFE, "--force does it nevertheless" },
+    [OUTCOME_NO_QUORUM] = { CONTROL_NO_QUORUM, "vipctl status and vipctl doctor show which nodes are missing" },
+    [OUTCOME_TIMEOUT] = { CONTROL_TIMEOUT, NULL },
+};
 
 /* The VIPs that a request named, as they are now. */
 static struct value *outcome_vips(const struct api_call *call)
@@ -55,7 +25,7 @@ static struct value *outcome_vips(const struct api_call *call)
     const struct value *named = api_arg(call, "vips");
     struct value *rows = api_list(call);
 
-    for (const struct value *item = value_first(named); item != NULL; item = item->next) {
+    FOR_ITEMS(item, named) {
         int slot = api_vip_slot(call->table, api_named(call->request, item));
         if (slot != SLOT_NONE) {
             api_push(call, rows, api_vip_row(call, slot));
@@ -84,9 +54,11 @@ static struct value *wait_for(const struct api_view *view, const struct control_
 void api_outcome(const struct api_view *view, const struct control_request *request, const struct outcome *outcome,
                  struct value_arena *arena, struct control_reply *ret)
 {
-    struct control_reply reply = { .code = code_of(outcome->code), .hint = hint_of(outcome->code),
-                                   .index = outcome->index };
-    const struct api_call call = { view, request, arena, &reply, view->table, .changed = true };
+    enum outcome_code code = outcome->code < LENGTH(OUTCOMES) ? outcome->code : OUTCOME_FAILED;
+    struct control_reply reply = { .code = OUTCOMES[code].code, .hint = OUTCOMES[code].hint, .index = outcome->index };
+    struct api_call call = api_begin(view, request, arena, &reply);
+
+    call.changed = true;
 
     reply.retry = outcome->code == OUTCOME_STALE || outcome->code == OUTCOME_NO_QUORUM;
     if (outcome->code != OUTCOME_DONE) {

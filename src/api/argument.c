@@ -15,14 +15,6 @@ const char *api_arg_text(const struct api_call *call, const char *key)
     return value_as_string(api_arg(call, key), NULL);
 }
 
-bool api_is_free_word(const struct api_call *call, const char *name)
-{
-    if (strcasecmp(name, "none") == 0) {
-        return api_deny(call, CONTROL_USAGE, "it means that there is none", "\"%.20s\" is no name", name);
-    }
-    return true;
-}
-
 int api_vip_slot(const struct table *table, const char *name)
 {
     struct prefix prefix;
@@ -99,7 +91,7 @@ int api_look_up(const struct api_call *call, enum api_noun noun, const char *nam
     }
     int slot = find(table, noun, name);
     if (slot == SLOT_NONE && noun == NOUN_NODE && strcmp(name, "self") == 0) { /* the node that the client is at */
-        slot = table_node_by_name(table, call->view->asked != NULL ? call->view->asked : call->view->daemon->node);
+        slot = table_node_by_name(table, call->view->asked != NULL ? call->view->asked : call->daemon->node);
     }
     if (slot != SLOT_NONE) {
         return slot;
@@ -107,7 +99,7 @@ int api_look_up(const struct api_call *call, enum api_noun noun, const char *nam
     for (enum api_noun other = NOUN_VIP; other <= NOUN_GROUP; other++) {
         if (find(table, other, name) != SLOT_NONE) {
             return api_no(call, CONTROL_NOT_FOUND,
-                          api_hint(call, noun == NOUN_VIP && other == NOUN_NODE ? "vipctl %s show %s shows it; vipctl vip move has it behind --to"
+                          api_phrase(call, noun == NOUN_VIP && other == NOUN_NODE ? "vipctl %s show %s shows it; vipctl vip move has it behind --to"
                                                                                 : "vipctl %s show %s shows it", NOUNS[other].command, name),
                           "there is no %s \"%.100s\": that is a %s", NOUNS[noun].what, name, NOUNS[other].what);
         }
@@ -117,7 +109,7 @@ int api_look_up(const struct api_call *call, enum api_noun noun, const char *nam
         n += noun == NOUN_VIP ? vip_is_there(&table->vips[i]) : noun == NOUN_NODE ? table->nodes[i].used : names[n][0] != '\0';
     }
     const char *near = near_name(name, names, n);
-    return api_no(call, CONTROL_NOT_FOUND, api_hint(call, "vipctl %s list shows what there is", NOUNS[noun].command),
+    return api_no(call, CONTROL_NOT_FOUND, api_phrase(call, "vipctl %s list shows what there is", NOUNS[noun].command),
                   "there is no %s \"%.100s\"%s", NOUNS[noun].what, name, near_hint(near, '"', hint));
 }
 
@@ -221,7 +213,7 @@ bool api_object_add(const struct api_call *call, struct command *command)
         return false;
     }
     if (object_slot(call->table, noun, name) != SLOT_NONE) {
-        return api_deny(call, CONTROL_CONFLICT, api_hint(call, "vipctl %s set %s changes it", NOUNS[noun].command, name), "there is %s %s already",
+        return api_deny(call, CONTROL_CONFLICT, api_phrase(call, "vipctl %s set %s changes it", NOUNS[noun].command, name), "there is %s %s already",
                         article, name);
     }
     return read_object(call, &NOUNS[noun], command);
@@ -257,7 +249,7 @@ bool api_object_set(const struct api_call *call, struct command *command)
     }
     if (value_first(api_arg(call, noun->set)) == NULL && renamed == NULL && api_arg(call, "add") == NULL &&
         api_arg(call, "remove") == NULL) {
-        return api_deny(call, CONTROL_USAGE, api_hint(call, "vipctl %s set --help lists them", noun->command), "nothing is to be changed");
+        return api_deny(call, CONTROL_USAGE, api_phrase(call, "vipctl %s set --help lists them", noun->command), "nothing is to be changed");
     }
     return (renamed == NULL || api_new_name(call, renamed, noun->article, (char *)command + noun->spec)) &&
            read_object(call, noun, command);
@@ -328,9 +320,9 @@ bool api_given(const struct api_call *call, const char *name, const struct value
     if (rv != 0) {
         const char *op = call->request->op; /* "vip.set" is `vipctl vip set` */
         int noun = (int)strcspn(op, ".");
-        const char *help = api_hint(call, "vipctl %.*s %s --help lists the options, with examples", noun, op, op + noun + (op[noun] == '.'));
+        const char *help = api_phrase(call, "vipctl %.*s %s --help lists the options, with examples", noun, op, op + noun + (op[noun] == '.'));
 
-        api_no(call, reader.code, reader.hint[0] != '\0' ? api_hint(call, "%s", reader.hint) : reader.code == CONTROL_USAGE ? help : NULL, "%s", error);
+        api_no(call, reader.code, reader.hint[0] != '\0' ? api_phrase(call, "%s", reader.hint) : reader.code == CONTROL_USAGE ? help : NULL, "%s", error);
     }
     return rv == 0;
 }

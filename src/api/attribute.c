@@ -16,10 +16,9 @@ struct value *api_node_names(const struct api_call *call, uint64_t nodes)
 {
     struct value *names = api_list(call);
 
-    for (int node = 0; node < NODES_MAX; node++) {
-        const char *name = nodes >> node & 1 ? api_node_name(call->table, node) : NULL;
-        if (name != NULL) {
-            api_say(call, names, "%s", name);
+    FOR_NODES(node, call->table) {
+        if (has_bit(nodes, node)) {
+            api_say(call, names, "%s", call->table->nodes[node].name);
         }
     }
     return names;
@@ -86,12 +85,11 @@ void api_put_attribute(const struct api_call *call, struct value *row, const str
     char key[ATTRIBUTE_KEY_SIZE], failback[CLUSTER_SETTING_SIZE];
     enum attribute_type type = attribute->type;
 
-    cluster_own_failback(type == ATTRIBUTE_FAILBACK ? (uint32_t)number : type == ATTRIBUTE_FAILBACK_OF_ALL ? own_failback((uint32_t)number) : 0, failback);
     value_put(arena, row, attribute_key(attribute, key),
               type == ATTRIBUTE_BOOL || type == ATTRIBUTE_NOT ? value_bool(arena, attribute_says(attribute, of))
               : type == ATTRIBUTE_WORD                        ? value_string(arena, attribute->words[number])
-              : type == ATTRIBUTE_FAILBACK                    ? value_string(arena, failback)
-              : type == ATTRIBUTE_FAILBACK_OF_ALL             ? api_row(call, "mode %s", failback)
+              : type == ATTRIBUTE_FAILBACK                    ? value_string(arena, number != 0 ? cluster_failback((uint32_t)number - 1, failback) : "")
+              : type == ATTRIBUTE_FAILBACK_OF_ALL             ? api_row(call, "mode %s", cluster_failback((uint32_t)number, failback))
               : type == ATTRIBUTE_PINNED                      ? value_string(arena, api_node_name(call->table, (int8_t)number))
               : type == ATTRIBUTE_NODES                       ? api_node_names(call, number)
               : type == ATTRIBUTE_CHECKS                      ? api_check_names(call, number)

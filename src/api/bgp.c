@@ -17,8 +17,8 @@ static void count_announced(const struct table *table, struct announced *ret)
     memset(ret, 0, sizeof *ret);
     for (int slot = 0; slot < table->vips_end; slot++) {
         const struct vip *vip = &table->vips[slot];
-        for (uint64_t left = vip_is_there(vip) ? bgp_announcers(table, vip) : 0; left != 0; left &= left - 1) {
-            ret->n[__builtin_ctzll(left)][vip->address.addr.family == 6]++;
+        FOR_BITS(node, vip_is_there(vip) ? bgp_announcers(table, vip) : 0) {
+            ret->n[node][vip->address.addr.family == 6]++;
         }
     }
 }
@@ -26,13 +26,12 @@ static void count_announced(const struct table *table, struct announced *ret)
 static void put_neighbor(const struct api_call *call, struct value *rows, const struct node *node, const struct neighbor *neighbor, const uint32_t vips[2])
 {
     struct addr own;
-    char text[ADDR_TEXT_MAX];
 
     struct value *row = api_row(call, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u", node->name,
-                                addr_format(&neighbor->at.addr, text), neighbor->dev, neighbor->as, neighbor->up ? "up" : "down",
+                                ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as, neighbor->up ? "up" : "down",
                                 neighbor->up ? vips[neighbor->at.addr.family == 6] : 0);
     if (node_address_beside(node, &neighbor->at.addr, &own)) {
-        api_fill(call, row, "address %s", addr_format(&own, text));
+        api_fill(call, row, "address %s", ADDR_TEXT(&own));
     }
     if (!neighbor->up) {
         api_fill(call, row, "why %s", neighbor->why[0] != '\0' ? neighbor->why : "it does not answer");
@@ -53,6 +52,6 @@ struct value *api_bgp(const struct api_call *call)
             put_neighbor(call, rows, node, &node->neighbors[i], announced.n[slot]);
         }
     }
-    return api_row(call, "node %s, as %u, bfd %d, rows %p", call->view->daemon->node, call->table->settings.bgp_as,
+    return api_row(call, "node %s, as %u, bfd %d, rows %p", call->daemon->node, call->table->settings.bgp_as,
                    call->table->settings.bgp_bfd, rows);
 }

@@ -29,12 +29,12 @@ static struct value *users_of(const struct api_call *call, int check)
     struct value *names = api_list(call);
 
     for (int i = 0; i < table->vips_end && names != NULL && names->n < API_ROWS_MAX; i++) {
-        if (vip_is_there(&table->vips[i]) && (table->vips[i].settings.checks >> check & 1) != 0) {
+        if (vip_is_there(&table->vips[i]) && has_bit(table->vips[i].settings.checks, check)) {
             api_say(call, names, "%s", table->vips[i].name);
         }
     }
     for (int i = 0; i < GROUPS_MAX; i++) {
-        if (table->groups[i].name[0] != '\0' && (table->groups[i].checks >> check & 1) != 0) {
+        if (table->groups[i].name[0] != '\0' && has_bit(table->groups[i].checks, check)) {
             api_say(call, names, "group %s", table->groups[i].name);
         }
     }
@@ -47,8 +47,7 @@ static struct value *outputs_of(const struct api_call *call, int slot)
     const struct check *check = &call->table->checks[slot];
     struct value *outputs = api_map(call);
 
-    for (uint64_t left = check->failing; left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
+    FOR_BITS(node, check->failing) {
         const char *said = value_get_string(value_get(api_report_of(call, node), "checks"), check->spec.name, NULL);
         if (said != NULL) {
             value_put_string(call->arena, outputs, call->table->nodes[node].name, said);
@@ -67,32 +66,30 @@ struct value *api_check_row(const struct api_call *call, int slot)
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
         api_put_attribute(call, row, &CHECK_ATTRIBUTES[i], spec);
     }
-    for (int node = 0; node < NODES_MAX; node++) {
-        if (table->nodes[node].used && !table->nodes[node].witness) {
+    FOR_NODES(node, table) {
+        if (!table->nodes[node].witness) {
             value_put_string(call->arena, results, table->nodes[node].name, api_check_result(call, slot, node));
         }
     }
-    api_fill(call, row, "nodes %p, outputs %p, required_by %p", results, outputs_of(call, slot), users_of(call, slot));
-    return row;
+    return api_fill(call, row, "nodes %p, outputs %p, required_by %p", results, outputs_of(call, slot), users_of(call, slot));
 }
 
 /* {rows}: what this node's own runs last said. */
 struct value *api_check_own(const struct api_call *call)
 {
-    const struct api_view *view = call->view;
     struct value *rows = api_list(call);
 
-    for (int slot = 0; slot < CHECKS_MAX && view->daemon->checks != NULL; slot++) {
-        const struct api_check *own = &view->daemon->checks[slot];
+    for (int slot = 0; slot < CHECKS_MAX && call->daemon->checks != NULL; slot++) {
+        const struct api_check *own = &call->daemon->checks[slot];
         struct value *row;
         if (!own->runs) {
             continue;
         }
-        row = api_row(call, "name %s, passed %d, at_ms %jd, detail %s", view->table->checks[slot].spec.name, own->passed, own->at_ms,
+        row = api_row(call, "name %s, passed %d, at_ms %jd, detail %s", call->table->checks[slot].spec.name, own->passed, own->at_ms,
                       own->detail);
         api_push(call, rows, row);
     }
-    return api_row(call, "node %s, rows %p", view->daemon->node, rows);
+    return api_row(call, "node %s, rows %p", call->daemon->node, rows);
 }
 
 /* --------------------------------------------------------------------------------------------------------- changes */
@@ -105,6 +102,6 @@ bool api_check_is_free(const struct api_call *call, const char *name)
         return true;
     }
     return api_deny(call, CONTROL_CONFLICT,
-                    api_hint(call, "vipctl check show %s lists what requires it", name),
+                    api_phrase(call, "vipctl check show %s lists what requires it", name),
                     "check %s is required by %s%s", name, value_as_string(value_first(users), "?"), users->n > 1 ? " and others" : "");
 }

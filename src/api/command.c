@@ -9,19 +9,17 @@ const struct value *api_vips_argument(const struct api_call *call, uint32_t max)
     const struct value *vips = api_arg(call, "vips");
 
     if (!value_is(vips, VALUE_ARRAY) || vips->n == 0) {
-        api_no(call, CONTROL_USAGE, NULL, "the request names no VIP");
-        return NULL;
+        return api_none(call, CONTROL_USAGE, NULL, "the request names no VIP");
     }
     if (vips->n > max) {
-        api_no(call, CONTROL_USAGE, "make several requests", "this request takes at most %u VIPs", max);
-        return NULL;
+        return api_none(call, CONTROL_USAGE, "make several requests", "this request takes at most %u VIPs", max);
     }
     return value_first(vips);
 }
 
 bool api_vip_add(const struct api_call *call, struct command *command)
 {
-    struct vip_spec *specs = call->view->scratch->specs;
+    struct vip_spec *specs = call->scratch->specs;
     uint32_t n = 0;
 
     for (const struct value *item = api_vips_argument(call, API_VIPS_MAX); item != NULL; item = item->next) {
@@ -119,7 +117,7 @@ bool api_vip_set(const struct api_call *call, struct command *command)
 
 bool api_vip_del(const struct api_call *call, struct command *command)
 {
-    struct api_scratch *scratch = call->view->scratch;
+    struct api_scratch *scratch = call->scratch;
     uint32_t n = 0;
 
     memset(scratch->taken, 0, sizeof scratch->taken);
@@ -130,11 +128,11 @@ bool api_vip_del(const struct api_call *call, struct command *command)
         }
         const struct service *service = table_service_of_vip(call->table, slot);
         if (service != NULL) {
-            return api_deny(call, CONTROL_CONFLICT, api_hint(call, "vipctl service del %s deletes it, vipctl service set %s --vip gives it others", service->name, service->name),
+            return api_deny(call, CONTROL_CONFLICT, api_phrase(call, "vipctl service del %s deletes it, vipctl service set %s --vip gives it others", service->name, service->name),
                             "VIP %s is used by service %s", call->table->vips[slot].name, service->name);
         }
-        if ((scratch->taken[slot / 64] >> slot % 64 & 1) == 0) {
-            scratch->taken[slot / 64] |= 1ull << slot % 64;
+        if (!bits_have(scratch->taken, slot)) {
+            bits_put(scratch->taken, slot, true);
             scratch->moves[n++] =
                 (struct move){ .vip = (uint16_t)slot, .to = SLOT_NONE, .reason = REASON_DELETED, .moved = call->table->vips[slot].moved };
         }
@@ -166,7 +164,7 @@ bool api_settings_set(const struct api_call *call, struct command *command)
     struct cluster_settings wanted = { .settings = table->settings, .voting = table->voting };
     bool any = false, votes = value_first(voters) != NULL;
 
-    for (const struct value *item = value_first(call->request->args); item != NULL; item = item->next) {
+    FOR_ITEMS(item, call->request->args) {
         any |= item != voters && (!value_is(item, VALUE_MAP) || value_first(item) != NULL);
     }
     if (!any && !votes) {
@@ -230,11 +228,11 @@ int api_transfer(const struct api_view *view, const struct control_request *requ
     if (node != SLOT_NONE && view->table->nodes[node].id == core_leader(view->core)) {
         struct outcome nothing = { .code = OUTCOME_DONE };
         api_outcome(view, request, &nothing, arena, &reply);
-    } else if (node != SLOT_NONE && (view->table->voters >> node & 1) == 0) {
-        api_no(&call, CONTROL_USAGE, api_hint(&call, "vipctl node promote %s makes it one", name), "node %s is no voter, so it cannot lead",
+    } else if (node != SLOT_NONE && !has_bit(view->table->voters, node)) {
+        api_no(&call, CONTROL_USAGE, api_phrase(&call, "vipctl node promote %s makes it one", name), "node %s is no voter, so it cannot lead",
                name);
     } else if (node != SLOT_NONE && !is_well(view, node)) {
-        api_no(&call, CONTROL_UNSAFE, api_hint(&call, "vipctl explain node %s says what it lacks", name),
+        api_no(&call, CONTROL_UNSAFE, api_phrase(&call, "vipctl explain node %s says what it lacks", name),
                "node %s is not heard, or fenced, so it cannot lead now", name);
     } else if (node != SLOT_NONE) {
         *ret_id = view->table->nodes[node].id;

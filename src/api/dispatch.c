@@ -21,7 +21,7 @@ static void say_local(const struct api_call *call)
     if (reply->code == CONTROL_NOT_FOUND) {
         api_not_known(call);
     } else if (value_is(rows, VALUE_ARRAY)) {
-        for (const struct value *row = value_first(rows); row != NULL; row = row->next) {
+        FOR_ITEMS(row, rows) {
             api_fill(call, (struct value *)row, "local %d", true);
         }
     }
@@ -81,7 +81,7 @@ static bool done_before(const struct api_call *call)
 static bool is_so_already(const struct table *table, const struct command *command)
 {
     if (command->type == COMMAND_APPLY) {
-        return api_apply_is_so(command);
+        return !cluster_changes(&command->apply);
     }
     if (command->type == COMMAND_DRAIN) {
         return table->nodes[command->drain.node].draining == command->drain.on;

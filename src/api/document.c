@@ -22,7 +22,7 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
     char error[CONFIG_ERROR_SIZE];
     struct cluster_reader reader = { .config = { .document = note == NULL ? NULL : note->document, .error = error },
                                      .table = call->table,
-                                     .into = &call->view->scratch->document,
+                                     .into = &call->scratch->document,
                                      .force = force,
                                      .when_free = value_as_bool(api_arg(call, "when_free"), false) };
     int rv;
@@ -33,7 +33,7 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
     rv = cluster_read(&reader);
     rv = rv != 0 ? rv : cluster_judge(&reader);
     if (rv != 0) {
-        api_no(call, reader.code, api_hint(call, "%s", reader.hint), "%s", error);
+        api_no(call, reader.code, api_phrase(call, "%s", reader.hint), "%s", error);
         call->reply->retry = reader.retry;
         return false;
     }
@@ -45,9 +45,9 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
  * what does not fit is not kept, which keeps nobody from applying. */
 static bool keep(const struct api_call *call, struct command *command)
 {
-    struct api_scratch *scratch = call->view->scratch;
-    struct cluster_text text = { .bytes = malloc(DOCUMENT_SIZE_MAX), .size = DOCUMENT_SIZE_MAX }; /* as much of it as is written takes memory */
-    size_t size = text.bytes != NULL ? cluster_write(call->table, &text) : SIZE_MAX;
+    struct api_scratch *scratch = call->scratch;
+    struct buffer text = api_write_document(call->table, false);
+    size_t size = text.bytes != NULL ? text.used : SIZE_MAX;
     uint32_t kept_size = (uint32_t)size;
     bool fits = size <= KEPT_BYTES_MAX_1 && size <= sizeof scratch->kept, kept = true;
 
@@ -86,9 +86,9 @@ struct value *api_diff(const struct api_call *call)
             return NULL;
         }
     }
-    bool changes = cluster_changes(document);
+    bool changes = cluster_changes(&document->changes);
     struct command command = {
-        .type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .apply = cluster_command(call->table, document)
+        .type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .apply = document->changes
     };
     const struct api_effects effects = api_trial(call->view, &command, call->arena, &outcome);
     if (changes && outcome.code != OUTCOME_DONE && outcome.code != OUTCOME_STALE) {
@@ -109,25 +109,23 @@ struct value *api_diff(const struct api_call *call)
 static struct value *wait_of(const struct api_call *call, const struct cluster_document *document)
 {
     struct value *wait = api_map(call), *names = api_list(call);
-    bool none = document->n_items + document->n_deletes == 0 && document->has_vips;
-    char text[ADDR_TEXT_MAX];
+    bool none = document->changes.n_vips + document->changes.n_deletes == 0 && document->has_vips;
 
-    if ((none ? document->n_vips : document->n_items + document->n_deletes) > API_VIPS_MAX) {
+    if ((none ? document->n_vips : document->changes.n_vips + document->changes.n_deletes) > API_VIPS_MAX) {
         return wait;
     }
     for (uint32_t i = 0; none && i < document->n_vips; i++) {
         api_say(call, names, "%s", call->table->vips[document->vips[i].item.slot].name);
     }
-    for (uint32_t i = 0; i < document->n_items; i++) {
+    for (uint32_t i = 0; i < document->changes.n_vips; i++) {
         api_say(call, names, "%s", cluster_vip_name(call->table, document, document->items[i].slot));
     }
-    for (uint32_t i = 0; i < document->n_deletes; i++) {
+    for (uint32_t i = 0; i < document->changes.n_deletes; i++) {
         const struct prefix *address = &call->table->vips[document->deletes[i].vip].address;
 
-        api_say(call, names, "%s", addr_format(&address->addr, text));
+        api_say(call, names, "%s", ADDR_TEXT(&address->addr));
     }
-    api_fill(call, wait, "vips %p, until %s", names, "apply");
-    return wait;
+    return api_fill(call, wait, "vips %p, until %s", names, "apply");
 }
 
 static bool revision_is(const struct api_call *call)
@@ -138,8 +136,8 @@ static bool revision_is(const struct api_call *call)
         return true;
     }
     return api_deny(call, CONTROL_CONFLICT, "vipctl diff -f shows what would change now; vipctl history shows who changed it",
-                    "the cluster is at revision %llu, not %llu", (unsigned long long)call->table->revision,
-                    (unsigned long long)value_as_uint(wanted, 0));
+                    "the cluster is at revision %ju, not %ju", call->table->revision,
+                    value_as_uint(wanted, 0));
 }
 
 /* The answer's rows and what to wait for must outlive this attempt: they are the call's. */
@@ -157,7 +155,7 @@ static void note_changes(const struct api_call *call, const struct cluster_docum
 bool api_apply(const struct api_call *call, struct command *command)
 {
     struct cluster_document *document;
-    char source[API_SOURCE_SIZE], why[192];
+    char source[API_SOURCE_SIZE];
     size_t len;
 
     if (!revision_is(call) || !judge(call, call->request->force, &document)) {
@@ -165,31 +163,22 @@ bool api_apply(const struct api_call *call, struct command *command)
     }
     api_document_source(call->request, source);
     command->type = COMMAND_APPLY;
-    command->apply = cluster_command(call->table, document);
+    command->apply = document->changes;
     snprintf(command->apply.source, sizeof command->apply.source, "%.63s",
              strrchr(source, '/') != NULL ? strrchr(source, '/') + 1 : source);
-    if (cluster_changes(document) && !keep(call, command) && !call->request->force) {
+    if (cluster_changes(&document->changes) && !keep(call, command) && !call->request->force) {
         return api_deny(call, CONTROL_UNSAFE, NOT_KEPT_HINT, NOT_KEPT);
     }
-    if (document->n_changed_services + document->n_changed_receivers > 0 && format_refuses(call->table, COMMAND_SERVICE_SET, why)) {
-        return api_deny(call, CONTROL_FAILED, "vipctl version tells which node runs which version", "%s: %s",
-                        document->n_changed_services > 0 ? "services" : "notifications",
-                        why[0] != '\0' ? why : "the cluster is about to go over to a format that has them: try again");
+    if (document->changes.n_services + document->changes.n_receivers > 0 &&
+        !api_has_format(call, 2, document->changes.n_services > 0 ? "services" : "notifications")) {
+        return false;
     }
     command->format = call->table->format;
     if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
         return api_deny(call, CONTROL_FAILED, "apply it in parts, with fewer new VIPs each",
                         "%s changes %u VIPs: that takes more than the %zu bytes of one entry of the log", source,
-                        document->n_items + document->n_deletes, call->table->format >= 2 ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4);
+                        document->changes.n_vips + document->changes.n_deletes, call->table->format >= 2 ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4);
     }
     note_changes(call, document);
     return true;
-}
-
-bool api_apply_is_so(const struct command *command)
-{
-    const struct apply_command *apply = &command->apply;
-
-    return !apply->has_settings && !apply->has_voting && apply->n_nodes == 0 && apply->n_checks == 0 && apply->n_groups == 0 &&
-           apply->n_vips == 0 && apply->n_deletes == 0 && apply->n_services == 0 && apply->n_receivers == 0;
 }

@@ -37,14 +37,13 @@ static void push_vip(const struct api_call *call, struct value *list, const stru
 {
     bool is_new = !call->table->vips[item->slot].used;
     struct vip_spec now, wanted = item->spec;
-    char address[PREFIX_TEXT_MAX];
 
     if (!is_new) {
         cluster_spec(call->table, item->slot, &now);
     }
     memcpy(wanted.name, cluster_vip_name(call->table, document, item->slot), sizeof wanted.name);
     struct value *row = push(call, list, document, "vip", wanted.name, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N, is_new ? NULL : &now, &wanted);
-    api_fill(call, row, "address %s", prefix_format(&wanted.address, address));
+    api_fill(call, row, "address %s", PREFIX_TEXT(&wanted.address));
 }
 
 void api_document_changes(const struct api_call *call, const struct cluster_document *document, struct value *result)
@@ -52,53 +51,52 @@ void api_document_changes(const struct api_call *call, const struct cluster_docu
     const struct table *table = call->table;
     struct value *rows = api_list(call);
     uint32_t added = 0, n = 0;
-    char text[PREFIX_TEXT_MAX];
 
-    if (document->settings_change) {
+    if (document->changes.has_settings) {
         push(call, rows, NULL, "settings", "settings", SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N, &table->settings, &document->settings);
     }
-    if (document->voting_change) {
+    if (document->changes.has_voting) {
         push(call, rows, NULL, "voters", "voters", VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, &table->voting, &document->voting);
     }
-    for (uint32_t i = 0; i < document->n_changed_checks; i++) {
+    for (uint32_t i = 0; i < document->changes.n_checks; i++) {
         const struct check_item *item = &document->changed_checks[i];
         const struct check_spec *now = &table->checks[item->slot].spec;
         push(call, rows, NULL, "check", item->spec.name, CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N, now->name[0] != '\0' ? now : NULL,
              item->gone ? NULL : &item->spec);
     }
-    for (uint32_t i = 0; i < document->n_changed_nodes; i++) {
+    for (uint32_t i = 0; i < document->changes.n_nodes; i++) {
         const struct node *node = &table->nodes[document->changed_nodes[i].node];
         uint16_t now = node->capacity, wanted = document->changed_nodes[i].capacity;
         now = now != 0 ? now : CAPACITY_DEFAULT;
         wanted = wanted != 0 ? wanted : CAPACITY_DEFAULT;
         push(call, rows, NULL, "node", node->name, &NODE_CAPACITY, 1, &now, &wanted);
     }
-    for (int i = 0; i < document->n_changed_groups; i++) {
+    for (uint32_t i = 0; i < document->changes.n_groups; i++) {
         const struct group *wanted = &document->changed_groups[i];
         push(call, rows, document, "group", wanted->name, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, api_object(table, NOUN_GROUP, wanted->name),
              wanted);
     }
-    for (uint32_t i = 0; i < document->n_items; i++) {
+    for (uint32_t i = 0; i < document->changes.n_vips; i++) {
         added += !table->vips[document->items[i].slot].used;
         if (n++ < CHANGES_MAX) {
             push_vip(call, rows, document, &document->items[i]);
         }
     }
-    for (uint32_t i = 0; i < document->n_deletes && n++ < CHANGES_MAX; i++) {
+    for (uint32_t i = 0; i < document->changes.n_deletes && n++ < CHANGES_MAX; i++) {
         const struct vip *vip = &table->vips[document->deletes[i].vip];
-        api_fill(call, push(call, rows, NULL, "vip", vip->name, NULL, 0, vip, NULL), "address %s", prefix_format(&vip->address, text));
+        api_fill(call, push(call, rows, NULL, "vip", vip->name, NULL, 0, vip, NULL), "address %s", PREFIX_TEXT(&vip->address));
     }
-    for (uint32_t i = 0; i < document->n_changed_services; i++) {
+    for (uint32_t i = 0; i < document->changes.n_services; i++) {
         const struct service_item *item = &document->changed_services[i];
         push(call, rows, document, "service", item->spec.name, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N,
              api_object(table, NOUN_SERVICE, item->spec.name), item->gone ? NULL : &item->spec);
     }
-    for (uint32_t i = 0; i < document->n_changed_receivers; i++) {
+    for (uint32_t i = 0; i < document->changes.n_receivers; i++) {
         const struct receiver_item *item = &document->changed_receivers[i];
         push(call, rows, document, "notification", item->spec.name, RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N,
              api_object(table, NOUN_NOTIFICATION, item->spec.name), item->gone ? NULL : &item->spec);
     }
-    api_fill(call, result, "changes %p, add %u, change %u, delete %u", rows, added, document->n_items - added, document->n_deletes);
+    api_fill(call, result, "changes %p, add %u, change %u, delete %u", rows, added, document->changes.n_vips - added, document->changes.n_deletes);
 }
 
 /* ---------------------------------------------------------------------------------------------------- the answer */

@@ -18,23 +18,18 @@ static char *join(const struct api_call *call, size_t *ret_len)
     char *text;
 
     if (!value_is(pieces, VALUE_ARRAY)) {
-        api_no(call, CONTROL_USAGE, NULL, "the request has no document");
-        return NULL;
+        return api_none(call, CONTROL_USAGE, NULL, "the request has no document");
     }
-    for (const struct value *piece = value_first(pieces); piece != NULL; piece = piece->next) {
+    FOR_ITEMS(piece, pieces) {
         len += strlen(value_as_string(piece, ""));
     }
     text = malloc(len + 1);
     if (text == NULL) {
-        api_no(call, CONTROL_FAILED, NULL, "out of memory");
-        return NULL;
+        return api_none(call, CONTROL_FAILED, NULL, "out of memory");
     }
-    len = 0;
-    for (const struct value *piece = value_first(pieces); piece != NULL; piece = piece->next) {
-        const char *bytes = value_as_string(piece, "");
-
-        memcpy(text + len, bytes, strlen(bytes));
-        len += strlen(bytes);
+    struct buffer joined = buffer_of(text, len + 1);
+    FOR_ITEMS(piece, pieces) {
+        buffer_put(&joined, value_as_string(piece, ""));
     }
     *ret_len = len;
     return text;
@@ -57,20 +52,17 @@ static char *kept_text(const struct api_call *call, size_t *ret_len)
     char *text;
 
     if (kept == NULL && revision == call->table->revision) {
-        api_no(call, CONTROL_CONFLICT, "vipctl revisions lists the earlier ones", "the cluster is at revision %llu already",
-               (unsigned long long)revision);
-        return NULL;
+        return api_none(call, CONTROL_CONFLICT, "vipctl revisions lists the earlier ones", "the cluster is at revision %ju already",
+                        revision);
     }
     if (kept == NULL) {
-        api_no(call, CONTROL_NOT_FOUND, "vipctl revisions lists those that are", "the document of revision %llu is not kept",
-               (unsigned long long)revision);
-        return NULL;
+        return api_none(call, CONTROL_NOT_FOUND, "vipctl revisions lists those that are", "the document of revision %ju is not kept",
+                        revision);
     }
     int r = deflated_read(kept->text, kept->size, DOCUMENT_SIZE_MAX, &text, ret_len);
     if (r < 0) {
-        api_no(call, CONTROL_FAILED, "vipctl revisions lists the others", "the document of revision %llu cannot be read: %s",
-               (unsigned long long)revision, strerror(-r));
-        return NULL;
+        return api_none(call, CONTROL_FAILED, "vipctl revisions lists the others", "the document of revision %ju cannot be read: %s",
+                        revision, strerror(-r));
     }
     return text;
 }
@@ -78,7 +70,7 @@ static char *kept_text(const struct api_call *call, size_t *ret_len)
 void api_document_source(const struct control_request *request, char ret[API_SOURCE_SIZE])
 {
     if (strcmp(request->op, "rollback") == 0) {
-        snprintf(ret, API_SOURCE_SIZE, "revision %llu", (unsigned long long)value_get_uint(request->args, "revision", 0));
+        snprintf(ret, API_SOURCE_SIZE, "revision %ju", value_get_uint(request->args, "revision", 0));
     } else {
         snprintf(ret, API_SOURCE_SIZE, "%s", value_get_string(request->args, "name", "document"));
     }
@@ -111,26 +103,31 @@ static bool has_secrets(const struct table *table)
     return has;
 }
 
+struct buffer api_write_document(const struct table *table, bool hides)
+{
+    struct cluster_text text = { .to.lost = 1, .hides = hides };
+
+    for (size_t size = DOCUMENT_SIZE_MAX; text.to.lost > 0; size *= 2) { /* as much of it as is written takes memory */
+        free(text.to.bytes);
+        text.to = (struct buffer){ .bytes = malloc(size), .size = size };
+        if (text.to.bytes != NULL) {
+            cluster_write(table, &text);
+        }
+    }
+    return text.to;
+}
+
 struct value *api_export(const struct api_call *call)
 {
     bool hides = !value_as_bool(api_arg(call, "secrets"), false);
-    struct cluster_text text = { .hides = hides };
+    struct buffer text = api_write_document(call->table, hides);
     struct value *pieces = api_list(call);
-    size_t size = DOCUMENT_SIZE_MAX; /* as much of it as is written takes memory; the longest are written twice */
 
-    do {
-        free(text.bytes);
-        text = (struct cluster_text){ .bytes = malloc(size), .size = size, .hides = hides };
-        if (text.bytes == NULL) {
-            api_no(call, CONTROL_FAILED, NULL, "out of memory");
-            return NULL;
-        }
-        size = cluster_write(call->table, &text);
-    } while (size > text.size);
-    for (size_t at = 0; at < size; at += PIECE_BYTES) {
-        size_t n = size - at < PIECE_BYTES ? size - at : PIECE_BYTES;
-
-        api_push(call, pieces, value_text(call->arena, text.bytes + at, n));
+    if (text.bytes == NULL) {
+        return api_none(call, CONTROL_FAILED, NULL, "out of memory");
+    }
+    for (size_t at = 0; at < text.used; at += PIECE_BYTES) {
+        api_push(call, pieces, value_text(call->arena, text.bytes + at, text.used - at < PIECE_BYTES ? text.used - at : PIECE_BYTES));
     }
     free(text.bytes);
     return api_row(call, "cluster %s, revision %ju, text %p, secrets %d?", call->table->cluster, call->table->revision, pieces,
@@ -141,18 +138,13 @@ struct value *api_export(const struct api_call *call)
 struct value *api_revisions(const struct api_call *call)
 {
     const struct table *table = call->table;
-    struct value *result = api_map(call), *rows = api_list(call);
-    uint64_t n = table->n_kept < KEPT_MAX ? table->n_kept : KEPT_MAX;
-    struct value *row;
+    struct value *rows = api_list(call);
 
-    for (uint64_t i = 0; i < n; i++) {
-        const struct kept_document *kept = &table->kept[(table->n_kept - n + i) % KEPT_MAX];
+    for (uint64_t i = table->n_kept > KEPT_MAX ? table->n_kept - KEPT_MAX : 0; i < table->n_kept; i++) {
+        const struct kept_document *kept = &table->kept[i % KEPT_MAX];
 
-        row = api_row(call, "revision %ju, until_ms %jd, bytes %ju", kept->revision, kept->until_ms, deflated_len(kept->text, kept->size));
-        api_push(call, rows, row);
+        api_push(call, rows, api_row(call, "revision %ju, until_ms %jd, bytes %ju", kept->revision, kept->until_ms, deflated_len(kept->text, kept->size)));
     }
-    row = api_row(call, "revision %ju, current %d", table->revision, true);
-    api_push(call, rows, row);
-    api_fill(call, result, "rows %p", rows);
-    return result;
+    api_push(call, rows, api_row(call, "revision %ju, current %d", table->revision, true));
+    return api_row(call, "rows %p", rows);
 }

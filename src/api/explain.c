@@ -40,16 +40,15 @@ static struct value *because(const struct api_call *call, int slot, const struct
 
 static void put_candidates(const struct api_call *call, struct value *result, int slot)
 {
-    const struct api_view *view = call->view;
     struct plan_candidate candidates[NODES_MAX];
-    struct plan_input input = api_plan_now(view);
+    struct plan_input input = api_plan_now(call->view);
     struct value *rows = api_list(call);
-    int n = plan_explain(&input, &view->scratch->plan, slot, candidates);
+    int n = plan_explain(&input, &call->scratch->plan, slot, candidates);
 
     for (int i = 0; i < n; i++) {
         api_push(call, rows,
                  api_row(call, "node %s, owner %d, chosen %d, because %p, vips %u, weight %jd",
-                         api_node_name(view->table, candidates[i].node), candidates[i].node == view->table->vips[slot].owner,
+                         api_node_name(call->table, candidates[i].node), candidates[i].node == call->table->vips[slot].owner,
                          candidates[i].step == PLAN_CHOSEN || candidates[i].step == PLAN_ALL_FAILED, because(call, slot, &candidates[i]),
                          candidates[i].load, (int64_t)candidates[i].weight));
     }
@@ -58,8 +57,8 @@ static void put_candidates(const struct api_call *call, struct value *result, in
         static const char *const of[] = { "cluster", "group", "vip" };
         char mode[CLUSTER_SETTING_SIZE];
 
-        cluster_failback(view->scratch->plan.failback_ms, mode);
-        api_fill(call, result, "failback %p", api_row(call, "mode %s, of %s", mode, of[view->scratch->plan.failback_of]));
+        cluster_failback(call->scratch->plan.failback_ms, mode);
+        api_fill(call, result, "failback %p", api_row(call, "mode %s, of %s", mode, of[call->scratch->plan.failback_of]));
     }
 }
 
@@ -68,8 +67,8 @@ static void put_checks(const struct api_call *call, struct value *result, const 
 {
     struct value *rows = api_list(call);
 
-    for (uint64_t left = table_checks_of(call->table, vip); left != 0; left &= left - 1) {
-        const struct check *check = &call->table->checks[__builtin_ctzll(left)];
+    FOR_BITS(at, table_checks_of(call->table, vip)) {
+        const struct check *check = &call->table->checks[at];
         api_push(call, rows,
                  api_row(call, "name %s, required %d, passes %p, fails %p", check->spec.name, check->spec.weight == 0,
                          api_node_names(call, check->passing), api_node_names(call, check->failing)));
@@ -84,11 +83,11 @@ static struct value *about_hosts(const struct api_call *call, int slot)
     const char *owner = api_node_name(call->table, vip->owner);
     char mac[MAC_TEXT_SIZE], why[192];
 
-    if (core_vip_refused(call->view->core, slot, why)) {
+    if (core_vip_refused(call->core, slot, why)) {
         return api_text(call, "%s; %s tries again at least every %d s", why, owner, vip_is_attached(vip) ? 30 : 10);
     }
-    enum conflict_kind kind = core_vip_conflict(call->view->core, slot, mac);
-    if (core_vip_shares_mac(call->view->core, slot)) {
+    enum conflict_kind kind = core_vip_conflict(call->core, slot, mac);
+    if (core_vip_shares_mac(call->core, slot)) {
         return api_text(call,
                         "a router of VRRP or CARP uses its virtual MAC address, %s: switches send there what is for the VIP (vipctl vip set %s "
                         "--vmac gives it another number)",
@@ -97,8 +96,8 @@ static struct value *about_hosts(const struct api_call *call, int slot)
     switch (kind) {
     case CONFLICT_TAKEN:
         return api_text(call, "host %s has it, or is about to: %s does not take it, and asks again every 5 s%s", mac, owner,
-                        core_vip_by_all(call->view->core, slot)
-                            ? api_hint(call, " (that host answers for every address: vipctl vip set %s --probe no takes it)", vip->name)
+                        core_vip_by_all(call->core, slot)
+                            ? api_phrase(call, " (that host answers for every address: vipctl vip set %s --probe no takes it)", vip->name)
                             : "");
     case CONFLICT_DEFENDED:
         return api_text(call, "host %s announces it, too: %s defends it, by announcing it again", mac, owner);
@@ -131,12 +130,10 @@ static struct value *explain_vip(const struct api_call *call, const char *name)
     if (slot == SLOT_NONE) {
         return NULL;
     }
-    struct value *result = api_map(call);
-    api_fill(call, result, "vip %p", api_vip_row(call, slot));
+    struct value *result = api_row(call, "vip %p", api_vip_row(call, slot));
     put_candidates(call, result, slot);
     put_checks(call, result, &call->table->vips[slot]);
-    api_fill(call, result, "hosts %p, asked %p", about_hosts(call, slot), api_explain_reached(call, slot));
-    return result;
+    return api_fill(call, result, "hosts %p, asked %p", about_hosts(call, slot), api_explain_reached(call, slot));
 }
 
 /* One thing that it needs, and whether it has that. */
@@ -159,8 +156,8 @@ static void explain_checks(const struct api_call *call, struct value *rows, int 
 
 static void explain_membership(const struct api_call *call, struct value *rows, int slot)
 {
-    const struct node *node = &call->view->table->nodes[slot];
-    uint32_t held_ms = core_hold_down_ms(call->view->core, slot, call->view->now);
+    const struct node *node = &call->table->nodes[slot];
+    uint32_t held_ms = core_hold_down_ms(call->core, slot, call->now);
 
     if (held_ms > 0) {
         check(call, rows, false, "it came and went too often: it is held down for %u s more", (held_ms + 999) / 1000);
@@ -178,17 +175,16 @@ static void explain_membership(const struct api_call *call, struct value *rows, 
 /* Heard by the leader, with a lease, and doing what it is told. */
 static void explain_usable(const struct api_call *call, struct value *rows, int slot)
 {
-    const struct api_view *view = call->view;
-    uint32_t lease_ms = core_node_lease_ms(view->core, slot, view->now);
-    enum node_state state = api_node_state(view, slot);
-    bool usable = api_usable(view) >> slot & 1, stuck = core_stuck(view->core, slot, view->now);
+    uint32_t lease_ms = core_node_lease_ms(call->core, slot, call->now);
+    enum node_state state = api_node_state(call->view, slot);
+    bool usable = api_usable(call->view) >> slot & 1, stuck = core_stuck(call->core, slot, call->now);
 
     if (usable) {
         check(call, rows, true, "it is heard, and has a lease for %u ms more", lease_ms);
     } else {
         check(call, rows, false, "%s%s",
               stuck                                                ? "it does not hold what it could"
-              : core_disk_late_ms(view->core, slot, view->now) > 0 ? "its disk hangs"
+              : core_disk_late_ms(call->core, slot, call->now) > 0 ? "its disk hangs"
               : state == NODE_STATE_DOWN                           ? "it is not heard"
               : lease_ms == 0                                      ? "it has no lease: no majority supports it"
                                                                    : "it is not heard, or fenced",
@@ -199,12 +195,11 @@ static void explain_usable(const struct api_call *call, struct value *rows, int 
 /* What the table has of a node that is not heard is old; this node asks its own kernel. */
 static void explain_links(const struct api_call *call, struct value *rows, int slot)
 {
-    const struct api_view *view = call->view;
-    const struct node *node = &view->table->nodes[slot];
-    const struct report *own = node->id == view->daemon->id ? core_report(view->core) : NULL;
+    const struct node *node = &call->table->nodes[slot];
+    const struct report *own = node->id == call->daemon->id ? core_report(call->core) : NULL;
     const struct link *links = own != NULL ? own->links : node->links;
     unsigned n_links = own != NULL ? own->n_links : node->n_links;
-    enum node_state state = api_node_state(view, slot);
+    enum node_state state = api_node_state(call->view, slot);
 
     if (own == NULL && (state == NODE_STATE_DOWN || state == NODE_STATE_FENCED)) {
         check(call, rows, false, "its interfaces are not known now: it is not heard");
@@ -220,8 +215,8 @@ static void explain_links(const struct api_call *call, struct value *rows, int s
     for (unsigned i = 0; i < n_links; i++) {
         check(call, rows, links[i].up, "interface %s is %s%s", links[i].name, links[i].up ? "up" : "down",
               links[i].no_ipv6 ? ", without IPv6" : "");
-        if (plan_link_is_dead(view->table, slot, &links[i])) {
-            check(call, rows, false, "%s", value_as_string(api_dead_link(call, slot, &links[i]), ""));
+        if (plan_link_is_dead(call->table, slot, &links[i])) {
+            check(call, rows, false, "%s", api_dead_link(call, slot, &links[i]));
         }
     }
 }
@@ -234,7 +229,7 @@ static struct value *explain_node(const struct api_call *call, const char *name)
     if (slot == SLOT_NONE) {
         return NULL;
     }
-    const struct node *node = &call->view->table->nodes[slot];
+    const struct node *node = &call->table->nodes[slot];
     struct plan_input input = api_plan_now(call->view);
     struct value *rows = api_list(call);
     enum plan_step step = plan_on_node(&input, slot);
@@ -242,23 +237,22 @@ static struct value *explain_node(const struct api_call *call, const char *name)
     check(call, rows, !node->witness, "%s", node->witness ? "it is a witness: it votes and never holds a VIP" : "it is no witness");
     explain_membership(call, rows, slot);
     check(call, rows, !node->draining, "%s",
-          maintenance_has(&call->view->table->maintenance, slot) ? "it is under maintenance: vipctl maintenance status"
-          : node->draining                                       ? api_hint(call, "it is drained: vipctl undrain %s ends that", node->name)
+          maintenance_has(&call->table->maintenance, slot) ? "it is under maintenance: vipctl maintenance status"
+          : node->draining                                       ? api_phrase(call, "it is drained: vipctl undrain %s ends that", node->name)
                                                                  : "it is not drained");
     check(call, rows, !node->leaving, "%s", node->leaving ? "it is shutting down" : "it is not shutting down");
     explain_usable(call, rows, slot);
     explain_links(call, rows, slot);
     explain_checks(call, rows, slot);
-    struct value *slows = api_timing_of_node(call, slot);
+    const char *slows = api_timing_of_node(call, slot);
     if (slows != NULL) {
-        check(call, rows, false, "%s", value_as_string(slows, ""));
+        check(call, rows, false, "%s", slows);
     }
     struct value *result = api_row(call, "node %p, can_hold %d", api_node_row(call, slot), step == PLAN_CHOSEN && up);
     if (step != PLAN_CHOSEN || !up) {
         api_fill(call, result, "because %s", step != PLAN_CHOSEN ? plan_step_text(step) : "no interface is up");
     }
-    api_fill(call, result, "checks %p", rows);
-    return result;
+    return api_fill(call, result, "checks %p", rows);
 }
 
 struct value *api_explain(const struct api_call *call)
@@ -266,8 +260,7 @@ struct value *api_explain(const struct api_call *call)
     const char *vip = api_arg_text(call, "vip"), *node = api_arg_text(call, "node"), *service = api_arg_text(call, "service");
 
     if (vip == NULL && node == NULL && service == NULL) {
-        api_no(call, CONTROL_USAGE, NULL, "the request names neither a VIP, a node nor a service");
-        return NULL;
+        return api_none(call, CONTROL_USAGE, NULL, "the request names neither a VIP, a node nor a service");
     }
     return vip != NULL ? explain_vip(call, vip) : node != NULL ? explain_node(call, node) : api_explain_service(call, service);
 }
@@ -279,7 +272,7 @@ static bool nodes_argument(const struct api_call *call, const char *key, uint64_
 {
     uint64_t nodes = 0;
 
-    for (const struct value *item = value_first(api_arg(call, key)); item != NULL; item = item->next) {
+    FOR_ITEMS(item, api_arg(call, key)) {
         int node = api_find_node(call, value_as_string(item, ""));
         if (node == SLOT_NONE) {
             return false;
@@ -293,22 +286,20 @@ static bool nodes_argument(const struct api_call *call, const char *key, uint64_
 struct value *api_move_row(const struct api_call *call, const struct table *table, const struct move *move)
 {
     const struct vip *vip = &table->vips[move->vip];
-    char text[PREFIX_TEXT_MAX];
 
-    return api_row(call, "vip %s, address %s, from %s, to %s, reason %s", vip->name, prefix_format(&vip->address, text),
+    return api_row(call, "vip %s, address %s, from %s, to %s, reason %s", vip->name, PREFIX_TEXT(&vip->address),
                    api_node_name(table, vip->owner), api_node_name(table, move->to), reason_text(move->reason));
 }
 
 static struct value *stranded(const struct api_call *call, const struct plan_input *input, uint32_t n_moves)
 {
-    const struct api_view *view = call->view;
     struct value *names = api_list(call);
-    uint64_t *set = view->scratch->taken;
+    uint64_t *set = call->scratch->taken;
 
-    (void)plan_stranded(input, view->scratch->moves, n_moves, set);
-    for (int slot = 0; slot < view->table->vips_end && names != NULL && names->n < API_ROWS_MAX; slot++) {
-        if ((set[slot / 64] >> slot % 64 & 1) != 0) {
-            api_say(call, names, "%s", view->table->vips[slot].name);
+    (void)plan_stranded(input, call->scratch->moves, n_moves, set);
+    for (int slot = 0; slot < call->table->vips_end && names != NULL && names->n < API_ROWS_MAX; slot++) {
+        if (bits_have(set, slot)) {
+            api_say(call, names, "%s", call->table->vips[slot].name);
         }
     }
     return names;
@@ -316,22 +307,21 @@ static struct value *stranded(const struct api_call *call, const struct plan_inp
 
 struct value *api_plan(const struct api_call *call)
 {
-    const struct api_view *view = call->view;
-    struct plan_input input = api_plan_now(view);
+    struct plan_input input = api_plan_now(call->view);
 
     if (!nodes_argument(call, "fail", &input.excluded) || !nodes_argument(call, "drain", &input.drained)) {
         return NULL;
     }
-    uint32_t n = plan_moves(&input, &view->scratch->plan, view->scratch->moves, VIPS_MAX);
+    uint32_t n = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
     struct value *rows = api_list(call);
     for (uint32_t i = 0; i < n && i < API_ROWS_MAX; i++) {
-        api_push(call, rows, api_move_row(call, view->table, &view->scratch->moves[i]));
+        api_push(call, rows, api_move_row(call, call->table, &call->scratch->moves[i]));
     }
     struct value *nowhere = stranded(call, &input, n); /* and in scratch->taken */
     struct value *result = api_row(call, "moves %u, quorum %d, voters %u, voters_left %u, rows %p, nowhere %p, services %p", n,
-                                   core_keeps_quorum(view->core, input.excluded, view->now), __builtin_popcountll(view->table->voters),
-                                   core_voters_left(view->core, input.excluded, view->now), rows, nowhere,
-                                   api_services_moved(call, view->scratch->moves, n, view->scratch->taken, input.excluded));
-    api_put_warnings(call->arena, result, api_groups_split(view->table, call->arena, NULL));
+                                   core_keeps_quorum(call->core, input.excluded, call->now), __builtin_popcountll(call->table->voters),
+                                   core_voters_left(call->core, input.excluded, call->now), rows, nowhere,
+                                   api_services_moved(call, call->scratch->moves, n, call->scratch->taken, input.excluded));
+    api_put_warnings(call->arena, result, api_groups_split(call->table, call->arena, NULL));
     return result;
 }

@@ -11,23 +11,11 @@
 /* What was changed of a VIP, in the words of `vip set`. */
 static struct value *changed_attributes(const struct api_call *call, const struct history *entry)
 {
-    struct value *changed = api_list(call);
-    char key[ATTRIBUTE_KEY_SIZE];
+    char list[ATTRIBUTES_MAX * ATTRIBUTE_KEY_SIZE];
+    struct buffer to = buffer_of(list, sizeof list);
 
-    if ((entry->set & VIP_SET_ENABLED) != 0) {
-        api_say(call, changed, "%s", entry->enabled ? "enabled" : "disabled");
-    }
-    for (uint32_t bit = VIP_SET_DEV; bit != 0; bit <<= 1) { /* in their order, the length before those that came later */
-        const struct attribute *attribute = attribute_by_bit(entry->set & bit);
-
-        if (bit == VIP_SET_HOOKS && (entry->set & VIP_SET_LEN) != 0) {
-            api_say(call, changed, "length");
-        }
-        if (attribute != NULL) {
-            api_say(call, changed, "%s", attribute_key(attribute, key));
-        }
-    }
-    return changed;
+    api_say_changed(entry, ",", &to);
+    return api_words(call, list);
 }
 
 /* How long its stages took, as far as the answering node measured it. */
@@ -39,29 +27,13 @@ static void put_stages(const struct api_call *call, struct value *row, uint64_t 
                                                                            : NULL;
     struct core_stages stages;
 
-    core_stages(call->view->core, entry, &stages);
+    core_stages(call->core, entry, &stages);
     if (first != NULL && stages.first_ms != CORE_STAGE_UNKNOWN) {
         value_put_uint(call->arena, row, first, stages.first_ms);
     }
     if (stages.held_ms != CORE_STAGE_UNKNOWN) {
         api_fill(call, row, "held_ms %u", stages.held_ms);
     }
-}
-
-/* It happened on a node, which the row names. */
-static bool is_of_node(const struct history *entry)
-{
-    static const enum history_kind first_last[][2] = { { HISTORY_TAKEN, HISTORY_CONFLICT_END },
-                                                       { HISTORY_CHECK_FAILS, HISTORY_CHECK_PASSES },
-                                                       { HISTORY_MAINTENANCE_DRAINED, HISTORY_MAINTENANCE_FAILED },
-                                                       { HISTORY_REFUSED, HISTORY_ACCEPTED },
-                                                       { HISTORY_UNREACHED, HISTORY_REACHED } };
-    bool is = entry->kind == HISTORY_TIMING && entry->to != SLOT_NONE;
-
-    for (size_t i = 0; i < sizeof first_last / sizeof first_last[0]; i++) {
-        is |= entry->kind >= first_last[i][0] && entry->kind <= first_last[i][1];
-    }
-    return is;
 }
 
 static struct value *history_row(const struct api_call *call, const struct history_event *event)
@@ -93,7 +65,7 @@ static struct value *history_row(const struct api_call *call, const struct histo
         char mac[MAC_TEXT_SIZE];
         api_fill(call, row, "mac %s", mac_format(entry->mac, mac));
     }
-    if (is_of_node(entry)) {
+    if ((EVENT_KINDS[entry->kind].is & EVENT_ON_NODE) != 0 || (entry->kind == HISTORY_TIMING && entry->to != SLOT_NONE)) {
         api_fill(call, row, "node %s", table_name_at(table, entry->to, entry->index));
     }
     api_fill(call, row, "took_ms %u?", entry->took_ms);
@@ -109,8 +81,7 @@ static struct value *history_row(const struct api_call *call, const struct histo
     if (entry->kind == HISTORY_SERVICE_DRAIN || entry->kind == HISTORY_SERVICE_UNDRAIN) {
         api_fill(call, row, "backend %s", was);
     }
-    api_fill(call, row, "who %s?", entry->who);
-    return row;
+    return api_fill(call, row, "who %s?", entry->who);
 }
 
 #define NAMES_MAX 16 /* names that a VIP had, of which its history is told; older ones are left out */
@@ -131,16 +102,11 @@ struct filter
     uint64_t looked; /* the entries from this one on were searched for names */
 };
 
-static uint64_t oldest_entry(const struct table *table)
-{
-    return table->n_history > HISTORY_MAX ? table->n_history - HISTORY_MAX : 0;
-}
-
 /* The names that the VIP had from the entry on, newest first; those of entries before it are found when they are asked for.
  * One entry may swap names: what else it says under the old name is about the other VIP. */
 static void find_names(const struct table *table, struct filter *filter, uint64_t entry)
 {
-    uint64_t oldest = oldest_entry(table), end = entry > oldest ? entry : oldest;
+    uint64_t oldest = history_first_entry(table), end = entry > oldest ? entry : oldest;
 
     while (filter->looked > end) {
         uint64_t at = --filter->looked;
@@ -222,7 +188,7 @@ static bool history_matches(const struct table *table, const struct history_even
 /* Back to an entry that may tell of the VIP: those of one to which little happens are far back. */
 static void pass_others(struct history_walk *walk, struct filter *filter)
 {
-    while (filter->n > 0 && walk->nth == 0 && walk->entry > oldest_entry(walk->table)) {
+    while (filter->n > 0 && walk->nth == 0 && walk->entry > history_first_entry(walk->table)) {
         const char *name = name_in(walk->table, filter, walk->entry - 1);
 
         if (is_of_all(&walk->table->history[(walk->entry - 1) % HISTORY_MAX]) || (name != NULL && history_may_name(walk->table, walk->entry - 1, name))) {
@@ -319,9 +285,7 @@ struct value *api_history(const struct api_call *call)
     api_fill(call, result, "rows %p",
              history_rows(call, &filter, value_as_uint(api_arg(call, "before"), UINT64_MAX), api_rows_max(call), &next));
     if (next > 0) {
-        struct value *more = api_map(call);
-        api_fill(call, more, "before %ju", next);
-        api_fill(call, result, "next %p", more);
+        api_fill(call, result, "next %p", api_row(call, "before %ju", next));
     } else if (history_oldest(call->table) > 0 && filter.since_ms < oldest_ms(call->table)) {
         api_fill(call, result, "missed %ju", history_oldest(call->table));
     }
@@ -341,9 +305,9 @@ struct rest
  * other events before. */
 static uint64_t recovered_at(const struct table *table, uint64_t otherwise)
 {
-    for (uint64_t entry = table->n_history; entry > oldest_entry(table); entry--) {
-        if (table->history[(entry - 1) % HISTORY_MAX].kind == HISTORY_RECOVER) {
-            return table->history[(entry - 1) % HISTORY_MAX].number;
+    FOR_ENTRIES_BEFORE(entry, table, table->n_history, HISTORY_MAX) {
+        if (entry->kind == HISTORY_RECOVER) {
+            return entry->number;
         }
     }
     return otherwise;
@@ -412,21 +376,19 @@ static struct value *rows_from(const struct api_call *call, struct filter *filte
 /* {rows, position: {cluster, number}, quorum, missed?}: from the position that the request has, else the newest rows. */
 struct value *api_events(const struct api_call *call)
 {
-    const struct api_view *view = call->view;
     struct filter filter = filter_of(call);
     struct value *result = api_map(call), *position = api_map(call);
     struct rest rest;
-    uint64_t at = history_end(view->table), next;
+    uint64_t at = history_end(call->table), next;
 
-    if (rest_of(view->table, api_arg(call, "position"), &rest)) {
+    if (rest_of(call->table, api_arg(call, "position"), &rest)) {
         at = rest.from;
         api_fill(call, result, "rows %p, missed %ju?", rows_from(call, &filter, &at), rest.missed);
     } else {
         api_fill(call, result, "rows %p", history_rows(call, &filter, at, api_rows_max(call), &next));
     }
-    api_fill(call, position, "cluster %ju, number %ju", view->table->cluster_id, at);
-    api_fill(call, result, "position %p, quorum %d", position, api_has_quorum(view));
-    return result;
+    api_fill(call, position, "cluster %ju, number %ju", call->table->cluster_id, at);
+    return api_fill(call, result, "position %p, quorum %d", position, api_has_quorum(call->view));
 }
 
 uint32_t api_events_ms(const struct control_request *request)

@@ -7,7 +7,7 @@
 /* {node, hooks: {"after-take": {at_ms, took_ms, failed, detail}}} */
 struct value *api_hook_own(const struct api_call *call)
 {
-    const struct api_hooks *hooks = call->view->daemon->hooks;
+    const struct api_hooks *hooks = call->daemon->hooks;
     int slot = api_find_vip(call, api_arg_text(call, "name"));
     struct value *runs = api_map(call);
 
@@ -23,7 +23,7 @@ struct value *api_hook_own(const struct api_call *call)
                   api_row(call, "at_ms %jd, took_ms %u, failed %d, detail %s", last.at_ms, last.took_ms, last.failed,
                           last.detail[0] != '\0' ? last.detail : NULL));
     }
-    return api_row(call, "node %s, hooks %p", call->view->daemon->node, runs);
+    return api_row(call, "node %s, hooks %p", call->daemon->node, runs);
 }
 
 /* ------------------------------------------------------------------------------------------------------------ doctor */
@@ -38,10 +38,10 @@ struct seen
     struct api_hook last;
 };
 
-static void look_at_program(const struct api_call *call, struct value *rows, api_finder *find, struct seen *seen,
+static void look_at_program(const struct api_call *call,  struct seen *seen,
                             const char *program)
 {
-    const struct api_hooks *hooks = call->view->daemon->hooks;
+    const struct api_hooks *hooks = call->daemon->hooks;
     char why[192];
 
     for (unsigned i = 0; i < seen->n; i++) {
@@ -55,15 +55,15 @@ static void look_at_program(const struct api_call *call, struct value *rows, api
     seen->programs[seen->n++] = program;
     if (!hooks->fit(hooks->ud, program, why, sizeof why)) {
         seen->unfit++;
-        find(call, rows, "hooks", false, api_text(call, "hook program %s cannot be run here: %s", program, why),
-             "put it into hooks-dir on every node; it belongs to root, and nobody else may write it");
+        api_wrong(call, "hooks", "put it into hooks-dir on every node; it belongs to root, and nobody else may write it",
+                  "hook program %s cannot be run here: %s", program, why);
     }
 }
 
 static bool may_hold(const struct table *table, int node, const struct vip *vip)
 {
     return vip_is_there(vip) && node != SLOT_NONE && !table->nodes[node].witness &&
-           (vip->settings.nodes == 0 || (vip->settings.nodes >> node & 1) != 0);
+           (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node));
 }
 
 /* Empty: none is run then. */
@@ -74,9 +74,9 @@ static const char *program_of(const struct table *table, const struct vip *vip, 
     return point >= HOOK_POINTS_N ? vip->settings.attach : hook != NULL ? hook->program : "";
 }
 
-static void look_at_vip(const struct api_call *call, struct value *rows, api_finder *find, struct seen *seen, int slot)
+static void look_at_vip(const struct api_call *call,  struct seen *seen, int slot)
 {
-    const struct api_hooks *hooks = call->view->daemon->hooks;
+    const struct api_hooks *hooks = call->daemon->hooks;
     bool any = false;
 
     for (int i = 0; i < HOOK_RUNS_N; i++) {
@@ -86,7 +86,7 @@ static void look_at_vip(const struct api_call *call, struct value *rows, api_fin
             continue;
         }
         any = true;
-        look_at_program(call, rows, find, seen, program);
+        look_at_program(call, seen, program);
         if (hooks->last(hooks->ud, slot, (enum hook_point)i, &last) && last.failed) {
             seen->failed++;
             if (last.at_ms >= seen->last.at_ms) {
@@ -99,11 +99,11 @@ static void look_at_vip(const struct api_call *call, struct value *rows, api_fin
     seen->vips += any;
 }
 
-void api_hook_doctor(const struct api_call *call, struct value *rows, api_finder *find)
+void api_hook_doctor(const struct api_call *call)
 {
-    const struct api_hooks *hooks = call->view->daemon->hooks;
+    const struct api_hooks *hooks = call->daemon->hooks;
     const struct table *table = call->table;
-    int self = table_node_by_id(table, call->view->daemon->id);
+    int self = table_node_by_id(table, call->daemon->id);
     struct seen seen = { .n = 0 };
 
     if (hooks == NULL || hooks->last == NULL) {
@@ -111,25 +111,21 @@ void api_hook_doctor(const struct api_call *call, struct value *rows, api_finder
     }
     for (int slot = 0; slot < table->vips_end; slot++) {
         if (may_hold(table, self, &table->vips[slot])) {
-            look_at_vip(call, rows, find, &seen, slot);
+            look_at_vip(call, &seen, slot);
         }
     }
     if (seen.failed > 0) {
-        find(call, rows, "hooks", false,
-             api_text(call, "%u hook%s failed when last run here, the latest %s of %s: %s", seen.failed, seen.failed == 1 ? "" : "s",
-                      hook_point_text(seen.point), table->vips[seen.vip].name,
-                      seen.last.detail[0] != '\0' ? seen.last.detail : "its words are no longer known"),
-             api_hint(call, "%s; vipctl vip show %s on this node",
-                      seen.point < HOOK_POINTS_N ? "the VIPs went their way all the same" : "it is run again", table->vips[seen.vip].name));
+        const char *vip = table->vips[seen.vip].name;
+        api_wrong(call, "hooks",
+                  api_phrase(call, "%s; vipctl vip show %s on this node", seen.point < HOOK_POINTS_N ? "the VIPs went their way all the same" : "it is run again", vip),
+                  "%u hook%s failed when last run here, the latest %s of %s: %s", seen.failed, plural(seen.failed), hook_point_text(seen.point), vip,
+                  seen.last.detail[0] != '\0' ? seen.last.detail : "its words are no longer known");
     }
     if (hooks->dropped_lately) {
-        find(call, rows, "hooks", false,
-             api_text(call, "hooks were not run in the last ten minutes, because too many were asked for at a time (%llu since the start)",
-                      (unsigned long long)hooks->dropped),
-             "make them faster, or give fewer VIPs one");
+        api_wrong(call, "hooks", "make them faster, or give fewer VIPs one",
+                  "hooks were not run in the last ten minutes, because too many were asked for at a time (%ju since the start)", hooks->dropped);
     }
     if (seen.vips > 0 && seen.failed == 0 && seen.unfit == 0 && !hooks->dropped_lately) {
-        find(call, rows, "hooks", true, api_text(call, "the hooks of %u VIP%s can be run here", seen.vips, seen.vips == 1 ? "" : "s"),
-             NULL);
+        api_well(call, "hooks", "the hooks of %u VIP%s can be run here", seen.vips, plural(seen.vips));
     }
 }

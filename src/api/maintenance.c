@@ -30,16 +30,16 @@ static void all_by_name(const struct table *table, struct turns *turns)
 static bool read_turns(const struct api_call *call, struct turns *ret)
 {
     const struct value *nodes = api_arg(call, "nodes");
-    uint64_t leader = core_leader(call->view->core);
+    uint64_t leader = core_leader(call->core);
     struct turns turns = { 0 };
     uint64_t seen = 0;
 
     if (nodes != NULL && (!value_is(nodes, VALUE_ARRAY) || nodes->n == 0 || nodes->n > NODES_MAX)) {
         return api_deny(call, CONTROL_USAGE, NULL, "a maintenance is of 1 to %d nodes", NODES_MAX);
     }
-    for (const struct value *item = value_first(nodes); item != NULL; item = item->next) {
+    FOR_ITEMS(item, nodes) {
         int node = api_find_node(call, value_as_string(item, ""));
-        if (node == SLOT_NONE || (seen >> node & 1) != 0) {
+        if (node == SLOT_NONE || has_bit(seen, node)) {
             return node != SLOT_NONE && api_deny(call, CONTROL_USAGE, NULL, "node %s is named twice", call->table->nodes[node].name);
         }
         seen |= 1ull << node;
@@ -64,7 +64,7 @@ static bool read_turns(const struct api_call *call, struct turns *ret)
 /* The moves of one stage as rows, as far as `*room` goes; and made. */
 static struct value *plan_stage(const struct api_call *call, const struct plan_input *input, uint32_t *room, uint32_t *ret_n)
 {
-    struct api_scratch *scratch = call->view->scratch;
+    struct api_scratch *scratch = call->scratch;
     struct value *rows = api_list(call);
 
     *ret_n = plan_moves(input, &scratch->plan, scratch->moves, VIPS_MAX);
@@ -92,40 +92,37 @@ static struct value *plan_node(const struct api_call *call, struct plan_input *i
     input->steady_ms[node] = 0; /* its time of being well begins anew */
     struct value *back_rows = plan_stage(call, input, room, &back);
     return api_row(call, "name %s, leader %d, drained %d, rows %p, back_rows %p, moves %u, back %u", n->name,
-                   n->id == core_leader(call->view->core), n->draining, rows, back_rows, away, back);
+                   n->id == core_leader(call->core), n->draining, rows, back_rows, away, back);
 }
 
 struct value *api_maintenance_plan(const struct api_call *call)
 {
-    const struct api_view *view = call->view;
     struct value *result = api_map(call), *rows = api_list(call);
-    struct plan_input input = { .table = &view->scratch->sandbox, .usable = api_usable(view) };
+    struct plan_input input = { .table = &call->scratch->sandbox, .usable = api_usable(call->view) };
     uint32_t room = API_ROWS_MAX;
     struct turns turns;
     char why[192];
 
-    if (maintenance_is_open(&view->table->maintenance)) {
-        api_no(call, CONTROL_CONFLICT, "vipctl maintenance status", "a maintenance is under way");
-        return NULL;
+    if (maintenance_is_open(&call->table->maintenance)) {
+        return api_none(call, CONTROL_CONFLICT, "vipctl maintenance status", "a maintenance is under way");
     }
     if (!read_turns(call, &turns)) {
         return NULL;
     }
-    int planned = core_maintenance_planned(view->core, turns.n);
+    int planned = core_maintenance_planned(call->core, turns.n);
     for (int i = 0; i < planned; i++) {
-        if (core_maintenance_unsafe(view->core, turns.nodes[i], view->now, &view->scratch->plan,
-                                             view->scratch->moves, why)) {
+        if (core_maintenance_unsafe(call->core, turns.nodes[i], call->now, &call->scratch->plan,
+                                             call->scratch->moves, why)) {
             api_fill(call, result, "unsafe %s", why);
             break;
         }
     }
-    api_copy_for_plan(&view->scratch->sandbox, view->table);
-    core_fitness(view->core, view->now, &input);
+    api_copy_for_plan(&call->scratch->sandbox, call->table);
+    core_fitness(call->core, call->now, &input);
     for (int i = 0; i < planned; i++) {
         api_push(call, rows, plan_node(call, &input, turns.nodes[i], &room));
     }
-    api_fill(call, result, "n %u, nodes %p", turns.n, rows);
-    return result;
+    return api_fill(call, result, "n %u, nodes %p", turns.n, rows);
 }
 
 /* ------------------------------------------------------------------------------------------------------- what is now */
@@ -174,10 +171,10 @@ static void put_current(const struct api_call *call, struct value *row, const st
 {
     const struct maintenance_step *step = &m->steps[m->at];
     const struct node *node = &call->table->nodes[step->node];
-    char why[192], address[ADDR_TEXT_MAX];
+    char why[192];
 
-    api_fill(call, row, "node %s, address %s, step %s", step->name, addr_format(&node->at.addr, address), step_state_text(step->state));
-    if (core_maintenance_waits(call->view->core, call->view->now, why)) {
+    api_fill(call, row, "node %s, address %s, step %s", step->name, ADDR_TEXT(&node->at.addr), step_state_text(step->state));
+    if (core_maintenance_waits(call->core, call->now, why)) {
         api_fill(call, row, "waits %s", why);
     }
 }
@@ -203,13 +200,7 @@ struct value *api_maintenance_row(const struct api_call *call)
     for (int i = 0; i < m->n_steps; i++) {
         api_push(call, steps, step_row(call, &m->steps[i]));
     }
-    api_fill(call, row, "nodes %p", steps);
-    return row;
-}
-
-struct value *api_maintenance_show(const struct api_call *call)
-{
-    return api_maintenance_row(call);
+    return api_fill(call, row, "nodes %p", steps);
 }
 
 /* One line for `status`, or NULL. */
@@ -230,8 +221,7 @@ struct value *api_maintenance_line(const struct api_call *call)
         api_fill(call, row, "node %s, step %s, since_ms %jd", m->steps[m->at].name, step_state_text(m->steps[m->at].state),
                  m->steps[m->at].at_ms[m->steps[m->at].state]);
     }
-    api_fill(call, row, "why %s?", m->why);
-    return row;
+    return api_fill(call, row, "why %s?", m->why);
 }
 
 /* --------------------------------------------------------------------------------------------------------- changes */
@@ -240,7 +230,7 @@ static bool read_words(const struct api_call *call, struct maintenance_command *
 {
     size_t used = 0;
 
-    for (const struct value *item = value_first(api_arg(call, "command")); item != NULL; item = item->next) {
+    FOR_ITEMS(item, api_arg(call, "command")) {
         const char *word = value_as_string(item, NULL);
         size_t len = word == NULL ? 0 : strlen(word) + 1;
         if (word == NULL || len > sizeof c->words - used) {
@@ -299,7 +289,7 @@ bool api_maintenance_begin(const struct api_call *call, struct command *command)
 
 static bool claim(const struct api_call *call, const struct maintenance *m, struct maintenance_command *c)
 {
-    c->node_run = core_node_run(call->view->core, m->steps[m->at].node);
+    c->node_run = core_node_run(call->core, m->steps[m->at].node);
     return !m->restart || c->node_run != 0 || /* a leader of a moment ago: a restart could not be told from none */
            api_deny(call, CONTROL_CONFLICT, "try again in a moment", "%s has not been heard yet", m->steps[m->at].name);
 }

@@ -29,14 +29,13 @@ static bool may_be_name(const struct api_call *call, const char *name)
     if (strcasecmp(name, "all") == 0) {
         return api_deny(call, CONTROL_USAGE, "it means every node", "\"%s\" is no name of a node", name);
     }
-    return api_is_free_word(call, name);
+    return strcasecmp(name, "none") != 0 || api_deny(call, CONTROL_USAGE, "it means that there is none", "\"%.20s\" is no name", name);
 }
 
 /* That the node will have; without it stays zero. */
 static bool read_credential(const struct api_call *call, uint8_t ret[CREDENTIAL_SIZE])
 {
     const struct value *given = api_arg(call, "credential");
-    char why[192];
 
     if (given == NULL) {
         return true;
@@ -45,10 +44,7 @@ static bool read_credential(const struct api_call *call, uint8_t ret[CREDENTIAL_
         return api_deny(call, CONTROL_USAGE, "vipd --credential prints it, on the new node",
                         "that is no node's credential, which has %d digits and begins with 02 or 03", 2 * CREDENTIAL_SIZE);
     }
-    if (format_lacks(call->table, 2, why)) {
-        return api_deny(call, CONTROL_FAILED, NULL, "a credential: %s", why[0] != '\0' ? why : "try again in a moment");
-    }
-    return true;
+    return api_has_format(call, 2, "a credential");
 }
 
 bool api_node_add(const struct api_call *call, struct command *command)
@@ -91,7 +87,6 @@ bool api_node_set(const struct api_call *call, struct command *command)
 {
     const char *role = api_arg_text(call, "role"), *address = api_arg_text(call, "address"), *name = api_arg_text(call, "name");
     int node = api_find_node(call, api_arg_text(call, "node"));
-    char why[192];
 
     if (node == SLOT_NONE) {
         return false;
@@ -102,11 +97,8 @@ bool api_node_set(const struct api_call *call, struct command *command)
     command->type = COMMAND_NODE_SET;
     command->node_set.node = (int8_t)node;
     command->node_set.id = call->table->nodes[node].id;
-    if (name != NULL && !may_be_name(call, name)) {
+    if (name != NULL && (!may_be_name(call, name) || !api_has_format(call, 2, "a new name"))) {
         return false;
-    }
-    if (name != NULL && format_lacks(call->table, 2, why)) {
-        return api_deny(call, CONTROL_FAILED, NULL, "a new name: %s", why[0] != '\0' ? why : "try again in a moment");
     }
     snprintf(command->node_set.name, NAME_SIZE, "%s", name != NULL ? name : "");
     command->node_set.set =

@@ -53,83 +53,54 @@ struct writing
 
 static void family(struct writing *to, const char *name, const char *type, const char *help)
 {
-    struct value_arena *arena = to->call->arena;
-
-    to->samples = value_array(arena);
-    value_push(arena, to->families, value_row(arena, "name %s, type %s, help %s, samples %p", name, type, help, to->samples));
+    to->samples = api_list(to->call);
+    api_push(to->call, to->families, api_row(to->call, "name %s, type %s, help %s, samples %p", name, type, help, to->samples));
 }
 
-/* Its labels, of which there are at most two. */
-static struct value *sample(struct writing *to, uint64_t n)
-{
-    struct value_arena *arena = to->call->arena;
-    struct value *labels = value_map(arena);
-
-    value_push(arena, to->samples, value_row(arena, "value %ju, labels %p", n, labels));
-    return labels;
-}
+/* Its labels are given as to api_row(). */
+#define sample(to, n, ...) api_push((to)->call, (to)->samples, api_row((to)->call, "value %ju, labels %p", n, api_row((to)->call, __VA_ARGS__)))
 
 static void single(struct writing *to, const char *name, const char *type, const char *help, uint64_t n)
 {
     family(to, name, type, help);
-    (void)sample(to, n);
+    api_push(to->call, to->samples, api_row(to->call, "value %ju, labels %p", n, api_map(to->call)));
 }
 
 /* Bounds in microseconds, counts that include those of the lower bounds. */
 static void histogram(struct writing *to, const char *name, const char *help, const struct histogram *histogram)
 {
-    struct value_arena *arena = to->call->arena;
     uint64_t n = 0;
 
     family(to, name, "histogram", help);
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++) {
-        struct value *bucket = value_map(arena);
         n += histogram->counts[i];
-        value_put_uint(arena, bucket, "value", n);
-        if (i < HISTOGRAM_BOUNDS) {
-            value_put_uint(arena, bucket, "le_us", histogram_bound_us(i));
-        } else {
-            value_put_uint(arena, bucket, "sum_us", histogram->sum_us);
-        }
-        value_push(arena, to->samples, bucket);
+        api_push(to->call, to->samples, i < HISTOGRAM_BOUNDS ? api_row(to->call, "value %ju, le_us %ju", n, histogram_bound_us(i))
+                                                             : api_row(to->call, "value %ju, sum_us %ju", n, histogram->sum_us));
     }
-}
-
-/* A gauge in seconds. */
-static void duration(struct writing *to, const char *name, const char *help, uint64_t us)
-{
-    struct value *sample = value_map(to->call->arena);
-
-    family(to, name, "gauge", help);
-    value_put_uint(to->call->arena, sample, "us", us);
-    value_push(to->call->arena, to->samples, sample);
 }
 
 static void put_cluster(struct writing *to, const struct api_metrics *metrics)
 {
-    struct value_arena *arena = to->call->arena;
     const struct table *table = to->call->table;
 
     family(to, "moves_total", "counter", "Moves of VIPs to this node, or from it to none, by their reason.");
     for (int i = 0; i < REASONS_N; i++) {
         if (i != REASON_DELETED) { /* which is no move */
-            value_put_string(arena, sample(to, metrics->moves[i]), "reason", reason_text((enum reason)i));
+            sample(to, metrics->moves[i], "reason %s", reason_text((enum reason)i));
         }
     }
     family(to, "fences_total", "counter", "Times that this node, as the leader, fenced the node.");
-    for (int i = 0; i < NODES_MAX; i++) {
-        if (table->nodes[i].used) {
-            uint64_t n = metrics->fences[i].id == table->nodes[i].id ? metrics->fences[i].n : 0;
-            value_put_string(arena, sample(to, n), "node", table->nodes[i].name);
-        }
+    FOR_NODES(i, table) {
+        sample(to, metrics->fences[i].id == table->nodes[i].id ? metrics->fences[i].n : 0, "node %s", table->nodes[i].name);
     }
     single(to, "elections_total", "counter", "Elections that this node won: the cluster had another leader before, or none.",
            metrics->elections);
     single(to, "leases_lost_total", "counter", "Times that this node lost the right to hold VIPs.", metrics->leases_lost);
-    histogram(to, "outage_seconds", "How long the VIPs that this node took had been held by none.", core_outages(to->call->view->core));
+    histogram(to, "outage_seconds", "How long the VIPs that this node took had been held by none.", core_outages(to->call->core));
     histogram(to, "loop_delay_seconds", "How late the event loop got to what was due.", &metrics->delays);
     histogram(to, "loop_work_seconds", "Processor time of the event loop between two times that it waits.", &metrics->work);
-    duration(to, "loop_work_longest_seconds", "The longest of these times since the start.", metrics->work_longest_us);
+    family(to, "loop_work_longest_seconds", "gauge", "The longest of these times since the start.");
+    api_push(to->call, to->samples, api_row(to->call, "us %ju", metrics->work_longest_us));
     single(to, "announcements_total", "counter", "Announcements of VIPs, by ARP or neighbour advertisements.", metrics->announcements);
     single(to, "announcements_failed_total", "counter", "Announcements that could not be sent.", metrics->announcements_failed);
 }
@@ -147,7 +118,7 @@ static void put_checks(struct writing *to, const struct api_metrics *metrics)
     };
     const struct api_view *view = to->call->view;
 
-    for (unsigned k = 0; k < sizeof families / sizeof families[0]; k++) {
+    for (unsigned k = 0; k < LENGTH(families); k++) {
         bool any = false;
         for (int i = 0; i < CHECKS_MAX && view->daemon->checks != NULL; i++) {
             const struct api_check_count *count = &metrics->checks[i];
@@ -160,7 +131,7 @@ static void put_checks(struct writing *to, const struct api_metrics *metrics)
                 any = true;
             }
             const uint64_t values[] = { view->daemon->checks[i].passed, count->runs, count->failures, count->changes };
-            value_put_string(to->call->arena, sample(to, values[k]), "check", name);
+            sample(to, values[k], "check %s", name);
         }
     }
 }
@@ -202,7 +173,6 @@ static void put_backends(struct writing *to)
     };
     const struct api_view *view = to->call->view;
     const struct api_services *services = view->daemon->services;
-    char text[ENDPOINT_TEXT_MAX];
     uint64_t value;
 
     for (int k = 0; k < BACKEND_FIGURES_N; k++) {
@@ -212,11 +182,9 @@ static void put_backends(struct writing *to)
             for (int b = 0; service->name[0] != '\0' && b < service->n_backends; b++) {
                 const struct backend *backend = &service->backends[b];
                 const struct endpoint asked = { .addr = backend->at.addr, .port = service_port_of(service, backend) };
-                if (services == NULL || !backend_figure(services, i, &backend->at, k, &value)) {
-                    continue;
+                if (services != NULL && backend_figure(services, i, &backend->at, k, &value)) {
+                    sample(to, value, "service %s, backend %s", service->name, ENDPOINT_TEXT(&asked));
                 }
-                struct value *labels = sample(to, value);
-                value_fill(to->call->arena, labels, "service %s, backend %s", service->name, endpoint_format(&asked, text));
             }
         }
     }
@@ -225,12 +193,11 @@ static void put_backends(struct writing *to)
 static void put_services(struct writing *to, const struct api_metrics *metrics)
 {
     static const char *const drops[API_DROPS_N] = { "no_backend", "no_port", "not_allowed", "unknown", "unreadable" };
-    struct value_arena *arena = to->call->arena;
 
     single(to, "service_packets_total", "counter", "Packets of services that this node sent on, in either direction.", metrics->packets);
     family(to, "service_dropped_packets_total", "counter", "Packets of services that this node dropped, by the reason.");
     for (int i = 0; i < API_DROPS_N; i++) {
-        value_put_string(arena, sample(to, metrics->dropped[i]), "reason", drops[i]);
+        sample(to, metrics->dropped[i], "reason %s", drops[i]);
     }
     single(to, "service_flows_total", "counter", "Flows of services that began on this node.", metrics->flows);
     single(to, "service_flows_moved_total", "counter", "Flows of services that their backend did not keep.", metrics->flows_moved);
@@ -241,8 +208,7 @@ static void put_services(struct writing *to, const struct api_metrics *metrics)
 
 struct value *api_metrics(const struct api_call *call)
 {
-    const struct api_metrics *metrics = call->view->daemon->metrics;
-    struct value *result = api_map(call);
+    const struct api_metrics *metrics = call->daemon->metrics;
     struct writing to = { .call = call, .families = api_list(call) };
 
     if (metrics != NULL) {
@@ -253,6 +219,5 @@ struct value *api_metrics(const struct api_call *call)
             put_backends(&to);
         }
     }
-    api_fill(call, result, "families %p", to.families);
-    return result;
+    return api_row(call, "families %p", to.families);
 }

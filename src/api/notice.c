@@ -11,44 +11,16 @@
 #define NAMES_SHOWN 8   /* VIPs of one item */
 #define TEXT_BYTES 16384
 
-void notice_put(struct notice_text *text, const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    int n = vsnprintf(text->bytes + text->used, text->size - text->used, format, args);
-    va_end(args);
-    if (n > 0) {
-        text->used = text->used + (size_t)n < text->size ? text->used + (size_t)n : text->size - 1;
-    }
-}
-
 /* ------------------------------------------------------------------ items */
-
-static const char *node_name(const struct table *table, int node, uint64_t index)
-{
-    const char *name = table_name_at(table, node, index);
-
-    return name != NULL ? name : node >= 0 ? "a node that is gone" : "nobody";
-}
-
-static void add_text(struct notice_item *item, const char *before, const char *text, const char *after)
-{
-    size_t used = strlen(item->text);
-
-    snprintf(item->text + used, sizeof item->text - used, "%s%s%s", before, text, after);
-}
 
 /* "web (10.1.0.50)"; one that has no other name than its address is that alone. */
 static void add_vip(const struct table *table, struct notice_item *item, const char *name)
 {
+    struct buffer names = {.bytes = item->text, .size = sizeof item->text, .used = strlen(item->text)};
     int slot = table_vip_by_name(table, name);
-    char address[ADDR_TEXT_MAX];
+    const char *address = slot != SLOT_NONE ? ADDR_TEXT(&table->vips[slot].address.addr) : name;
 
-    add_text(item, item->text[0] != '\0' ? ", " : "", name, "");
-    if (slot != SLOT_NONE && strcmp(addr_format(&table->vips[slot].address.addr, address), name) != 0) {
-        add_text(item, " (", address, ")");
-    }
+    buffer_print(&names, strcmp(address, name) != 0 ? "%s%s (%s)" : "%s%s", names.used > 0 ? ", " : "", name, address);
 }
 
 static bool goes_with(const struct notice_item *item, const struct history *entry)
@@ -83,31 +55,17 @@ static void add_event(struct notice *notice, const struct notice_event *event)
 static void say_move(const struct table *table, struct notice_item *item)
 {
     const struct history *entry = item->entry;
-    const char *from = node_name(table, entry->from, entry->index), *to = node_name(table, entry->to, entry->index);
-    char names[sizeof item->text], why[API_WHY_SIZE], more[48] = "";
+    const char *from = api_node_then(table, entry->from, entry->index), *to = api_node_then(table, entry->to, entry->index);
+    char names[sizeof item->text], why[API_WHY_SIZE];
+    const char *because = api_because(table, entry->reason, entry->from, entry->subject, entry->index, why);
 
     memcpy(names, item->text, sizeof names);
-    if (item->n > NAMES_SHOWN) {
-        snprintf(more, sizeof more, " and %u more", item->n - NAMES_SHOWN);
-    }
+    struct buffer text = buffer_of(item->text, sizeof item->text);
     if (item->n == 1) {
-        snprintf(item->text, sizeof item->text, "VIP %.150s moved from %.63s to %.63s: %s", names, from, to, api_because(table, entry->reason, entry->from, entry->subject, entry->index, why));
+        buffer_print(&text, "VIP %s moved from %s to %s: %s", names, from, to, because);
     } else {
-        snprintf(item->text, sizeof item->text, "%u VIPs moved from %.63s to %.63s (%.100s): %.900s%s", item->n, from, to,
-                 api_because(table, entry->reason, entry->from, entry->subject, entry->index, why), names, more);
-    }
-}
-
-static void say(const struct table *table, struct notice_item *item)
-{
-    const struct history *entry = item->entry;
-
-    if (entry->kind == HISTORY_MOVE) {
-        say_move(table, item);
-    } else {
-        char text[API_EVENT_SIZE];
-        api_say_event(table, entry, "", item->severity == SEVERITY_INFO, text);
-        add_text(item, text, "", "");
+        buffer_print(&text, item->n > NAMES_SHOWN ? "%u VIPs moved from %s to %s (%.100s): %.900s and %u more" : "%u VIPs moved from %s to %s (%.100s): %.900s",
+                     item->n, from, to, because, names, item->n - NAMES_SHOWN);
     }
 }
 
@@ -143,7 +101,7 @@ static const struct notice_item *item_of(const struct notice *notice, enum histo
 }
 
 /* "held: web on b, db on c", as long as there are few. */
-static void put_places(const struct notice *notice, struct notice_text *text)
+static void put_places(const struct notice *notice, struct buffer *text)
 {
     const struct table *table = notice->view->table;
     unsigned n = 0;
@@ -151,51 +109,49 @@ static void put_places(const struct notice *notice, struct notice_text *text)
 
     for (int slot = 0; slot < table->vips_end && notice->held > 0 && notice->held <= 20; slot++) {
         if (notice_wants_vip(table, notice->receiver, slot) && api_vip_state(notice->view, slot, why) == VIP_HELD) {
-            notice_put(text, "%s%s on %s", n++ == 0 ? "  Where they are: " : ", ", table->vips[slot].name, node_name(table, table->vips[slot].owner, table->applied));
+            buffer_print(text, "%s%s on %s", n++ == 0 ? "  Where they are: " : ", ", table->vips[slot].name, api_node_name(table, table->vips[slot].owner));
         }
     }
-    notice_put(text, "%s", n > 0 ? "\n" : "");
+    buffer_print(text, "%s", n > 0 ? "\n" : "");
 }
 
 /* A problem of the cluster's list: cause, effect, what to type. */
-static void put_problem(const struct value *row, struct notice_text *text)
+static void put_problem(const struct value *row, struct buffer *text)
 {
     static const char *const more[] = {"effect", "command", "advice"};
-    const char *command = value_as_string(value_get(row, "command"), "");
+    const char *command = value_get_string(row, "command", "");
 
-    notice_put(text, "  ! %s\n", value_as_string(value_get(row, "text"), ""));
-    for (size_t i = 0; i < sizeof more / sizeof more[0]; i++) {
+    buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
+    for (size_t i = 0; i < LENGTH(more); i++) {
         const char *line = value_as_string(value_get(row, more[i]), "");
         if (line[0] != '\0' && (i != 2 || strcmp(line, command) != 0)) {
-            notice_put(text, "    %s\n", line);
+            buffer_print(text, "    %s\n", line);
         }
     }
 }
 
 /* What is wrong, as `vipctl status` says it. */
-static void put_problems(const struct notice *notice, struct notice_text *text)
+static void put_problems(const struct notice *notice, struct buffer *text)
 {
-    static const struct control_request NONE;
     struct value_arena arena;
-    struct control_reply reply = {.code = CONTROL_DONE};
-    const struct api_call call = api_begin(notice->view, &NONE, &arena, &reply);
+    const struct api_call call = API_UNASKED(notice->view, &arena);
 
     value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
     const struct value *row = value_first(api_problems(&call, notice->receiver));
-    notice_put(text, "%s", row == NULL ? "  Nothing is wrong\n" : "");
+    buffer_print(text, "%s", row == NULL ? "  Nothing is wrong\n" : "");
     for (; row != NULL; row = row->next) {
         put_problem(row, text);
     }
     value_arena_close(&arena);
 }
 
-static void put_now(struct notice *notice, struct notice_text *text)
+static void put_now(struct notice *notice, struct buffer *text)
 {
-    notice_put(text, "\nNow\n");
+    buffer_print(text, "\nNow\n");
     if (notice->unheld == 0 && notice->moving == 0 && notice->held > 0) {
-        notice_put(text, notice->held == 1 ? "  Its VIP is held\n" : "  All %u VIPs are held\n", notice->held);
+        buffer_print(text, notice->held == 1 ? "  Its VIP is held\n" : "  All %u VIPs are held\n", notice->held);
     } else if (notice->held + notice->moving + notice->unheld > 0) {
-        notice_put(text, "  %u VIP%s held, %u moving, %u held by nobody\n", notice->held, notice->held == 1 ? "" : "s", notice->moving, notice->unheld);
+        buffer_print(text, "  %u VIP%s held, %u moving, %u held by nobody\n", notice->held, plural(notice->held), notice->moving, notice->unheld);
     }
     put_places(notice, text);
     put_problems(notice, text);
@@ -203,53 +159,40 @@ static void put_now(struct notice *notice, struct notice_text *text)
 
 /* ------------------------------------------------------------------ the whole */
 
-static void put_time(struct notice_text *text, int64_t ms, const char *format)
+static void put_what(const struct notice *notice, struct buffer *text)
 {
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm tm;
-    char buf[64];
-
-    if (localtime_r(&seconds, &tm) != NULL && strftime(buf, sizeof buf, format, &tm) > 0) {
-        notice_put(text, "%s", buf);
-    }
-}
-
-static void put_what(const struct notice *notice, struct notice_text *text)
-{
-    notice_put(text, "What happened\n");
+    buffer_print(text, "What happened\n");
     for (unsigned i = 0; i < notice->n_items; i++) {
-        notice_put(text, "  ");
-        put_time(text, notice->items[i].entry->at_ms, "%T");
-        notice_put(text, "  %s\n", notice->items[i].text);
+        buffer_print(text, "  %s  %s\n", CLOCK_TEXT(notice->items[i].entry->at_ms, "%T"), notice->items[i].text);
     }
     if (notice->n_more > 0) {
-        notice_put(text, "  ... and %u more events: vipctl history\n", notice->n_more);
+        buffer_print(text, "  ... and %u more events: vipctl history\n", notice->n_more);
     }
     if (notice->receiver->told < notice_first(notice->view->table, notice->receiver)) {
-        notice_put(text, "  ... and what was before, which the history no longer has\n");
+        buffer_print(text, "  ... and what was before, which the history no longer has\n");
     }
     if (notice->n_items == 0) {
-        notice_put(text, notice->unheld > 0 ? "  VIPs are held by nobody\n" : "  Every VIP is held again\n");
+        buffer_print(text, notice->unheld > 0 ? "  VIPs are held by nobody\n" : "  Every VIP is held again\n");
     }
 }
 
-/* Names of the nodes that failed: "node a", "nodes a and b", "3 nodes". */
-static unsigned failed_nodes(const struct notice *notice, char names[160])
+/* "node a failed", "nodes a and b failed", "3 nodes failed", behind `before`; false: none did. */
+static bool put_failed(const struct notice *notice, const char *before, struct buffer *title)
 {
+    const char *names[2] = {"", ""};
     unsigned n = 0;
 
-    names[0] = '\0';
-    for (unsigned i = 0; i < notice->n_items; i++) {
-        const struct notice_item *item = &notice->items[i];
+    for (const struct notice_item *item = notice->items; item < notice->items + notice->n_items; item++) {
         if (item->entry->kind == HISTORY_FENCE && item->severity >= SEVERITY_WARNING) {
-            size_t used = strlen(names);
-            snprintf(names + used, 160 - used, "%s%.63s", n++ > 0 ? " and " : "", item->entry->subject);
+            names[n++ % 2] = item->entry->subject;
         }
     }
     if (n > 2) {
-        snprintf(names, 160, "%u nodes", n);
+        buffer_print(title, "%s%u nodes failed", before, n);
+    } else if (n > 0) {
+        buffer_print(title, n == 1 ? "%snode %s failed" : "%snodes %s and %s failed", before, names[0], names[1]);
     }
-    return n;
+    return n > 0;
 }
 
 static uint32_t moved(const struct notice *notice)
@@ -265,38 +208,33 @@ static uint32_t moved(const struct notice *notice)
 static void write_title(struct notice *notice)
 {
     const struct notice_item *outage = item_of(notice, HISTORY_OUTAGE, SEVERITY_INFO);
-    struct notice_text title = {.bytes = notice->title, .size = sizeof notice->title};
-    char names[160];
-    unsigned failed = failed_nodes(notice, names);
+    struct buffer title = {.bytes = notice->title, .size = sizeof notice->title};
     uint32_t n = moved(notice);
 
-    notice_put(&title, "[%s] ", notice->view->table->cluster);
+    buffer_print(&title, "[%s] ", notice->view->table->cluster);
     if (notice->test) {
-        notice_put(&title, "test of notification %s", notice->receiver->name);
+        buffer_print(&title, "test of notification %s", notice->receiver->name);
         return;
     }
     if (notice->unheld > 0) {
-        notice_put(&title, "DOWN: %u VIP%s held by nobody", notice->unheld, notice->unheld == 1 ? " is" : "s are");
-        if (failed > 0) {
-            notice_put(&title, "; %s%s failed", failed == 1 ? "node " : failed == 2 ? "nodes " : "", names);
-        }
+        buffer_print(&title, "DOWN: %u VIP%s held by nobody", notice->unheld, notice->unheld == 1 ? " is" : "s are");
+        put_failed(notice, "; ", &title);
     } else if (outage != NULL) {
-        notice_put(&title, "%s", outage->text);
+        buffer_print(&title, "%s", outage->text);
     } else if (notice->over) {
-        notice_put(&title, "resolved: %s", notice->n_items > 0 ? notice->items[notice->n_items - 1].text : "every VIP is held again");
-    } else if (failed > 0) {
-        notice_put(&title, "%s%s failed", failed == 1 ? "node " : failed == 2 ? "nodes " : "", names);
+        buffer_print(&title, "resolved: %s", notice->n_items > 0 ? notice->items[notice->n_items - 1].text : "every VIP is held again");
+    } else if (put_failed(notice, "", &title)) {
         if (n > 0) {
-            notice_put(&title, "; %u VIP%s moved, %s", n, n == 1 ? "" : "s", notice->moving == 0 ? "all are held" : "not all are held yet");
+            buffer_print(&title, "; %u VIP%s moved, %s", n, plural(n), notice->moving == 0 ? "all are held" : "not all are held yet");
         }
     } else if (notice->n_items > 0) {
         const struct notice_item *worst = notice->items;
         for (unsigned i = 1; i < notice->n_items; i++) {
             worst = notice->items[i].severity > worst->severity ? &notice->items[i] : worst;
         }
-        notice_put(&title, "%.150s", worst->text);
+        buffer_print(&title, "%.150s", worst->text);
         if (notice->n_items > 1) {
-            notice_put(&title, ", and %u more", notice->n_items - 1);
+            buffer_print(&title, ", and %u more", notice->n_items - 1);
         }
     }
 }
@@ -338,8 +276,14 @@ static void collect(struct notice *notice)
         }
     }
     for (unsigned i = 0; i < notice->n_items; i++) {
-        say(table, &notice->items[i]);
-        utf8_clean(notice->items[i].text, ' '); /* the name of a document may have anything in it, and a mail's subject is one line */
+        struct notice_item *item = &notice->items[i];
+
+        if (item->entry->kind == HISTORY_MOVE) {
+            say_move(table, item);
+        } else {
+            api_say_event(table, item->entry, "", item->severity == SEVERITY_INFO, item->text);
+        }
+        utf8_clean(item->text, ' '); /* the name of a document may have anything in it, and a mail's subject is one line */
     }
 }
 
@@ -352,23 +296,17 @@ struct notice *notice_make(const struct api_view *view, const struct receiver *r
     }
     notice->view = view;
     notice->receiver = receiver;
-    notice->text = (struct notice_text){.bytes = (char *)(notice + 1), .size = TEXT_BYTES};
-    snprintf(notice->id, sizeof notice->id, "%s-%08llx-%s-%llu-%llu", view->table->cluster, (unsigned long long)view->table->cluster_id & 0xffffffff,
-             receiver->name, (unsigned long long)receiver->told, (unsigned long long)receiver->end);
+    notice->text = (struct buffer){.bytes = (char *)(notice + 1), .size = TEXT_BYTES};
+    snprintf(notice->id, sizeof notice->id, "%s-%08jx-%s-%ju-%ju", view->table->cluster, view->table->cluster_id & 0xffffffff,
+             receiver->name, receiver->told, receiver->end);
     collect(notice);
     count_vips(notice);
     judge(notice);
     put_what(notice, &notice->text);
     put_now(notice, &notice->text);
-    notice_put(&notice->text, "\nMore: vipctl status, on any node, like %s\nCluster %s, ", view->daemon->node, view->table->cluster);
-    put_time(&notice->text, view->wall_ms, "%F %T %Z");
-    notice_put(&notice->text, "; sent by %s to %s\n", view->daemon->node, receiver->name);
+    buffer_print(&notice->text, "\nMore: vipctl status, on any node, like %s\nCluster %s, %s; sent by %s to %s\n", view->daemon->node, view->table->cluster,
+               CLOCK_TEXT(view->wall_ms, "%F %T %Z"), view->daemon->node, receiver->name);
     write_title(notice);
     utf8_clean(notice->title, ' '); /* it may have been cut within a character */
     return notice;
-}
-
-void notice_free(struct notice *notice)
-{
-    free(notice);
 }

@@ -3,54 +3,12 @@
 #include "api/notices.h"
 #include "api/private.h"
 
-#define LOOK_BACK 4096 /* events in which the beginning of one is looked for */
-
-/* What is left out is no news: the leader's own steps, and what another kind says as well. */
-static const struct
-{
-    enum history_kind kind;
-    enum severity severity;
-    bool over;
-} NEWS[] = {
-    {HISTORY_FOUND, SEVERITY_INFO, false},          {HISTORY_VIP_ADD, SEVERITY_INFO, false},
-    {HISTORY_VIP_SET, SEVERITY_INFO, false},        {HISTORY_VIP_DELETE, SEVERITY_INFO, false},
-    {HISTORY_MOVE, SEVERITY_INFO, false},           {HISTORY_FENCE, SEVERITY_WARNING, false},
-    {HISTORY_ADMIT, SEVERITY_WARNING, true},        {HISTORY_DRAIN, SEVERITY_INFO, false},
-    {HISTORY_UNDRAIN, SEVERITY_INFO, false},        {HISTORY_LEAVE, SEVERITY_INFO, false},
-    {HISTORY_RETURN, SEVERITY_INFO, false},         {HISTORY_SETTINGS, SEVERITY_INFO, false},
-    {HISTORY_TAKEN, SEVERITY_CRITICAL, false},      {HISTORY_DEFENDED, SEVERITY_WARNING, false},
-    {HISTORY_YIELDED, SEVERITY_CRITICAL, false},    {HISTORY_CONFLICT_END, SEVERITY_WARNING, true},
-    {HISTORY_UNREACHED, SEVERITY_CRITICAL, false},  {HISTORY_REACHED, SEVERITY_CRITICAL, true},
-    {HISTORY_REFUSED, SEVERITY_WARNING, false},     {HISTORY_ACCEPTED, SEVERITY_WARNING, true},
-    {HISTORY_APPLY, SEVERITY_INFO, false},          {HISTORY_NODE_ADD, SEVERITY_INFO, false},
-    {HISTORY_NODE_REMOVE, SEVERITY_INFO, false},    {HISTORY_NODE_GONE, SEVERITY_INFO, false},
-    {HISTORY_RECOVER, SEVERITY_WARNING, false},     {HISTORY_CHECK_FAILS, SEVERITY_WARNING, false},
-    {HISTORY_CHECK_PASSES, SEVERITY_WARNING, true}, {HISTORY_MAINTENANCE, SEVERITY_INFO, false},
-    {HISTORY_MAINTENANCE_FAILED, SEVERITY_WARNING, false},
-    {HISTORY_MAINTENANCE_ABORT, SEVERITY_INFO, false}, {HISTORY_MAINTENANCE_END, SEVERITY_INFO, false},
-    {HISTORY_NOTIFY_TEST, SEVERITY_INFO, false},    {HISTORY_NOTIFY_LOST, SEVERITY_WARNING, false},
-    {HISTORY_OUTAGE, SEVERITY_CRITICAL, false},
-};
-
-static uint64_t oldest(const struct table *table)
-{
-    return table->n_history > HISTORY_MAX ? table->n_history - HISTORY_MAX : 0;
-}
-
-static const struct history *entry_at(const struct table *table, uint64_t number)
-{
-    return &table->history[number % HISTORY_MAX];
-}
-
 /* The last of these kinds that is about the node, before `number`; NULL: none that is known. */
 static const struct history *before(const struct table *table, uint64_t number, int node, uint64_t kinds, uint64_t *ret_number)
 {
-    uint64_t end = number > LOOK_BACK ? number - LOOK_BACK : 0;
-
-    while (number > oldest(table) && number > end) {
-        const struct history *entry = entry_at(table, --number);
-        if (entry->to == node && (kinds >> entry->kind & 1) != 0) {
-            *ret_number = number;
+    FOR_ENTRIES_BEFORE(entry, table, number, API_LOOK_BACK) {
+        if (entry->to == node && has_bit(kinds, (int)entry->kind)) {
+            *ret_number = entry_number;
             return entry;
         }
     }
@@ -74,7 +32,7 @@ static void judge_node(const struct table *table, struct notice_event *event)
 
     if (event->entry->kind == HISTORY_ADMIT &&
         (before(table, event->number, node, KIND(HISTORY_FENCE) | KIND(HISTORY_NODE_ADD), &fence) == NULL ||
-         entry_at(table, fence)->kind != HISTORY_FENCE)) {
+         history_entry(table, fence)->kind != HISTORY_FENCE)) {
         event->severity = SEVERITY_INFO; /* a new one */
         event->over = false;
     } else if (was_leaving(table, fence, node)) {
@@ -84,16 +42,13 @@ static void judge_node(const struct table *table, struct notice_event *event)
 
 bool notice_judge(const struct table *table, uint64_t number, struct notice_event *ret)
 {
-    const struct history *entry = entry_at(table, number);
-    size_t i = 0;
+    const struct history *entry = history_entry(table, number);
+    const struct event_kind *kind = &EVENT_KINDS[entry->kind];
 
-    while (i < sizeof NEWS / sizeof NEWS[0] && NEWS[i].kind != entry->kind) {
-        i++;
-    }
-    if (i == sizeof NEWS / sizeof NEWS[0]) {
+    if ((kind->is & EVENT_NEWS) == 0) {
         return false;
     }
-    *ret = (struct notice_event){.number = number, .entry = entry, .severity = NEWS[i].severity, .over = NEWS[i].over};
+    *ret = (struct notice_event){.number = number, .entry = entry, .severity = kind->severity, .over = (kind->is & EVENT_ENDS) != 0};
     if (entry->kind == HISTORY_FENCE || entry->kind == HISTORY_ADMIT) {
         judge_node(table, ret);
     }
@@ -146,16 +101,10 @@ static const char *group_of(const struct table *table, int vip)
     return vip == SLOT_NONE || table->vips[vip].group == SLOT_NONE ? "" : table->groups[table->vips[vip].group].name;
 }
 
-static bool is_of_vip(enum history_kind kind)
-{
-    return (kind >= HISTORY_VIP_ADD && kind <= HISTORY_MOVE) || (kind >= HISTORY_TAKEN && kind <= HISTORY_CONFLICT_END) ||
-           kind == HISTORY_REFUSED || kind == HISTORY_ACCEPTED || kind == HISTORY_UNREACHED || kind == HISTORY_REACHED;
-}
-
 bool notice_wants(const struct table *table, const struct receiver *receiver, const struct notice_event *event)
 {
     const struct history *entry = event->entry;
-    bool of_vip = is_of_vip(entry->kind);
+    bool of_vip = (EVENT_KINDS[entry->kind].is & EVENT_OF_VIP) != 0;
 
     if (entry->kind == HISTORY_NOTIFY_TEST) {
         return strcmp(entry->subject, receiver->name) == 0;
@@ -220,8 +169,7 @@ void notice_due(const struct api_view *view, const struct receiver *receiver, ui
 
 bool notice_has_test(const struct table *table, const struct receiver *receiver, uint64_t from, uint64_t end)
 {
-    for (uint64_t number = from > oldest(table) ? from : oldest(table); number < end; number++) {
-        const struct history *entry = entry_at(table, number);
+    FOR_ENTRIES_BEFORE(entry, table, end, end > from ? end - from : 0) {
         if (entry->kind == HISTORY_NOTIFY_TEST && strcmp(entry->subject, receiver->name) == 0) {
             return true;
         }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "api/private.h"
 #include "base/utf8.h"
 
 #define LINE_MAX_COLUMNS 78 /* RFC 5322, 2.1.1; servers refuse a line above 998 bytes */
@@ -21,7 +22,7 @@ static const char *status_of(bool over)
 /* ------------------------------------------------------------------ mail */
 
 /* RFC 5322 wants English names, whatever the locale. */
-static void put_date(struct notice_text *to, int64_t ms)
+static void put_date(struct buffer *to, int64_t ms)
 {
     static const char DAYS[7][4] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
     static const char MONTHS[12][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
@@ -29,13 +30,13 @@ static void put_date(struct notice_text *to, int64_t ms)
     struct tm tm;
 
     if (gmtime_r(&seconds, &tm) != NULL) {
-        notice_put(to, "Date: %s, %d %s %d %02d:%02d:%02d +0000\r\n", DAYS[tm.tm_wday], tm.tm_mday, MONTHS[tm.tm_mon], tm.tm_year + 1900,
+        buffer_print(to, "Date: %s, %d %s %d %02d:%02d:%02d +0000\r\n", DAYS[tm.tm_wday], tm.tm_mday, MONTHS[tm.tm_mon], tm.tm_year + 1900,
                    tm.tm_hour, tm.tm_min, tm.tm_sec);
     }
 }
 
 /* RFC 2047: other characters than ASCII are encoded, in words that each have whole ones; so is what looks like such a word. */
-static void put_subject(struct notice_text *to, const char *title)
+static void put_subject(struct buffer *to, const char *title)
 {
     const char *at = title;
     size_t used = 0;
@@ -44,25 +45,25 @@ static void put_subject(struct notice_text *to, const char *title)
         at++;
     }
     if (*at == '\0') {
-        notice_put(to, "Subject: %s\r\n", title);
+        buffer_print(to, "Subject: %s\r\n", title);
         return;
     }
-    notice_put(to, "Subject: =?utf-8?Q?");
+    buffer_print(to, "Subject: =?utf-8?Q?");
     while (*title != '\0') {
         uint32_t code;
         size_t n = utf8_take(title, &code);
         bool plain = (code >= '0' && code <= '9') || (code >= 'A' && code <= 'Z') || (code >= 'a' && code <= 'z');
 
         if (used + (plain ? 1 : 3 * n) > ENCODED_MAX) {
-            notice_put(to, "?=\r\n =?utf-8?Q?");
+            buffer_print(to, "?=\r\n =?utf-8?Q?");
             used = 0;
         }
         used += plain ? 1 : 3 * n;
         for (; n > 0; n--, title++) {
-            notice_put(to, plain ? "%c" : "=%02X", (unsigned char)*title);
+            buffer_print(to, plain ? "%c" : "=%02X", (unsigned char)*title);
         }
     }
-    notice_put(to, "?=\r\n");
+    buffer_print(to, "?=\r\n");
 }
 
 /* So many of the line's bytes go on one of `columns` characters: up to its last blank, or what fits of a longer word. */
@@ -82,34 +83,34 @@ static size_t fold(const char *line, size_t len, size_t columns)
     return len;
 }
 
-static void put_line(struct notice_text *to, const char *line, size_t len)
+static void put_line(struct buffer *to, const char *line, size_t len)
 {
     size_t n = fold(line, len, LINE_MAX_COLUMNS);
 
-    notice_put(to, "%.*s\r\n", (int)n, line);
+    buffer_print(to, "%.*s\r\n", (int)n, line);
     while ((n += strspn(line + n, " ")) < len) {
         line += n;
         len -= n;
         n = fold(line, len, LINE_MAX_COLUMNS - strlen(FOLDED));
-        notice_put(to, FOLDED "%.*s\r\n", (int)n, line);
+        buffer_print(to, FOLDED "%.*s\r\n", (int)n, line);
     }
 }
 
-void notice_mail(const struct notice *notice, struct notice_text *to)
+void notice_mail(const struct notice *notice, struct buffer *to)
 {
     const char *at = notice->receiver->target;
 
-    notice_put(to, "To: ");
+    buffer_print(to, "To: ");
     while (*at != '\0') {
         size_t n = strcspn(at, ",");
-        notice_put(to, "%s<%.*s>", at == notice->receiver->target ? "" : ",\r\n ", (int)n, at);
+        buffer_print(to, "%s<%.*s>", at == notice->receiver->target ? "" : ",\r\n ", (int)n, at);
         at += n + (at[n] == ',');
     }
-    notice_put(to, "\r\n");
+    buffer_print(to, "\r\n");
     put_subject(to, notice->title);
     put_date(to, notice->view->wall_ms);
-    notice_put(to, "Message-ID: <%s@vipd.invalid>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n", notice->id);
-    notice_put(to, "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n%s\r\n",
+    buffer_print(to, "Message-ID: <%s@vipd.invalid>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n", notice->id);
+    buffer_print(to, "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n%s\r\n",
                notice->severity == SEVERITY_CRITICAL && !notice->over ? "Importance: high\r\n" : "");
     for (const char *line = notice->text.bytes; *line != '\0';) {
         size_t n = strcspn(line, "\n");
@@ -120,121 +121,42 @@ void notice_mail(const struct notice *notice, struct notice_text *to)
 
 /* ------------------------------------------------------------------ JSON */
 
-static void put_escaped(struct notice_text *to, const char *text)
-{
-    while (*text != '\0') {
-        uint32_t code;
-        size_t n = utf8_take(text, &code);
-
-        if (code == '"' || code == '\\') {
-            notice_put(to, "\\%c", (char)code);
-        } else if (code == '\n') {
-            notice_put(to, "\\n");
-        } else if (utf8_is_control(code) || code == UTF8_INVALID) {
-            notice_put(to, "?");
-        } else if (code == '<' || code == '>' || code == '&') { /* Slack takes them for links */
-            notice_put(to, "'");
-        } else {
-            notice_put(to, "%.*s", (int)n, text);
-        }
-        text += n;
-    }
-}
-
-static void put_pair(struct notice_text *to, const char *key, const char *text)
-{
-    notice_put(to, "\"%s\": \"", key);
-    put_escaped(to, text);
-    notice_put(to, "\"");
-}
-
-static void put_stamp(struct notice_text *to, const char *key, int64_t ms)
+static const char *stamp_of(const struct api_call *call, int64_t ms)
 {
     time_t seconds = (time_t)(ms / 1000);
     struct tm tm;
-    char buf[32];
+    char text[32] = "";
 
-    if (gmtime_r(&seconds, &tm) != NULL && strftime(buf, sizeof buf, "%FT%T", &tm) > 0) {
-        notice_put(to, "\"%s\": \"%s.%03dZ\"", key, buf, (int)(ms % 1000));
+    if (gmtime_r(&seconds, &tm) != NULL) {
+        strftime(text, sizeof text, "%FT%T", &tm);
     }
+    return api_phrase(call, "%s.%03dZ", text, (int)(ms % 1000));
 }
 
 /* What an event and its end have in common, so that the end finds its beginning. */
-static void put_labels(const struct notice *notice, const struct notice_item *item, struct notice_text *to)
+static struct value *labels_of(const struct api_call *call, const struct notice_item *item)
 {
     const struct history *entry = item->entry;
-    const char *node = table_name_at(notice->view->table, entry->kind == HISTORY_MOVE ? entry->from : entry->to, entry->index);
-    const char *name = "VipdEvent", *subject = "subject";
+    const struct event_kind *kind = &EVENT_KINDS[entry->kind];
+    bool is_move = entry->kind == HISTORY_MOVE, is_conflict = entry->kind >= HISTORY_TAKEN && entry->kind <= HISTORY_CONFLICT_END;
+    const char *label = kind->alert == NULL ? "subject" : item->n == 1 ? kind->label : NULL;
+    struct value *labels = api_row(call, "alertname %s, cluster %s, node %s?", kind->alert != NULL ? kind->alert : "VipdEvent", call->table->cluster,
+                                   table_name_at(call->table, is_move ? entry->from : entry->to, entry->index));
 
-    if (entry->kind == HISTORY_FENCE || entry->kind == HISTORY_ADMIT) {
-        name = "VipdNodeDown";
-        subject = NULL;
-    } else if (entry->kind == HISTORY_MOVE) {
-        name = "VipdMoved";
-        subject = item->n == 1 ? "vip" : NULL;
-    } else if (entry->kind == HISTORY_CHECK_FAILS || entry->kind == HISTORY_CHECK_PASSES) {
-        name = "VipdCheckFails";
-        subject = "check";
-    } else if (entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REACHED) {
-        name = "VipdVipUnreached";
-        subject = "vip";
-    } else if (entry->kind == HISTORY_REFUSED || entry->kind == HISTORY_ACCEPTED) {
-        name = "VipdAddressRefused";
-        subject = "vip";
-    } else if (entry->kind >= HISTORY_TAKEN && entry->kind <= HISTORY_CONFLICT_END) {
-        name = "VipdAddressConflict";
-        subject = "vip";
-    } else if (entry->kind == HISTORY_OUTAGE) {
-        name = "VipdOutage";
-        subject = NULL;
-    } else if (entry->kind == HISTORY_NOTIFY_TEST) {
-        name = "VipdTest";
+    if (label != NULL) {
+        value_put_string(call->arena, labels, label, entry->subject);
     }
-    notice_put(to, "\"labels\": {\"alertname\": \"%s\", ", name);
-    put_pair(to, "cluster", notice->view->table->cluster);
-    if (node != NULL) {
-        notice_put(to, ", ");
-        put_pair(to, "node", node);
-    }
-    if (subject != NULL) {
-        notice_put(to, ", ");
-        put_pair(to, subject, entry->subject);
-    }
-    if (entry->kind == HISTORY_MOVE && entry->to >= 0) { /* alerts with the same labels would be one */
-        notice_put(to, ", ");
-        put_pair(to, "to", table_name_at(notice->view->table, entry->to, entry->index) != NULL ? table_name_at(notice->view->table, entry->to, entry->index) : "?");
-    }
-    /* a conflict is told once as critical, once not, and ends once */
-    notice_put(to, ", \"severity\": \"%s\"}", severity_text(strcmp(name, "VipdAddressConflict") == 0 ? SEVERITY_CRITICAL : item->severity));
+    /* Alerts with the same labels would be one. A conflict is told once as critical, once not, and ends once. */
+    return api_fill(call, labels, "to %s?, severity %s", is_move && entry->to >= 0 ? api_node_then(call->table, entry->to, entry->index) : NULL,
+                    severity_text(is_conflict ? SEVERITY_CRITICAL : item->severity));
 }
 
 /* What has no end of its own is over after an hour; the rest after a day, should its end never be told. An end has the time of its event:
- * Alertmanager ignores one that by its own clock is yet to come: it gets an earlier one (`apart_ms`). */
-static void put_times(const struct notice *notice, int64_t at_ms, bool over, bool ends, int64_t apart_ms, struct notice_text *to)
+ * Alertmanager ignores one that by its own clock is yet to come, so `at_ms` of an end may be earlier. */
+static struct value *alert_of(const struct api_call *call, struct value *labels, struct value *annotations, int64_t at_ms, bool over, bool lasts)
 {
-    at_ms -= over ? apart_ms : 0;
-    put_stamp(to, "startsAt", at_ms);
-    notice_put(to, ", ");
-    put_stamp(to, "endsAt", over ? at_ms : notice->view->wall_ms + (ends ? 24 : 1) * HOUR_MS);
-}
-
-static bool has_end(enum history_kind kind)
-{
-    return kind == HISTORY_FENCE || kind == HISTORY_CHECK_FAILS || kind == HISTORY_REFUSED || kind == HISTORY_UNREACHED || (kind >= HISTORY_TAKEN && kind < HISTORY_CONFLICT_END);
-}
-
-static void put_unheld(const struct notice *notice, int64_t apart_ms, struct notice_text *to)
-{
-    bool over = notice->unheld == 0;
-
-    notice_put(to, "{\"status\": \"%s\", \"labels\": {\"alertname\": \"VipdVipDown\", ", status_of(over));
-    put_pair(to, "cluster", notice->view->table->cluster);
-    notice_put(to, ", \"severity\": \"critical\"}, \"annotations\": {\"summary\": \"%u VIP%s held by nobody\", ", notice->unheld,
-               notice->unheld == 1 ? " is" : "s are");
-    put_pair(to, "description", notice->text.bytes);
-    notice_put(to, "}, ");
-    put_times(notice, notice->view->wall_ms, over, true, apart_ms, to);
-    notice_put(to, ", \"generatorURL\": \"\"}");
+    return api_row(call, "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s", status_of(over), labels, annotations,
+                   stamp_of(call, at_ms), stamp_of(call, over ? at_ms : call->view->wall_ms + (lasts ? 24 : 1) * HOUR_MS), "");
 }
 
 /* An end that comes later in the same message, and has the same labels. */
@@ -242,7 +164,7 @@ static bool has_ended(const struct notice *notice, unsigned i)
 {
     const struct notice_item *item = &notice->items[i];
 
-    for (unsigned k = i + 1; k < notice->n_items && has_end(item->entry->kind); k++) {
+    for (unsigned k = i + 1; k < notice->n_items && (EVENT_KINDS[item->entry->kind].is & EVENT_LASTS) != 0; k++) {
         const struct history *other = notice->items[k].entry;
         if (notice->items[k].over && other->to == item->entry->to && strcmp(other->subject, item->entry->subject) == 0) {
             return true;
@@ -251,61 +173,57 @@ static bool has_ended(const struct notice *notice, unsigned i)
     return false;
 }
 
-static void put_alerts(const struct notice *notice, int64_t apart_ms, struct notice_text *to)
+/* Ends are `apart_ms` earlier than they were. */
+static struct value *alerts_of(const struct api_call *call, const struct notice *notice, int64_t apart_ms)
 {
-    bool unheld = notice->unheld > 0 || notice->receiver->unheld > 0 || notice->n_items == 0;
+    struct value *alerts = api_list(call);
+    bool all_held = notice->unheld == 0;
 
-    notice_put(to, "[");
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
 
-        if (has_ended(notice, i)) {
-            continue;
+        if (!has_ended(notice, i)) {
+            api_push(call, alerts, alert_of(call, labels_of(call, item), api_row(call, "summary %s", item->text),
+                                            item->entry->at_ms - (item->over ? apart_ms : 0), item->over,
+                                            (EVENT_KINDS[item->entry->kind].is & EVENT_LASTS) != 0));
         }
-        notice_put(to, "%s{\"status\": \"%s\", ", to->bytes[to->used - 1] == '[' ? "" : ", ", status_of(item->over));
-        put_labels(notice, item, to);
-        notice_put(to, ", \"annotations\": {");
-        put_pair(to, "summary", item->text);
-        notice_put(to, "}, ");
-        put_times(notice, item->entry->at_ms, item->over, has_end(item->entry->kind), apart_ms, to);
-        notice_put(to, ", \"generatorURL\": \"\"}");
     }
-    if (unheld) {
-        notice_put(to, "%s", to->bytes[to->used - 1] == '[' ? "" : ", ");
-        put_unheld(notice, apart_ms, to);
+    if (!all_held || notice->receiver->unheld > 0 || notice->n_items == 0) {
+        api_push(call, alerts, alert_of(call, api_row(call, "alertname %s, cluster %s, severity %s", "VipdVipDown", call->table->cluster, "critical"),
+                                        api_row(call, "summary %p, description %s",
+                                                api_text(call, "%u VIP%s held by nobody", notice->unheld, notice->unheld == 1 ? " is" : "s are"),
+                                                notice->text.bytes),
+                                        call->view->wall_ms - (all_held ? apart_ms : 0), all_held, true));
     }
-    notice_put(to, "]");
+    return alerts;
 }
 
-void notice_alerts(const struct notice *notice, struct notice_text *to)
+/* From "version" on as Alertmanager tells its receivers. */
+static struct value *message_of(const struct api_call *call, const struct notice *notice)
 {
-    put_alerts(notice, CLOCKS_APART_MS, to);
+    const struct receiver *receiver = notice->receiver;
+
+    return api_row(call,
+                   "text %p, id %s, cluster %s, title %s, severity %s, first_event %ju, next_event %ju, vips %p, version %s, status %s, groupKey %s, "
+                   "receiver %s, truncatedAlerts %u, groupLabels %p, commonLabels %p, commonAnnotations %p, externalURL %s, alerts %p",
+                   api_text(call, "*%s*\n```\n%s```", notice->title, notice->text.bytes), notice->id, call->table->cluster, notice->title,
+                   severity_text(notice->severity), receiver->told, receiver->end,
+                   api_row(call, "held %u, moving %u, unheld %u, disabled %u", notice->held, notice->moving, notice->unheld, notice->disabled), "4",
+                   status_of(notice->over), notice->id, receiver->name, notice->n_more, api_map(call), api_row(call, "cluster %s", call->table->cluster),
+                   api_map(call), "", alerts_of(call, notice, 0));
 }
 
-void notice_json(const struct notice *notice, struct notice_text *to)
+void notice_json(const struct notice *notice, bool alerts, struct buffer *to)
 {
-    notice_put(to, "{\"text\": \"*");
-    put_escaped(to, notice->title);
-    notice_put(to, "*\\n```\\n");
-    put_escaped(to, notice->text.bytes);
-    notice_put(to, "```\", ");
-    put_pair(to, "id", notice->id);
-    notice_put(to, ", ");
-    put_pair(to, "cluster", notice->view->table->cluster);
-    notice_put(to, ", ");
-    put_pair(to, "title", notice->title);
-    notice_put(to, ", \"severity\": \"%s\", \"first_event\": %llu, \"next_event\": %llu", severity_text(notice->severity),
-               (unsigned long long)notice->receiver->told, (unsigned long long)notice->receiver->end);
-    notice_put(to, ", \"vips\": {\"held\": %u, \"moving\": %u, \"unheld\": %u, \"disabled\": %u}", notice->held, notice->moving,
-               notice->unheld, notice->disabled);
-    /* from here on as Alertmanager tells its receivers */
-    notice_put(to, ", \"version\": \"4\", \"status\": \"%s\", ", status_of(notice->over));
-    put_pair(to, "groupKey", notice->id);
-    notice_put(to, ", ");
-    put_pair(to, "receiver", notice->receiver->name);
-    notice_put(to, ", \"truncatedAlerts\": %u, \"groupLabels\": {}, \"commonLabels\": {", notice->n_more);
-    put_pair(to, "cluster", notice->view->table->cluster);
-    notice_put(to, "}, \"commonAnnotations\": {}, \"externalURL\": \"\", \"alerts\": ");
-    put_alerts(notice, 0, to);
-    notice_put(to, "}\n");
+    struct value_arena arena;
+    const struct api_call call = API_UNASKED(notice->view, &arena);
+    char *json = to->bytes + to->used;
+
+    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
+    value_json(alerts ? alerts_of(&call, notice, CLOCKS_APART_MS) : message_of(&call, notice), to);
+    buffer_put(to, "\n");
+    value_arena_close(&arena);
+    while ((json = strpbrk(json, "<>&")) != NULL) { /* Slack takes them for links */
+        *json = '\'';
+    }
 }

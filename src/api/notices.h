@@ -9,6 +9,7 @@
  * Files: notice_events.c severity and filters; notice.c what is told, as text; notice_write.c mail and JSON. */
 
 #include "api/api.h"
+#include "base/buffer.h"
 #include "table/history.h"
 
 /* How the leader gets on with one receiver. */
@@ -68,14 +69,6 @@ bool notice_has_test(const struct table *table, const struct receiver *receiver,
 #define NOTICE_TITLE_SIZE 256
 #define NOTICE_BYTES_MAX 65536
 
-/* A text that grows up to its size; what is beyond is left out. */
-struct notice_text
-{
-    char *bytes;
-    size_t size, used;
-};
-void notice_put(struct notice_text *text, const char *format, ...) PRINTF(2, 3);
-
 #define NOTICE_ITEMS_MAX 24
 /* One thing that a message tells: an event, or several VIPs that went the same way. */
 struct notice_item
@@ -101,20 +94,17 @@ struct notice
     uint32_t n_more;                /* events that are not among them */
     uint32_t held, moving, unheld, disabled; /* VIPs for the receiver, now */
     uint32_t missed;                /* VIPs of an outage that it tells, which is over */
-    struct notice_text text;        /* for a person */
+    struct buffer text;        /* for a person */
 };
 
-/* The message that is under way for the receiver, in memory that notice_free() frees; NULL: no memory. */
+/* The message that is under way for the receiver, in memory that the caller frees; NULL: no memory. */
 struct notice *notice_make(const struct api_view *view, const struct receiver *receiver);
-void notice_free(struct notice *notice);
 
 /* ------------------------------------------------------------------ notice_write.c */
 
 /* As it goes out. The mail has lines that end with CR LF; `from` is its sender. */
-void notice_mail(const struct notice *notice, struct notice_text *to);
-/* An object that Slack and Mattermost take, and whoever takes what Alertmanager sends. */
-void notice_json(const struct notice *notice, struct notice_text *to);
-/* The list that Alertmanager takes at /api/v2/alerts. */
-void notice_alerts(const struct notice *notice, struct notice_text *to);
+void notice_mail(const struct notice *notice, struct buffer *to);
+/* An object that Slack and Mattermost take, and whoever takes what Alertmanager sends; `alerts`: the list that Alertmanager takes at /api/v2/alerts. */
+void notice_json(const struct notice *notice, bool alerts, struct buffer *to);
 
 #endif

@@ -69,7 +69,7 @@ static const struct api_operation operations[] = {
     { "notify.del", API_CHANGE, .translate = api_object_del },
     { "notify.test", API_CHANGE, .translate = api_notify_test },
     { "maintenance.plan", API_READ, .answer = api_maintenance_plan },
-    { "maintenance.show", API_READ, .answer = api_maintenance_show },
+    { "maintenance.show", API_READ, .answer = api_maintenance_row },
     { "maintenance.begin", API_CHANGE, .translate = api_maintenance_begin },
     { "maintenance.claim", API_CHANGE, .translate = api_maintenance_change },
     { "maintenance.beat", API_CHANGE, .translate = api_maintenance_change },
@@ -88,7 +88,7 @@ static const struct api_operation operations[] = {
 
 const struct api_operation *api_operation(const char *op)
 {
-    for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++) {
+    for (size_t i = 0; i < LENGTH(operations); i++) {
         if (strcmp(operations[i].op, op) == 0) {
             return &operations[i];
         }

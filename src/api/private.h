@@ -9,7 +9,19 @@
 #include <strings.h>
 
 #include "api/api.h"
+#include "api/notices.h"
 #include "api/service.h"
+#include "base/buffer.h"
+#include "base/loop.h"
+#include "table/history.h"
+
+/* What was found so far, by whether it is well and by its place in the order of finding.c. */
+#define FINDING_KINDS_N 21
+struct findings
+{
+    const struct receiver *receiver; /* only what that wants to hear of; NULL: all */
+    struct value *lists[2][FINDING_KINDS_N];
+};
 
 /* A request being answered. */
 struct api_call
@@ -18,14 +30,20 @@ struct api_call
     const struct control_request *request;
     struct value_arena *arena;
     struct control_reply *reply;
-    const struct table *table; /* the view's */
-    bool changed; /* the answer follows a change */
+    /* The view's */
+    const struct table *table;
+    const struct core *core;
+    const struct api_daemon *daemon;
+    struct api_scratch *scratch;
+    time_ns now;
+    bool changed;           /* the answer follows a change */
+    struct findings *found; /* while problems are looked for */
 };
 
 static inline struct api_call api_begin(const struct api_view *view, const struct control_request *request, struct value_arena *arena,
                                         struct control_reply *reply)
 {
-    return (struct api_call){ view, request, arena, reply, view->table, false };
+    return (struct api_call){ view, request, arena, reply, view->table, view->core, view->daemon, view->scratch, view->now, false, NULL };
 }
 
 /* As the core has them now. */
@@ -48,6 +66,9 @@ static inline uint64_t api_usable(const struct api_view *view)
 {
     return core_usable(view->core, view->now);
 }
+
+/* What the daemon looks at by itself: nobody has asked, and nothing is refused. */
+#define API_UNASKED(view, arena) api_begin(view, &(struct control_request){ .op = "" }, arena, &(struct control_reply){ .code = CONTROL_DONE })
 
 /* Values for the answer (wire/value.h). */
 #define api_map(call) value_map((call)->arena)
@@ -78,8 +99,6 @@ const struct value *api_arg(const struct api_call *call, const char *key);
 /* A text argument, or NULL when missing or of another type. */
 const char *api_arg_text(const struct api_call *call, const char *key);
 
-/* Whether something new can have that name; false after the refusal: "none" means that there is nothing. */
-bool api_is_free_word(const struct api_call *call, const char *name);
 /* argument.c: the name that something new gets, "a service"; false after the refusal. */
 bool api_new_name(const struct api_call *call, const char *name, const char *what, char ret[NAME_SIZE]);
 
@@ -134,14 +153,34 @@ enum reached api_reached(const struct api_call *call, int vip, enum vip_state st
 /* Nodes that do not reach a VIP that is held and that others reach; 0: none. */
 uint64_t api_reached_but_by(const struct api_call *call, int vip);
 void api_put_reached(const struct api_call *call, struct value *row, enum reached reached);
-api_puts api_find_reached; /* problems */
-struct value *api_dead_link(const struct api_call *call, int node, const struct link *link); /* nobody answers its node there, and since when */
+const char *api_dead_link(const struct api_call *call, int node, const struct link *link); /* nobody answers its node there, and since when */
 api_rows api_explain_reached; /* a sentence */
 const char *api_node_state_text(enum node_state state);
 /* event.c. The sentence, without its end, for an event; `was`: the text that its entry has besides, or "". planned: a node that went did so by itself. */
 #define API_EVENT_SIZE 512
 #define API_WHY_SIZE 160
 void api_say_event(const struct table *table, const struct history *event, const char *was, bool planned, char ret[API_EVENT_SIZE]);
+/* What there is to know of each kind of event. */
+struct event_kind
+{
+    const char *sentence; /* $ stands for the subject, @ for the node, # for the other host, ^ for the entry's other text; NULL: it has a function */
+    enum
+    {
+        EVENT_NEWS = 1,   /* notifications tell it; not the leader's own steps, nor what another kind says as well */
+        EVENT_OF_VIP = 2, /* its subject is one */
+        EVENT_ON_NODE = 4,
+        EVENT_LASTS = 8,  /* until another one ends it ... */
+        EVENT_ENDS = 16,  /* ... which has this */
+    } is;
+    enum severity severity;
+    const char *alert, *label; /* for Alertmanager: the alert's name (NULL: VipdEvent) and the label of the subject, if it is not the node */
+};
+extern const struct event_kind EVENT_KINDS[HISTORY_KINDS_N];
+/* The name that the node had in the entry `index`, for a sentence. */
+const char *api_node_then(const struct table *table, int node, uint64_t index);
+/* "enabled, prefer": what an event of `vip set` has changed. */
+void api_say_changed(const struct history *entry, const char *between, struct buffer *to);
+#define API_LOOK_BACK 4096 /* entries of the history in which a beginning or a cause is looked for */
 /* Why the VIP left the node `from` in the entry `index`: a clause that names the node or the check. */
 const char *api_because(const struct table *table, enum reason reason, int from, const char *vip, uint64_t index, char buf[API_WHY_SIZE]);
 
@@ -198,9 +237,8 @@ api_translate api_vip_add, api_vip_set, api_vip_del, api_vip_move, api_vip_able,
 api_translate api_mark;
 #endif
 
-/* api_document.c: the change "apply", and "rollback"; whether it changes nothing; what its answer has. */
+/* api_document.c: the change "apply", and "rollback"; what its answer has. */
 api_translate api_apply;
-bool api_apply_is_so(const struct command *command);
 void api_applied(const struct api_call *call, const struct outcome *outcome, struct value *result);
 /* document_changes.c: moves what the note has of what changed into the result; it is there once. */
 api_puts api_put_noted;
@@ -208,6 +246,8 @@ api_puts api_put_noted;
 void api_restore_note(const struct api_call *call);
 /* document_text.c: where the document of a request comes from, for people. */
 void api_document_source(const struct control_request *request, char ret[API_SOURCE_SIZE]);
+/* The table as a document, whose bytes the caller frees; NULL: no memory. */
+struct buffer api_write_document(const struct table *table, bool hides);
 /* document_changes.c: what the judged document changes, into the result. */
 void api_document_changes(const struct api_call *call, const struct cluster_document *document, struct value *result);
 
@@ -256,7 +296,7 @@ bool api_service_early(const struct api_call *call, int slot, const struct backe
 /* What becomes of connections: when these VIPs move, and `failed` nodes are gone; when the table is another one. Rows of services that it
  * touches: name, connections, ended, moved_percent (of new ones, to other backends), text. */
 struct value *api_services_moved(const struct api_call *call, const struct move *moves, uint32_t n, const uint64_t *nowhere, uint64_t failed);
-struct value *api_services_after(const struct api_view *view, const struct table *after, struct value_arena *arena);
+struct value *api_services_after(const struct api_call *call, const struct table *after);
 /* Of a backend that passes its check and does not answer clients: a sentence; else NULL. */
 const char *api_backend_unanswered(const struct api_call *call, int slot, int i);
 /* Its connections through all owners of the VIPs; what the first owner finds of it. */
@@ -267,7 +307,6 @@ struct api_load
 struct api_load api_backend_load(const struct api_call *call, int slot, int i);
 enum api_verdict api_backend_verdict(const struct api_call *call, int slot, int i);
 api_puts api_put_services; /* service_status.c: `services` of `status`, if there are any */
-api_puts api_warn_of_services;
 bool api_service_settled(const struct api_view *view, const struct value *args, char *why, size_t size);
 /* A sentence for each backend whose address seems to have a port in it, of the services that were changed in the entry `since` or later. */
 void api_warn_of_hidden_ports(const struct table *table, struct value_arena *arena, uint64_t since, struct value *warnings);
@@ -284,13 +323,13 @@ void api_put_test(const struct api_call *call, const struct outcome *outcome, st
  * way any more. */
 api_answer api_maintenance_row, api_maintenance_line;
 bool api_maintenance_settled(const struct api_view *view, char *why, size_t size);
-api_answer api_maintenance_plan, api_maintenance_show;
+api_answer api_maintenance_plan;
 api_translate api_maintenance_begin, api_maintenance_change;
 /* A move as a row; `table` says who owns the VIP before it. */
 struct value *api_move_row(const struct api_call *call, const struct table *table, const struct move *move);
 /* api_hook.c: what became of a VIP's hooks here; what `doctor` says of hooks (it adds rows with `find`). */
 api_answer api_hook_own;
-/* own.c: something that was looked at. What it is about, since when, what follows from it (a clause), and a line to copy; NULL and 0: not told. */
+/* finding.c: something that was looked at. What it is about, since when, what follows from it (a clause), and a line to copy; NULL and 0: not told. */
 struct finding
 {
     const char *check; /* of what kind */
@@ -300,8 +339,18 @@ struct finding
     const char *effect, *command;
     const char *advice; /* what to do where that is no command; NULL: the command */
 };
-/* Adds it as a row of a list; `text` is a sentence without its end that begins with what it is about. */
-struct value *api_find(const struct api_call *call, struct value *rows, const struct finding *finding, struct value *text);
+/* Adds it to call->found; `text` is a sentence without its end that begins with what it is about. */
+void api_add_finding(const struct api_call *call, const char *text, const struct finding *finding);
+#define api_find(call, text, ...) api_add_finding(call, text, &(struct finding){ __VA_ARGS__ })
+/* The same of what there is no more to say of. */
+#define api_wrong(call, kind, todo, ...) api_find(call, api_phrase(call, __VA_ARGS__), kind, .advice = (todo))
+#define api_well(call, kind, ...) api_find(call, api_phrase(call, __VA_ARGS__), kind, .ok = true)
+/* The row of the first problem of that kind, or NULL. */
+struct value *api_found(const struct api_call *call, const char *check);
+/* Of each kind of which nothing was found, that it is well. */
+void api_find_the_rest_well(const struct api_call *call);
+/* Moves the problems, or what is well, to the end of `rows`. */
+void api_take_findings(const struct api_call *call, bool ok, struct value *rows);
 const char *api_names(const struct api_call *call, uint64_t nodes, unsigned max); /* "a, b and 3 more" */
 const char *api_since(const struct api_call *call, int64_t since_ms);            /* " since 08:04:50", or "" */
 /* What the node says of itself, or NULL: as api_own_report(). */
@@ -310,25 +359,26 @@ const struct value *api_report_of(const struct api_call *call, int node);
 /* doctor.c: all problems, causes first: rows of check, text, since_ms?, node?, vip?, effect?, command?, advice. */
 struct value *api_problems(const struct api_call *call, const struct receiver *receiver); /* for it, where it is not NULL */
 
-typedef void api_finder(const struct api_call *call, struct value *rows, const char *check, bool ok, struct value *text,
-                        const char *advice);
-typedef void api_examines(const struct api_call *call, struct value *rows, api_finder *find);
-api_examines api_hook_doctor, api_notify_doctor; /* receiver.c */
+typedef void api_examines(const struct api_call *call);
+api_examines api_hook_doctor, api_notify_doctor, api_find_reached, api_find_services;
 
 /* What a client is to wait for after a change ({vips, to, node, until}), or NULL. */
 struct value *api_wait_for(struct value_arena *arena, const struct control_request *request);
 
-/* What to do about a refusal, with the names that it is about. */
-#define api_hint(call, ...) value_as_string(value_format((call)->arena, __VA_ARGS__), NULL)
+/* A text that lives as long as the answer; "" when the arena is full. */
+#define api_phrase(call, ...) value_as_string(api_text(call, __VA_ARGS__), "")
 
-/* Refuse within a call. api_no() returns SLOT_NONE, api_deny() false. */
+/* Refuse within a call. api_no() returns SLOT_NONE, api_deny() false, api_none() NULL. */
 int api_no(const struct api_call *call, enum control_code code, const char *hint, const char *format, ...) PRINTF(4, 5);
 #define api_deny(...) (api_no(__VA_ARGS__), false)
+#define api_none(...) (api_no(__VA_ARGS__), NULL)
+/* False after the refusal: the cluster's format is not yet the one that `what` came with. */
+bool api_has_format(const struct api_call *call, uint32_t since, const char *what);
 
 /* timing.c: what `settings` says of it. */
 api_puts api_put_timing;
 /* That the timing is slower because of the node, or NULL. */
-api_rows api_timing_of_node;
+const char *api_timing_of_node(const struct api_call *call, int node);
 api_examines api_timing_doctor;
 
 #endif

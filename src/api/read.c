@@ -6,15 +6,6 @@
 
 /* ------------------------------------------------------------------------------------------------------------ lists */
 
-/* What is to be put into the arguments to get the rows that follow these. */
-static void put_next(const struct api_call *call, struct value *result, const char *key, uint64_t at)
-{
-    struct value *next = api_map(call);
-
-    value_put_uint(call->arena, next, key, at);
-    api_fill(call, result, "next %p", next);
-}
-
 /* What a list of VIPs is limited to. */
 struct vip_filter
 {
@@ -57,7 +48,7 @@ static bool vip_passes(const struct api_call *call, int slot, const struct vip_f
     const struct vip *vip = &call->table->vips[slot];
     char why[192];
 
-    if (!vip_is_there(vip) || !(vip->owner == SLOT_NONE ? filter->nobody : (filter->nodes >> vip->owner & 1) != 0)) {
+    if (!vip_is_there(vip) || !(vip->owner == SLOT_NONE ? filter->nobody : has_bit(filter->nodes, vip->owner))) {
         return false;
     }
     if (filter->group != NULL && strcmp(vip->group == SLOT_NONE ? "" : call->table->groups[vip->group].name, filter->group) != 0) {
@@ -86,7 +77,7 @@ struct value *api_vip_list(const struct api_call *call)
     }
     api_fill(call, result, "rows %p", rows);
     if (slot < call->table->vips_end) {
-        put_next(call, result, "after", (uint64_t)slot - 1);
+        api_fill(call, result, "next %p", api_row(call, "after %u", slot - 1));
     }
     return result;
 }
@@ -97,26 +88,20 @@ struct value *api_vip_show(const struct api_call *call)
 {
     int slot = api_find_vip(call, api_arg_text(call, "name"));
 
-    if (slot == SLOT_NONE) {
-        return NULL;
-    }
-    struct value *row = api_vip_row(call, slot);
-    api_fill(call, row, "history %p", api_history_of(call, call->table->vips[slot].name, SHOWN_HISTORY));
-    return row;
+    return slot == SLOT_NONE ? NULL : api_fill(call, api_vip_row(call, slot), "history %p", api_history_of(call, call->table->vips[slot].name, SHOWN_HISTORY));
 }
 
 static struct value *links_of(const struct api_call *call, const struct node *node)
 {
     struct value *links = api_list(call);
-    char text[PREFIX_TEXT_MAX];
 
     for (unsigned i = 0; i < node->n_links; i++) {
         struct value *prefixes = api_list(call), *gateways = api_list(call);
         for (unsigned k = 0; k < node->links[i].n_prefixes; k++) {
-            api_say(call, prefixes, "%s", prefix_format(&node->links[i].prefixes[k], text));
+            api_say(call, prefixes, "%s", PREFIX_TEXT(&node->links[i].prefixes[k]));
         }
         for (unsigned k = 0; k < node->links[i].n_hops; k++) {
-            api_say(call, gateways, "%s", addr_format(&node->links[i].hops[k], text));
+            api_say(call, gateways, "%s", ADDR_TEXT(&node->links[i].hops[k]));
         }
         api_push(call, links,
                  api_row(call, "name %s, up %d, ipv6 %d, alone_since_ms %jd?, addresses %p, gateways %p", node->links[i].name,
@@ -141,8 +126,5 @@ struct value *api_node_show(const struct api_call *call)
 
 struct value *api_node_list(const struct api_call *call)
 {
-    struct value *result = api_map(call);
-
-    api_fill(call, result, "rows %p", api_node_rows(call));
-    return result;
+    return api_row(call, "rows %p", api_node_rows(call));
 }

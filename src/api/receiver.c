@@ -68,7 +68,6 @@ bool api_settle_receiver(const struct api_call *call, struct command *command)
 {
     const struct receiver *receiver = &command->notify.spec;
     const char *wrong = receiver_wrong(receiver);
-    char why[192];
 
     for (int key = RECEIVER_KEY_VIPS; key < RECEIVER_KEYS_N && !call->request->force; key++) {
         if (value_get(api_arg(call, "set"), RECEIVER_ATTRIBUTES[key].name) != NULL &&
@@ -79,9 +78,7 @@ bool api_settle_receiver(const struct api_call *call, struct command *command)
     if (wrong != NULL) {
         return api_deny(call, CONTROL_USAGE, "vipctl notify add --help has examples", "notification %s %s", receiver->name, wrong);
     }
-    return !format_refuses(call->table, COMMAND_NOTIFY_SET, why) ||
-           api_deny(call, CONTROL_FAILED, "vipctl version tells which node runs which version", "notifications: %s",
-                    why[0] != '\0' ? why : "the cluster is about to go over to a format that has them: try again");
+    return api_has_format(call, 2, "notifications");
 }
 
 bool api_notify_test(const struct api_call *call, struct command *command)
@@ -106,14 +103,12 @@ bool api_notify_is_so(const struct table *table, const struct command *command)
 
 void api_put_test(const struct api_call *call, const struct outcome *outcome, struct value *result)
 {
-    for (uint64_t i = call->table->n_history; i > 0 && i + HISTORY_MAX > call->table->n_history && outcome->index != 0; i--) {
-        const struct history *entry = &call->table->history[(i - 1) % HISTORY_MAX];
-        if (entry->index == outcome->index && entry->kind == HISTORY_NOTIFY_TEST) {
-            api_fill(call, result, "event %ju", i - 1);
-            return;
-        }
+    FOR_ENTRIES_BEFORE(entry, call->table, call->table->n_history, outcome->index != 0 ? HISTORY_MAX : 0) {
         if (entry->index < outcome->index) {
             return;
+        }
+        if (entry->index == outcome->index && entry->kind == HISTORY_NOTIFY_TEST) {
+            api_fill(call, result, "event %ju", entry_number);
         }
     }
 }
@@ -122,38 +117,28 @@ void api_put_test(const struct api_call *call, const struct outcome *outcome, st
 
 #define LATELY_MS 86400000 /* for so long a loss is told */
 
-static const char *trouble(const struct api_call *call, int slot)
+void api_notify_doctor(const struct api_call *call)
 {
-    const struct receiver *receiver = &call->table->receivers[slot];
-    struct api_notice_state state;
+    unsigned n = 0, well = 0;
 
-    if (state_of(call->view, slot, &state) && state.tries > 0) {
-        return value_as_string(api_text(call, "notification %s cannot be delivered (tries: %u): %s", receiver->name, state.tries,
-                                        state.why),
-                               "");
-    }
-    if (receiver->lost > 0 && call->view->wall_ms - receiver->lost_ms < LATELY_MS) {
-        return value_as_string(api_text(call, "a message of notification %s was lost: %s", receiver->name, receiver->why), "");
-    }
-    return NULL;
-}
+    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
+        const struct receiver *receiver = &call->table->receivers[slot];
+        struct api_notice_state state;
 
-void api_notify_doctor(const struct api_call *call, struct value *rows, api_finder *finder)
-{
-    unsigned n = 0, bad = 0;
-
-    for (int i = 0; i < RECEIVERS_MAX; i++) {
-        const char *why = call->table->receivers[i].name[0] != '\0' ? trouble(call, i) : NULL;
-
-        n += call->table->receivers[i].name[0] != '\0';
-        if (why != NULL) {
-            bad++;
-            finder(call, rows, "notifications", false, value_string(call->arena, why),
-                   api_hint(call, "vipctl notify test %s tries it at once", call->table->receivers[i].name));
+        if (receiver->name[0] == '\0') {
+            continue;
         }
+        const char *advice = api_phrase(call, "vipctl notify test %s tries it at once", receiver->name);
+        if (state_of(call->view, slot, &state) && state.tries > 0) {
+            api_wrong(call, "notifications", advice, "notification %s cannot be delivered (tries: %u): %s", receiver->name, state.tries, state.why);
+        } else if (receiver->lost > 0 && call->view->wall_ms - receiver->lost_ms < LATELY_MS) {
+            api_wrong(call, "notifications", advice, "a message of notification %s was lost: %s", receiver->name, receiver->why);
+        } else {
+            well++;
+        }
+        n++;
     }
-    if (n > 0 && bad == 0) {
-        finder(call, rows, "notifications", true,
-               api_text(call, "%u notification%s, none lost a message in the last day", n, n == 1 ? "" : "s"), NULL);
+    if (n > 0 && well == n) {
+        api_well(call, "notifications", "%u notification%s, none lost a message in the last day", n, plural(n));
     }
 }

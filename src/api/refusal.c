@@ -1,6 +1,7 @@
 /* Refusals that many operations have in common. */
 
 #include "api/private.h"
+#include "table/upgrade.h"
 
 #include <stdarg.h>
 
@@ -58,4 +59,12 @@ void api_unknown(struct control_reply *ret)
         .retry = true,
         .unknown = true,
     };
+}
+
+bool api_has_format(const struct api_call *call, uint32_t since, const char *what)
+{
+    char why[192];
+
+    return !format_lacks(call->table, since, why) || api_deny(call, CONTROL_FAILED, "vipctl version tells which node runs which version", "%s: %s", what,
+                                                              why[0] != '\0' ? why : "the cluster is about to go over to the format for that: try again");
 }

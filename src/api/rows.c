@@ -7,45 +7,25 @@
 
 const char *api_vip_state_text(enum vip_state state)
 {
-    switch (state) {
-    case VIP_HELD:
-        return "held";
-    case VIP_MOVING:
-        return "moving";
-    case VIP_UNHELD:
-        return "unheld";
-    case VIP_DISABLED:
-        return "disabled";
-    case VIP_ATTACHING:
-        return "attaching";
-    case VIP_UNKNOWN:
-        break;
-    }
-    return "unknown";
+    static const char *const TEXTS[VIP_STATES_N] = { [VIP_HELD] = "held",         [VIP_MOVING] = "moving",   [VIP_UNHELD] = "unheld",
+                                                     [VIP_DISABLED] = "disabled", [VIP_UNKNOWN] = "unknown", [VIP_ATTACHING] = "attaching" };
+
+    return TEXTS[state];
 }
 
 const char *api_node_state_text(enum node_state state)
 {
-    switch (state) {
-    case NODE_STATE_UP:
-        return "up";
-    case NODE_STATE_DRAINING:
-        return "draining";
-    case NODE_STATE_DRAINED:
-        return "drained";
-    case NODE_STATE_FENCED:
-        return "fenced";
-    case NODE_STATE_DOWN:
-        return "down";
-    }
-    return "unknown";
+    static const char *const TEXTS[] = { [NODE_STATE_UP] = "up",         [NODE_STATE_DRAINING] = "draining", [NODE_STATE_DRAINED] = "drained",
+                                         [NODE_STATE_FENCED] = "fenced", [NODE_STATE_DOWN] = "down" };
+
+    return TEXTS[state];
 }
 
 const char *api_refusal(const struct api_call *call, int slot)
 {
-    const char *const *refusals = call->view->daemon->refusals;
+    const char *const *refusals = call->daemon->refusals;
 
-    return refusals == NULL || refusals[slot] == NULL ? "" : value_as_string(api_text(call, ": %s", refusals[slot]), "");
+    return refusals == NULL || refusals[slot] == NULL ? "" : api_phrase(call, ": %s", refusals[slot]);
 }
 
 bool api_is_deaf(const struct api_view *view, int slot)
@@ -73,24 +53,23 @@ bool api_lacks_link(const struct node *node)
 
 int64_t api_vip_since(const struct api_call *call, int slot, enum vip_state state)
 {
-    const struct api_view *view = call->view;
-    const struct vip *vip = &view->table->vips[slot];
+    const struct vip *vip = &call->table->vips[slot];
     int64_t since_ms = vip->moved_ms;
 
     if (state == VIP_UNKNOWN) {
-        return view->wall_ms - (int64_t)core_alone_ms(view->core, view->now);
+        return call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now);
     }
     if (state == VIP_HELD) {
         return vip->held_ms > since_ms ? vip->held_ms : since_ms;
     }
-    if (state == VIP_UNHELD && core_missing_ms(view->core, slot) != 0) {
-        return core_missing_ms(view->core, slot);
+    if (state == VIP_UNHELD && core_missing_ms(call->core, slot) != 0) {
+        return core_missing_ms(call->core, slot);
     }
     if (state == VIP_UNHELD && vip->conflict.kind != CONFLICT_NONE) {
         return vip->conflict.at_ms;
     }
-    if (state == VIP_UNHELD && vip->owner != SLOT_NONE && view->table->nodes[vip->owner].status != NODE_ADMITTED) {
-        return view->table->nodes[vip->owner].since_ms;
+    if (state == VIP_UNHELD && vip->owner != SLOT_NONE && call->table->nodes[vip->owner].status != NODE_ADMITTED) {
+        return call->table->nodes[vip->owner].since_ms;
     }
     return since_ms;
 }
@@ -100,16 +79,15 @@ static const char *ago(const struct api_call *call, int64_t since_ms)
     int64_t s = (call->view->wall_ms - since_ms) / 1000;
 
     s = s < 0 ? 0 : s;
-    return s < 120 ? api_hint(call, "%llds", (long long)s) : s < 7200 ? api_hint(call, "%lldm", (long long)s / 60) : api_hint(call, "%lldh", (long long)s / 3600);
+    return api_phrase(call, s < 120 ? "%jds" : s < 7200 ? "%jdm" : "%jdh", s / (s < 120 ? 1 : s < 7200 ? 60 : 3600));
 }
 
 void api_node_trouble(const struct api_call *call, int slot, struct node_trouble *ret)
 {
-    const struct api_view *view = call->view;
-    const struct node *node = &view->table->nodes[slot];
-    enum node_state state = api_node_state(view, slot);
+    const struct node *node = &call->table->nodes[slot];
+    enum node_state state = api_node_state(call->view, slot);
     const char *refusal = api_refusal(call, slot);
-    uint32_t held_ms = core_hold_down_ms(view->core, slot, view->now);
+    uint32_t held_ms = core_hold_down_ms(call->core, slot, call->now);
     bool gone = state == NODE_STATE_FENCED || state == NODE_STATE_DOWN;
 
     *ret = (struct node_trouble){ .since_ms = node->since_ms };
@@ -117,24 +95,24 @@ void api_node_trouble(const struct api_call *call, int slot, struct node_trouble
         ret->since_ms = 0; /* it has been silent for a moment: the time is that of its admission */
     }
     if (gone && held_ms > 0) {
-        ret->why = api_hint(call, "came and went too often: it is taken back in %u s", (held_ms + 999) / 1000);
+        ret->why = api_phrase(call, "came and went too often: it is taken back in %u s", (held_ms + 999) / 1000);
     } else if (gone && refusal[0] != '\0') {
         ret->why = refusal + 2; /* without the colon */
     } else if (gone && node->leaving) {
         ret->why = "shut down in order";
     } else if (gone) {
-        ret->why = ret->since_ms > 0 ? api_hint(call, "not heard for %s", ago(call, ret->since_ms)) : "not heard";
+        ret->why = ret->since_ms > 0 ? api_phrase(call, "not heard for %s", ago(call, ret->since_ms)) : "not heard";
     } else if (state == NODE_STATE_DRAINING || state == NODE_STATE_DRAINED) {
         ret->since_ms = node->draining ? node->drained_ms : ret->since_ms;
         ret->why = !node->draining                                  ? "shuts down"
-                   : maintenance_has(&view->table->maintenance, slot) ? "under maintenance"
-                   : node->drained_by[0] != '\0'                      ? api_hint(call, "drained by %s", node->drained_by)
+                   : maintenance_has(&call->table->maintenance, slot) ? "under maintenance"
+                   : node->drained_by[0] != '\0'                      ? api_phrase(call, "drained by %s", node->drained_by)
                                                                       : "drained";
-    } else if (api_is_deaf(view, slot)) {
+    } else if (api_is_deaf(call->view, slot)) {
         ret->why = "heard, but hears no majority itself";
     } else if (api_lacks_link(node)) {
         ret->why = "none of its interfaces for VIPs is up";
-    } else if (core_disk_late_ms(view->core, slot, view->now) > 0) {
+    } else if (core_disk_late_ms(call->core, slot, call->now) > 0) {
         ret->why = "its disk does not answer";
     }
 }
@@ -145,7 +123,7 @@ void api_node_trouble(const struct api_call *call, int slot, struct node_trouble
 static void put_foreign(const struct api_call *call, struct value *row, int slot)
 {
     char mac[MAC_TEXT_SIZE];
-    enum conflict_kind kind = core_vip_conflict(call->view->core, slot, mac);
+    enum conflict_kind kind = core_vip_conflict(call->core, slot, mac);
 
     if (kind == CONFLICT_NONE) {
         return;
@@ -192,7 +170,7 @@ struct value *api_vip_row(const struct api_call *call, int slot)
     const struct table *table = call->table;
     const struct vip *vip = &table->vips[slot];
     const struct link *link = vip->owner >= 0 ? table_link_for(table, vip->owner, vip) : NULL;
-    char address[PREFIX_TEXT_MAX], why[192] = "";
+    char why[192] = "";
     enum vip_state state = api_vip_state(call->view, slot, why);
 
     if (state == VIP_UNHELD && vip->owner == SLOT_NONE && call->reply->index > 0 && call->changed) {
@@ -201,14 +179,14 @@ struct value *api_vip_row(const struct api_call *call, int slot)
     }
     struct value *row =
         api_row(call, "name %s, address %s, dev %s, owner %s, state %s, since_ms %jd, state_since_ms %jd, reason %s", vip->name,
-                prefix_format(&vip->address, address), link != NULL ? link->name : vip->settings.dev, api_node_name(table, vip->owner),
+                PREFIX_TEXT(&vip->address), link != NULL ? link->name : vip->settings.dev, api_node_name(table, vip->owner),
                 api_vip_state_text(state), vip->moved_ms, api_vip_since(call, slot, state), reason_text(vip->reason));
     enum reached reached = api_reached(call, slot, state, why);
     api_put_reached(call, row, reached);
     if ((reached == REACHED_NO || (state != VIP_HELD && state != VIP_DISABLED)) && why[0] != '\0') {
         api_fill(call, row, "why %s", why);
     } else if (state == VIP_HELD && vip_is_everywhere(vip)) {
-        api_fill(call, row, "why %s", api_hint(call, "announced by %s", api_names(call, bgp_announcers(table, vip), 4)));
+        api_fill(call, row, "why %s", api_phrase(call, "announced by %s", api_names(call, bgp_announcers(table, vip), 4)));
     } else if (state == VIP_HELD && (vip->reason == REASON_CRASH || vip->reason == REASON_HEALTH)) {
         char because[API_WHY_SIZE];
         api_fill(call, row, "why %s", api_because(table, vip->reason, vip->prev, vip->name, vip->moved, because));
@@ -245,17 +223,15 @@ static void count_shares(const struct api_view *view, struct shares *ret)
 
 static struct value *node_row(const struct api_call *call, int slot, const struct shares *shares)
 {
-    const struct api_view *view = call->view;
-    const struct node *node = &view->table->nodes[slot];
-    char address[ENDPOINT_TEXT_MAX];
+    const struct node *node = &call->table->nodes[slot];
 
-    struct value *row = api_row(call, "id %ju, name %s, address %s, role %s", node->id, node->name, endpoint_format(&node->at, address),
+    struct value *row = api_row(call, "id %ju, name %s, address %s, role %s", node->id, node->name, ENDPOINT_TEXT(&node->at),
                                 node_role_text(node->role));
-    enum node_state state = api_node_state(view, slot);
-    bool known = api_has_quorum(view) || node->id == view->daemon->id || state != NODE_STATE_DOWN;
+    enum node_state state = api_node_state(call->view, slot);
+    bool known = api_has_quorum(call->view) || node->id == call->daemon->id || state != NODE_STATE_DOWN;
     api_fill(call, row, "status %s", known ? api_node_state_text(state) : "unknown"); /* it is this node that hears nobody */
-    api_fill(call, row, "leader %d, lease_ms %u, vips %u, owns %u, witness %d", node->id != 0 && core_leader(view->core) == node->id,
-             core_node_lease_ms(view->core, slot, view->now), shares->held[slot], shares->owned[slot], node->witness);
+    api_fill(call, row, "leader %d, lease_ms %u, vips %u, owns %u, witness %d", node->id != 0 && core_leader(call->core) == node->id,
+             core_node_lease_ms(call->core, slot, call->now), shares->held[slot], shares->owned[slot], node->witness);
     if (node->wish != WISH_AUTO) {
         api_fill(call, row, "role_wanted %s", node_wish_text(node->wish));
     }
@@ -282,10 +258,8 @@ struct value *api_node_rows(const struct api_call *call)
     struct shares shares;
 
     count_shares(call->view, &shares);
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        if (call->table->nodes[slot].used) {
-            api_push(call, rows, node_row(call, slot, &shares));
-        }
+    FOR_NODES(slot, call->table) {
+        api_push(call, rows, node_row(call, slot, &shares));
     }
     return rows;
 }

@@ -28,7 +28,7 @@ int api_service_judge(const struct api_call *call, const struct service *service
             return call->table->vips[service->vips[i]].owner;
         }
     }
-    return table_node_by_name(call->table, call->view->daemon->node);
+    return table_node_by_name(call->table, call->daemon->node);
 }
 
 const struct api_service *api_judge_said(const struct api_call *call, int slot)
@@ -67,8 +67,8 @@ struct api_load api_backend_load(const struct api_call *call, int slot, int i)
     const struct service *service = &call->table->services[slot];
     struct api_load load = { 0, 0, 0 };
 
-    for (uint64_t left = api_service_owners(call->table, service); left != 0; left &= left - 1) {
-        const struct api_backend *at = api_backend_of(api_service_said(call, __builtin_ctzll(left), slot), &service->backends[i].at);
+    FOR_BITS(node, api_service_owners(call->table, service)) {
+        const struct api_backend *at = api_backend_of(api_service_said(call, node, slot), &service->backends[i].at);
 
         load.open += at != NULL ? at->open : 0;
         load.rate += at != NULL ? at->rate : 0;
@@ -82,7 +82,6 @@ static struct value *leaving_of(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
     struct value *rows = NULL;
-    char text[ADDR_TEXT_MAX];
 
     for (int i = service->n_backends; i < service_n_known(service); i++) {
         uint64_t open = api_backend_load(call, slot, i).open;
@@ -90,7 +89,7 @@ static struct value *leaving_of(const struct api_call *call, int slot)
         if (open > 0) {
             rows = rows != NULL ? rows : api_list(call);
             api_push(call, rows,
-                     api_row(call, "address %s, port %u, connections %ju", addr_format(&service->backends[i].at.addr, text),
+                     api_row(call, "address %s, port %u, connections %ju", ADDR_TEXT(&service->backends[i].at.addr),
                              service_port_of(service, &service->backends[i]), open));
         }
     }
@@ -104,7 +103,7 @@ const char *api_backend_unanswered(const struct api_call *call, int slot, int i)
     const struct backend *backend = &service->backends[i];
     const struct api_backend *said = api_backend_of(api_judge_said(call, slot), &backend->at);
     uint64_t n = api_backend_load(call, slot, i).unanswered;
-    const char *client = "the clients' addresses", *s = n == 1 ? "" : "s";
+    const char *client = "the clients' addresses", *s = plural(n);
     char text[ADDR_TEXT_MAX];
 
     if (n == 0 || said == NULL || said->verdict != API_VERDICT_PASSES) {
@@ -116,7 +115,7 @@ const char *api_backend_unanswered(const struct api_call *call, int slot, int i)
 
         client = vip->family == backend->at.addr.family ? addr_format(vip, text) : client;
     }
-    return api_hint(call, "it has not answered %llu connection%s: does it accept %s, and have a route back?", (unsigned long long)n, s, client);
+    return api_phrase(call, "it has not answered %ju connection%s: does it accept %s, and have a route back?", n, s, client);
 }
 
 enum api_verdict api_backend_verdict(const struct api_call *call, int slot, int i)
@@ -137,23 +136,23 @@ static struct value *backend_row(const struct api_call *call, int slot, int i)
     enum api_verdict verdict = api_backend_verdict(call, slot, i);
     bool early = said != NULL && said->verdict != verdict;
     struct api_load load = api_backend_load(call, slot, i);
-    char text[ADDR_TEXT_MAX], at[ENDPOINT_TEXT_MAX];
+    char at[ENDPOINT_TEXT_MAX];
 
-    struct value *row = api_row(call, "address %s, port %u, weight %u, state %s", addr_format(&backend->at.addr, text),
+    struct value *row = api_row(call, "address %s, port %u, weight %u, state %s", ADDR_TEXT(&backend->at.addr),
                                 service_port_of(service, backend), backend->weight, backend->draining ? "draining" : verdict_text(verdict));
     if (said != NULL && !backend->draining && verdict != API_VERDICT_UNKNOWN && said->since_ms > 0) {
         api_fill(call, row, "since_ms %jd", said->since_ms);
     }
     api_fill(call, row, "connections %ju, new_per_second %ju, unanswered %ju?", load.open, load.rate, load.unanswered);
     const char *why = said != NULL && said->verdict != API_VERDICT_PASSES && said->why[0] != '\0' ? said->why
-                      : backend->draining ? api_hint(call, "it is drained: vipctl service undrain %s %s ends that", service->name, service_endpoint_text(&backend->at, at))
+                      : backend->draining ? api_phrase(call, "it is drained: vipctl service undrain %s %s ends that", service->name, service_endpoint_text(&backend->at, at))
                       : early             ? "its node has not taken up the service yet"
                       : said == NULL      ? "its node has not said anything of it yet"
                       : verdict == API_VERDICT_UNKNOWN ? "it has not been checked yet"
-                      : said->failing                  ? api_hint(call, "its last check failed: %s", said->why)
+                      : said->failing                  ? api_phrase(call, "its last check failed: %s", said->why)
                                                        : api_backend_unanswered(call, slot, i);
     if (why != NULL && verdict == API_VERDICT_FAILS && service->keep && load.open > 0) {
-        why = api_hint(call, "%s; its connections wait for it (--on-fail keep)", why);
+        why = api_phrase(call, "%s; its connections wait for it (--on-fail keep)", why);
     }
     api_fill(call, row, "why %s", why);
     put_others(call, row, slot, &backend->at, judge, verdict);
@@ -191,7 +190,6 @@ struct value *api_service_row(const struct api_call *call, int slot)
     struct service_health health = api_service_health(service, api_judge_said(call, slot));
     struct value *vips = api_list(call), *ports = api_list(call), *backends = api_list(call);
     bool all_failed = false;
-    char text[PREFIX_TEXT_MAX];
 
     for (int i = 0; i < service->n_vips; i++) {
         api_say(call, vips, "%s", call->table->vips[service->vips[i]].name);
@@ -212,16 +210,11 @@ struct value *api_service_row(const struct api_call *call, int slot)
     if (service->n_allow > 0) {
         struct value *allow = api_list(call);
         for (int i = 0; i < service->n_allow; i++) {
-            api_say(call, allow, "%s", prefix_format(&service->allow[i], text));
+            api_say(call, allow, "%s", PREFIX_TEXT(&service->allow[i]));
         }
         api_fill(call, row, "allow %p", allow);
     }
-    api_fill(call, row, "check %p", check_of(call, service));
-    struct value *unheld = unheld_of(call, service);
-    api_fill(call, row, "unheld %p?", unheld);
-    struct value *leaving = leaving_of(call, slot);
-    api_fill(call, row, "leaving %p?", leaving);
-    return row;
+    return api_fill(call, row, "check %p, unheld %p?, leaving %p?", check_of(call, service), unheld_of(call, service), leaving_of(call, slot));
 }
 
 /* ------------------------------------------------------------------------------------------------------------- wait */
@@ -232,8 +225,8 @@ static int64_t left_of(const struct api_call *call, int slot, int backend, uint6
     const struct service *service = &call->table->services[slot];
     int64_t open = 0;
 
-    for (uint64_t left = api_service_owners(call->table, service); left != 0; left &= left - 1) {
-        const struct api_service *said = api_service_said(call, __builtin_ctzll(left), slot);
+    FOR_BITS(node, api_service_owners(call->table, service)) {
+        const struct api_service *said = api_service_said(call, node, slot);
         const struct api_backend *at = api_backend_of(said, &service->backends[backend].at);
 
         if (said == NULL || at == NULL || said->changed < index) {
@@ -276,9 +269,7 @@ static bool was_asked(const struct service *service, const struct api_service *s
 
 bool api_service_settled(const struct api_view *view, const struct value *args, char *why, size_t size)
 {
-    struct control_reply reply = { .code = CONTROL_DONE };
-    struct control_request request = { .args = args };
-    const struct api_call call = api_begin(view, &request, NULL, &reply);
+    const struct api_call call = API_UNASKED(view, NULL);
     const char *until = value_get_string(args, "until", "");
     int slot = table_service_by_name(view->table, value_get_string(args, "service", "")), backend = SLOT_NONE;
     struct endpoint at;
@@ -296,17 +287,17 @@ bool api_service_settled(const struct api_view *view, const struct value *args, 
         if (left < 0) {
             snprintf(why, size, "the owner has not said yet how many connections remain");
         } else if (service->protocol == SERVICE_UDP) {
-            snprintf(why, size, "%lld UDP client%s stay%s until a pause of two minutes", (long long)left, left == 1 ? "" : "s", left == 1 ? "s" : "");
+            snprintf(why, size, "%jd UDP client%s stay%s until a pause of two minutes", left, plural((uint64_t)left), left == 1 ? "s" : "");
         } else {
-            snprintf(why, size, "%lld connection%s remain%s", (long long)left, left == 1 ? "" : "s", left == 1 ? "s" : "");
+            snprintf(why, size, "%jd connection%s remain%s", left, plural((uint64_t)left), left == 1 ? "s" : "");
         }
         return left == 0;
     }
-    for (uint64_t left = api_service_owners(view->table, service); left != 0; left &= left - 1) {
-        const struct api_service *said = api_service_said(&call, __builtin_ctzll(left), slot);
+    FOR_BITS(node, api_service_owners(view->table, service)) {
+        const struct api_service *said = api_service_said(&call, node, slot);
 
         if (said == NULL || (said->changed < service->changed && strcmp(until, "service.check") != 0)) {
-            snprintf(why, size, "node %.63s has not taken up the service yet", view->table->nodes[__builtin_ctzll(left)].name);
+            snprintf(why, size, "node %.63s has not taken up the service yet", view->table->nodes[node].name);
             return false;
         }
         if (backend >= 0 ? !is_back(service, backend, said, why, size) : !was_asked(service, said, why, size)) {

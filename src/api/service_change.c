@@ -15,7 +15,7 @@ static bool read_backend(const struct api_call *call, struct service *service, c
 static bool say_no_backend(const struct api_call *call, const struct service *service, int found, const char *text)
 {
     return api_deny(call, found == SLOT_NONE ? CONTROL_NOT_FOUND : CONTROL_USAGE,
-                    api_hint(call, "vipctl service show %s lists them", service->name),
+                    api_phrase(call, "vipctl service show %s lists them", service->name),
                     found == SLOT_NONE ? "service %s has no backend \"%.80s\""
                                        : "service %s has several backends %.80s: say which port, too",
                     service->name, text);
@@ -103,7 +103,7 @@ bool api_settle_service(const struct api_call *call, struct command *command)
 
 void api_warn_of_hidden_ports(const struct table *table, struct value_arena *arena, uint64_t since, struct value *warnings)
 {
-    char text[ENDPOINT_TEXT_MAX], meant[ENDPOINT_TEXT_MAX];
+    char text[ENDPOINT_TEXT_MAX];
     struct endpoint at;
 
     for (int slot = 0; slot < table->services_end; slot++) {
@@ -112,7 +112,7 @@ void api_warn_of_hidden_ports(const struct table *table, struct value_arena *are
         for (int i = 0; service->name[0] != '\0' && service->changed >= since && i < service->n_backends; i++) {
             if (service_hides_port(service, &service->backends[i], &at)) {
                 value_say(arena, warnings, "service %s: backend %s is one address, without a port; with port %u it is written %s",
-                          service->name, service_endpoint_text(&service->backends[i].at, text), at.port, endpoint_format(&at, meant));
+                          service->name, service_endpoint_text(&service->backends[i].at, text), at.port, ENDPOINT_TEXT(&at));
             }
         }
     }
@@ -122,7 +122,7 @@ void api_warn_of_hidden_ports(const struct table *table, struct value_arena *are
 static bool others_take(const struct service *service, int but, uint32_t failing)
 {
     for (int i = 0; i < service->n_backends; i++) {
-        if (i != but && !service->backends[i].draining && (failing >> i & 1) == 0 &&
+        if (i != but && !service->backends[i].draining && !has_bit(failing, i) &&
             service->backends[i].at.addr.family == service->backends[but].at.addr.family) {
             return true;
         }
@@ -134,7 +134,7 @@ static bool may_drain(const struct api_call *call, int slot, int backend, const 
 {
     const struct service *service = &call->table->services[slot];
     uint32_t failing = api_service_health(service, api_judge_said(call, slot)).failing;
-    bool last = !others_take(service, backend, 0), last_good = (failing >> backend & 1) == 0 && !others_take(service, backend, failing);
+    bool last = !others_take(service, backend, 0), last_good = !has_bit(failing, backend) && !others_take(service, backend, failing);
 
     if (service->backends[backend].draining || call->request->force || (!last && !last_good)) {
         return true;

@@ -106,7 +106,7 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
     int slot = api_find_service(call, name), of[BACKENDS_MAX];
     struct slots_backend backends[BACKENDS_MAX];
     struct endpoint client;
-    char address[ADDR_TEXT_MAX], endpoint[ENDPOINT_TEXT_MAX];
+    char endpoint[ENDPOINT_TEXT_MAX];
     unsigned n = 0;
 
     if (slot == SLOT_NONE) {
@@ -128,14 +128,14 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
         if (backend->at.addr.family != client.addr.family && text != NULL) {
             continue;
         }
-        if ((used >> i & 1) != 0) {
+        if (has_bit(used, i)) {
             backends[n] = (struct slots_backend){ .at = backend->at, .weight = backend->weight, .place = service_place(chooser, backend) };
             of[n++] = i;
         }
         const char *unanswered = api_backend_unanswered(call, slot, i);
         api_push(call, rows,
-                 api_row(call, "address %s, port %u, used %d, because %s", addr_format(&backend->at.addr, address),
-                         service_port_of(service, backend), (used >> i & 1) != 0,
+                 api_row(call, "address %s, port %u, used %d, because %s", ADDR_TEXT(&backend->at.addr),
+                         service_port_of(service, backend), has_bit(used, i),
                          unanswered != NULL ? unanswered : because(service, &health, used, i)));
     }
     const char *why = why_none(table, service, &client.addr, allowed, n);

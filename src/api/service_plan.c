@@ -5,10 +5,9 @@
 #include "table/service_pool.h"
 #include "table/service_text.h"
 
-static const char *connections(uint64_t n, char buf[48])
+static const char *connections(const struct api_call *call, uint64_t n)
 {
-    snprintf(buf, 48, "%llu connection%s", (unsigned long long)n, n == 1 ? "" : "s");
-    return buf;
+    return api_phrase(call, "%ju connection%s", n, plural(n));
 }
 
 /* Open now, through all owners of its VIPs; of one backend, or of all (-1). */
@@ -54,7 +53,7 @@ static unsigned moved_percent(const struct service *before, uint32_t used_before
         for (int i = 0; i < of[side]->n_backends; i++) {
             const struct backend *backend = &of[side]->backends[i];
 
-            if ((used[side] >> i & 1) != 0 && backend->at.addr.family == family) {
+            if (has_bit(used[side], i) && backend->at.addr.family == family) {
                 pools[side][n[side]++] = (struct slots_backend){ .at = backend->at, .weight = backend->weight, .place = backend->place };
             }
         }
@@ -86,16 +85,16 @@ struct value *api_services_moved(const struct api_call *call, const struct move 
         const char *to = NULL, *stranded = NULL, *lost = NULL;
         uint64_t all, ended = 0;
         uint32_t gone = 0;
-        char text[ENDPOINT_TEXT_MAX], buf[48], more[48];
+        char text[ENDPOINT_TEXT_MAX];
 
         for (int i = 0; service->name[0] != '\0' && i < service->n_vips; i++) {
             const struct move *move = move_of(moves, n, service->vips[i]);
             to = move != NULL && move->to != SLOT_NONE ? api_node_name(table, move->to) : to;
-            stranded = (nowhere[service->vips[i] / 64] >> service->vips[i] % 64 & 1) != 0 ? table->vips[service->vips[i]].name : stranded;
+            stranded = bits_have(nowhere, service->vips[i]) ? table->vips[service->vips[i]].name : stranded;
         }
         for (int i = 0; service->name[0] != '\0' && i < service->n_backends; i++) {
             int node = table_node_by_addr(table, &service->backends[i].at.addr);
-            if (node != SLOT_NONE && (failed >> node & 1) != 0) {
+            if (node != SLOT_NONE && has_bit(failed, node)) {
                 gone |= 1u << i;
                 ended += open_of(call, slot, i);
                 lost = service_endpoint_text(&service->backends[i].at, text);
@@ -106,15 +105,15 @@ struct value *api_services_moved(const struct api_call *call, const struct move 
         }
         all = open_of(call, slot, -1);
         if (stranded != NULL) {
-            put_row(call, rows, slot, all, 0, api_text(call, "nobody would hold %s: %s would end", stranded, connections(all, buf)));
+            put_row(call, rows, slot, all, 0, api_text(call, "nobody would hold %s: %s would end", stranded, connections(call, all)));
             continue;
         }
         struct service_health health = api_service_health(service, api_judge_said(call, slot));
         uint32_t used = service_used(service, &health, NULL);
         unsigned percent = gone != 0 ? most_moved(service, used, service, used & ~gone) : 0;
-        struct value *says = gone == 0 ? api_text(call, "%s would go on by way of %s", connections(all, buf), to)
-                                       : api_text(call, "%s to %s would end, %s would go on%s%s", connections(ended, buf),
-                                                  (gone & (gone - 1)) != 0 ? "failed backends" : lost, connections(all - ended, more),
+        struct value *says = gone == 0 ? api_text(call, "%s would go on by way of %s", connections(call, all), to)
+                                       : api_text(call, "%s to %s would end, %s would go on%s%s", connections(call, ended),
+                                                  (gone & (gone - 1)) != 0 ? "failed backends" : lost, connections(call, all - ended),
                                                   to != NULL ? " by way of " : "", to != NULL ? to : "");
         put_row(call, rows, slot, ended, percent, says);
     }
@@ -175,13 +174,10 @@ static const struct service *same_service(const struct table *table, uint64_t cr
     return NULL;
 }
 
-struct value *api_services_after(const struct api_view *view, const struct table *after, struct value_arena *arena)
+struct value *api_services_after(const struct api_call *call, const struct table *after)
 {
-    struct control_reply reply = { .code = CONTROL_DONE };
-    const struct api_call call = api_begin(view, NULL, arena, &reply);
-    const struct table *table = view->table;
-    struct value *rows = value_array(arena);
-    char buf[48], more[48];
+    const struct table *table = call->table;
+    struct value *rows = api_list(call);
 
     for (int slot = 0; slot < table->services_end; slot++) {
         const struct service *before = &table->services[slot];
@@ -191,28 +187,28 @@ struct value *api_services_after(const struct api_view *view, const struct table
         if (now != NULL && now->changed == before->changed) {
             continue;
         }
-        all = open_of(&call, slot, -1);
+        all = open_of(call, slot, -1);
         if (now == NULL) {
-            put_row(&call, rows, slot, all, 100, value_format(arena, "%s would end", connections(all, buf)));
+            put_row(call, rows, slot, all, 100, api_text(call, "%s would end", connections(call, all)));
             continue;
         }
-        const struct api_service *said = api_service_said(&call, api_service_judge(&call, before), slot);
+        const struct api_service *said = api_judge_said(call, slot);
         struct service_health was = api_service_health(before, said), is = api_service_health(now, said);
         for (int i = 0; i < service_n_known(before); i++) {
-            ended += !is_known(now, &before->backends[i].at) ? open_of(&call, slot, i) : 0;
+            ended += !is_known(now, &before->backends[i].at) ? open_of(call, slot, i) : 0;
         }
         unsigned percent = most_moved(before, service_used(before, &was, NULL), now, service_used(now, &is, NULL));
         enum kept kept = fronts_kept(before, now);
         if (kept != KEPT_ALL) {
-            put_row(&call, rows, slot, all, percent,
-                    value_format(arena, kept == KEPT_NONE ? "%s would end: the service would be elsewhere"
+            put_row(call, rows, slot, all, percent,
+                    api_text(call, kept == KEPT_NONE ? "%s would end: the service would be elsewhere"
                                                           : "up to %s would end: those to VIPs and ports that it would not have any more",
-                                 connections(all, buf)));
+                                 connections(call, all)));
             continue;
         }
-        put_row(&call, rows, slot, ended, percent,
-                value_format(arena, "%s would go on, %s would end; %u %% of new ones would go to another backend than now",
-                             connections(all - ended, buf), connections(ended, more), percent));
+        put_row(call, rows, slot, ended, percent,
+                api_text(call, "%s would go on, %s would end; %u %% of new ones would go to another backend than now",
+                             connections(call, all - ended), connections(call, ended), percent));
     }
     return rows;
 }

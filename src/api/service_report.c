@@ -5,7 +5,7 @@
 
 const struct api_service *api_service_said(const struct api_call *call, int node, int slot)
 {
-    const struct api_services *services = call->view->daemon->services;
+    const struct api_services *services = call->daemon->services;
 
     return services == NULL || node == SLOT_NONE ? NULL : services->of(services->ud, node, slot);
 }
@@ -67,8 +67,8 @@ static bool read_backend(const struct value *row, struct api_backend *ret)
 
     memset(ret, 0, sizeof *ret);
     ret->verdict = verdict <= API_VERDICT_FAILS ? (enum api_verdict)verdict : API_VERDICT_UNKNOWN;
-    ret->since_ms = value_as_int(value_get(row, "since_ms"), 0);
-    ret->failing = value_as_bool(value_get(row, "failing"), false);
+    ret->since_ms = value_get_int(row, "since_ms", 0);
+    ret->failing = value_get_bool(row, "failing", false);
     ret->open = number_of(row, "open");
     ret->rate = number_of(row, "rate");
     ret->unanswered = number_of(row, "unanswered");
@@ -85,7 +85,7 @@ int api_report_read(const struct table *table, const struct control_request *req
     ret->created = value_get_uint(args, "created", 0);
     ret->changed = value_get_uint(args, "changed", 0);
     ret->checked = value_get_uint(args, "checked", 0);
-    ret->fresh = value_as_bool(value_get(args, "fresh"), false);
+    ret->fresh = value_get_bool(args, "fresh", false);
     if (slot == SLOT_NONE || table->services[slot].created != ret->created) {
         return SLOT_NONE;
     }

@@ -10,7 +10,6 @@ void api_put_services(const struct api_call *call, struct value *result)
 {
     struct value *row = api_map(call), *down = api_list(call);
     uint64_t services = 0, backends = 0, up = 0, draining = 0;
-    char text[ENDPOINT_TEXT_MAX];
 
     for (int slot = 0; slot < call->table->services_end; slot++) {
         const struct service *service = &call->table->services[slot];
@@ -23,7 +22,7 @@ void api_put_services(const struct api_call *call, struct value *result)
             up += !drains && verdict == API_VERDICT_PASSES;
             if (!drains && verdict == API_VERDICT_FAILS && down != NULL && down->n < DOWN_MAX) {
                 struct endpoint at = { .addr = service->backends[i].at.addr, .port = service_port_of(service, &service->backends[i]) };
-                api_say(call, down, "%s %s", service->name, endpoint_format(&at, text));
+                api_say(call, down, "%s %s", service->name, ENDPOINT_TEXT(&at));
             }
         }
         services += service->name[0] != '\0';
@@ -36,7 +35,7 @@ void api_put_services(const struct api_call *call, struct value *result)
 }
 
 /* Of each address family that it has. */
-static void warn_of_backends(const struct api_call *call, int slot, struct value *warnings)
+static void warn_of_backends(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
     struct service_health health = api_service_health(service, api_judge_said(call, slot));
@@ -47,9 +46,9 @@ static void warn_of_backends(const struct api_call *call, int slot, struct value
         const char *which = four == 0 || six == 0 ? "" : family == 4 ? " IPv4" : " IPv6";
 
         if (of != 0 && (used & of) == 0) {
-            api_say(call, warnings, "service %s: every%s backend is drained: new connections get no answer", service->name, which);
+            api_wrong(call, "services", "vipctl service list", "service %s: every%s backend is drained: new connections get no answer", service->name, which);
         } else if (service_all_failed(service, &health, family)) {
-            api_say(call, warnings, "service %s: every%s backend fails its check, so all are used (vipctl service show %s)", service->name,
+            api_wrong(call, "services", "vipctl service list", "service %s: every%s backend fails its check, so all are used (vipctl service show %s)", service->name,
                     which, service->name);
         }
     }
@@ -58,7 +57,7 @@ static void warn_of_backends(const struct api_call *call, int slot, struct value
 #define UNANSWERED_MIN 3 /* a few clients vanish anywhere */
 
 /* Its check passes, and clients get no answer. */
-static void warn_of_unanswered(const struct api_call *call, int slot, struct value *warnings)
+static void warn_of_unanswered(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
     char text[ENDPOINT_TEXT_MAX];
@@ -67,16 +66,16 @@ static void warn_of_unanswered(const struct api_call *call, int slot, struct val
         uint64_t n = api_backend_load(call, slot, i).unanswered;
 
         if (n >= UNANSWERED_MIN) {
-            api_say(call, warnings, "service %s: backend %s has not answered %llu connections (vipctl service show %s)", service->name,
-                    service_endpoint_text(&service->backends[i].at, text), (unsigned long long)n, service->name);
+            api_wrong(call, "services", "vipctl service list", "service %s: backend %s has not answered %ju connections (vipctl service show %s)", service->name,
+                    service_endpoint_text(&service->backends[i].at, text), n, service->name);
         }
     }
 }
 
 /* Each node that may hold a VIP of services knows the connections of all of them, and has the same room. */
-static void warn_of_flows(const struct api_call *call, struct value *warnings)
+static void warn_of_flows(const struct api_call *call)
 {
-    const struct api_metrics *metrics = call->view->daemon->metrics;
+    const struct api_metrics *metrics = call->daemon->metrics;
     uint64_t open = 0, max = metrics != NULL ? metrics->flows_max : 0;
 
     for (int slot = 0; slot < call->table->services_end && max != 0; slot++) {
@@ -87,19 +86,22 @@ static void warn_of_flows(const struct api_call *call, struct value *warnings)
         }
     }
     if (open > max / 10 * 9) {
-        api_say(call, warnings,
+        api_wrong(call, "services", "vipctl service list",
                 "%ju connections of services are open, and each node has room for %ju: those that are idle for longest are forgotten", open,
                 max);
     }
 }
 
-void api_warn_of_services(const struct api_call *call, struct value *warnings)
+void api_find_services(const struct api_call *call)
 {
-    warn_of_flows(call, warnings);
+    warn_of_flows(call);
     for (int slot = 0; slot < call->table->services_end; slot++) {
         if (call->table->services[slot].name[0] != '\0') {
-            warn_of_backends(call, slot, warnings);
-            warn_of_unanswered(call, slot, warnings);
+            warn_of_backends(call, slot);
+            warn_of_unanswered(call, slot);
         }
+    }
+    if (call->table->services_end > 0 && api_found(call, "services") == NULL) {
+        api_well(call, "services", "services work on this node, and each has a backend that takes connections");
     }
 }

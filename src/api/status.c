@@ -13,7 +13,7 @@ static const char *leader_name(const struct api_view *view)
 
 struct value *api_leader(const struct api_call *call)
 {
-    return api_row(call, "leader %s, id %ju, quorum %d", leader_name(call->view), core_leader(call->view->core),
+    return api_row(call, "leader %s, id %ju, quorum %d", leader_name(call->view), core_leader(call->core),
                    api_has_quorum(call->view));
 }
 
@@ -45,7 +45,7 @@ struct value *api_settings(const struct api_call *call)
 
 static void put_own(const struct api_call *call, struct value *result)
 {
-    const struct api_daemon *daemon = call->view->daemon;
+    const struct api_daemon *daemon = call->daemon;
 
     api_fill(call, result, "node %s, version %s, started_ms %jd, fence %s, fence_why %s?", daemon->node, VIPD_VERSION, daemon->started_ms,
              daemon->fence, daemon->fence_why);
@@ -53,32 +53,25 @@ static void put_own(const struct api_call *call, struct value *result)
 
 struct value *api_own(const struct api_call *call)
 {
-    const struct api_view *view = call->view;
     struct value *result = api_map(call), *counters = api_map(call);
 
     put_own(call, result);
     api_fill(call, result, "cluster %s, quorum %d, caught_up %d, leader %s, index %ju",
-             view->table->cluster_id != 0 ? view->table->cluster : view->daemon->cluster, api_has_quorum(view), core_caught_up(view->core),
-             leader_name(view), view->table->applied);
-    for (unsigned i = 0; i < view->daemon->n_counters; i++) {
-        value_put_uint(call->arena, counters, view->daemon->counters[i].name, view->daemon->counters[i].value);
+             call->table->cluster_id != 0 ? call->table->cluster : call->daemon->cluster, api_has_quorum(call->view), core_caught_up(call->core),
+             leader_name(call->view), call->table->applied);
+    for (unsigned i = 0; i < call->daemon->n_counters; i++) {
+        value_put_uint(call->arena, counters, call->daemon->counters[i].name, call->daemon->counters[i].value);
     }
-    api_fill(call, result, "counters %p", counters);
-    return result;
+    return api_fill(call, result, "counters %p", counters);
 }
 
 static void put_vips(const struct api_call *call, struct value *result)
 {
-    static const char *const keys[] = { "held", "moving", "unheld", "disabled", "unknown" };
-    struct value *vips = api_map(call), *unheld = api_list(call);
+    struct value *unheld = api_list(call);
     uint64_t counts[VIP_STATES_N] = { 0 }, total = 0;
     char why[192];
 
-    for (int slot = 0; slot < call->table->vips_end; slot++) {
-        const struct vip *vip = &call->table->vips[slot];
-        if (!vip_is_there(vip)) {
-            continue;
-        }
+    FOR_VIPS(slot, vip, call->table) {
         enum vip_state state = api_vip_state(call->view, slot, why);
         total++;
         counts[state == VIP_ATTACHING ? VIP_MOVING : state]++;
@@ -86,11 +79,10 @@ static void put_vips(const struct api_call *call, struct value *result)
             api_push(call, unheld, api_row(call, "name %s, why %s", vip->name, why));
         }
     }
-    api_fill(call, vips, "total %ju", total);
-    for (unsigned i = 0; i < sizeof keys / sizeof keys[0]; i++) {
-        value_put_uint(call->arena, vips, keys[i], counts[i]);
-    }
-    api_fill(call, result, "vips %p, unheld %p", vips, unheld);
+    api_fill(call, result, "vips %p, unheld %p",
+             api_row(call, "total %ju, held %ju, moving %ju, unheld %ju, disabled %ju, unknown %ju", total, counts[VIP_HELD], counts[VIP_MOVING],
+                     counts[VIP_UNHELD], counts[VIP_DISABLED], counts[VIP_UNKNOWN]),
+             unheld);
 }
 
 /* `problems`, and their sentences alone as `warnings`. */
@@ -98,7 +90,7 @@ static void put_problems(const struct api_call *call, struct value *result)
 {
     struct value *problems = api_problems(call, NULL), *warnings = api_list(call);
 
-    for (const struct value *row = value_first(problems); row != NULL; row = row->next) {
+    FOR_ITEMS(row, problems) {
         api_say(call, warnings, "%s", value_get_string(row, "text", ""));
     }
     api_fill(call, result, "problems %p, warnings %p", problems, warnings);
@@ -106,11 +98,9 @@ static void put_problems(const struct api_call *call, struct value *result)
 
 struct value *api_status(const struct api_call *call)
 {
-    const struct api_view *view = call->view;
-
     struct value *result = api_row(call, "cluster %s, quorum %d, leader %s, index %ju",
-                                   view->table->cluster_id != 0 ? view->table->cluster : view->daemon->cluster, api_has_quorum(view),
-                                   leader_name(view), view->table->applied);
+                                   call->table->cluster_id != 0 ? call->table->cluster : call->daemon->cluster, api_has_quorum(call->view),
+                                   leader_name(call->view), call->table->applied);
     put_own(call, result);
     api_fill(call, result, "nodes %p", api_node_rows(call));
     put_vips(call, result);

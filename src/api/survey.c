@@ -31,7 +31,7 @@ static void look_at(const struct api_view *view, struct api_survey *survey, int 
     uint32_t n = plan_moves(&input, &view->scratch->plan, view->scratch->moves, VIPS_MAX);
     (void)plan_stranded(&input, view->scratch->moves, n, stranded);
     for (int slot = 0; slot < view->table->vips_end; slot++) {
-        if ((stranded[slot / 64] >> slot % 64 & 1) != 0 && view->table->vips[slot].owner == node) {
+        if (bits_have(stranded, slot) && view->table->vips[slot].owner == node) {
             if (survey->stranded[node] < API_SURVEY_NAMED) {
                 survey->named[node][survey->stranded[node]] = (uint16_t)slot;
             }
@@ -72,14 +72,13 @@ static struct value *loss_row(const struct api_call *call, int node, bool quorum
 /* survives: true, false, or null when it is not known; losses: {node, quorum, unheld, vips} of each that is not survived. */
 void api_put_survey(const struct api_call *call, struct value *result)
 {
-    const struct api_view *view = call->view;
-    const struct api_survey *survey = view->survey;
+    const struct api_survey *survey = call->view->survey;
     struct value *losses = api_list(call);
-    bool known = survey != NULL && survey->next == NODES_MAX && is_current(view, survey) && !view->local;
+    bool known = survey != NULL && survey->next == NODES_MAX && is_current(call->view, survey) && !call->view->local;
 
     for (int node = 0; known && node < NODES_MAX; node++) {
-        bool quorum = core_keeps_quorum(view->core, 1ull << node, view->now);
-        if (is_here(view, node) && (!quorum || survey->stranded[node] > 0)) {
+        bool quorum = core_keeps_quorum(call->core, 1ull << node, call->now);
+        if (is_here(call->view, node) && (!quorum || survey->stranded[node] > 0)) {
             api_push(call, losses, loss_row(call, node, quorum));
         }
     }

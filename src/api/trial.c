@@ -5,39 +5,35 @@
 #include "table/vip_texts.h"
 
 /* The moves that would follow if the table were so, as rows. */
-static struct value *plan_after(const struct api_view *view, const struct table *after, struct value_arena *arena)
+static struct value *plan_after(const struct api_call *call, const struct table *after)
 {
-    struct control_reply reply = { .code = CONTROL_DONE };
-    const struct api_call call = api_begin(view, NULL, arena, &reply);
-    struct plan_input input = api_plan_now(view);
-    struct value *rows = value_array(arena);
+    struct plan_input input = api_plan_now(call->view);
+    struct value *rows = api_list(call);
 
     input.table = after;
     input.rebalance = plan_rebalances(after);
-    uint32_t n = plan_moves(&input, &view->scratch->plan, view->scratch->moves, VIPS_MAX);
+    uint32_t n = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
     for (uint32_t i = 0; i < n && i < API_ROWS_MAX; i++) {
-        value_push(arena, rows, api_move_row(&call, after, &view->scratch->moves[i]));
+        api_push(call, rows, api_move_row(call, after, &call->scratch->moves[i]));
     }
     return rows;
 }
 
 /* A change of services, or what the moves do to them. */
-static struct value *services_after(const struct api_view *view, const struct table *after, struct value_arena *arena, const struct value *moves)
+static struct value *services_after(const struct api_call *call, const struct table *after, const struct value *moves)
 {
-    struct control_reply reply = { .code = CONTROL_DONE };
-    const struct api_call call = api_begin(view, NULL, arena, &reply);
-    uint64_t *nowhere = view->scratch->taken;
-    struct value *rows = api_services_after(view, after, arena);
+    uint64_t *nowhere = call->scratch->taken;
+    struct value *rows = api_services_after(call, after);
 
     if (rows == NULL || rows->n > 0 || moves == NULL) {
         return rows;
     }
-    memset(nowhere, 0, sizeof view->scratch->taken);
+    memset(nowhere, 0, sizeof call->scratch->taken);
     for (uint32_t i = 0; i < moves->n; i++) {
-        const struct move *move = &view->scratch->moves[i];
+        const struct move *move = &call->scratch->moves[i];
         nowhere[move->vip / 64] |= (uint64_t)(move->to == SLOT_NONE) << move->vip % 64;
     }
-    return api_services_moved(&call, view->scratch->moves, moves->n, nowhere, 0);
+    return api_services_moved(call, call->scratch->moves, moves->n, nowhere, 0);
 }
 
 /* Interfaces that nothing tracked before: nodes tell of them once the change is done. Those that carry VIPs are as they are, others count as up, but for the loopback interface,
@@ -89,6 +85,7 @@ void api_copy_for_plan(struct table *to, const struct table *from)
 
 struct api_effects api_trial(const struct api_view *view, const struct command *command, struct value_arena *arena, struct outcome *ret)
 {
+    const struct api_call call = API_UNASKED(view, arena);
     struct table *copy = calloc(1, sizeof *copy);
     struct api_effects effects = { .moves = NULL };
 
@@ -99,8 +96,8 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
         ret->index = 0;
         assume_tracked(copy);
         if (ret->code == OUTCOME_DONE) {
-            effects.moves = plan_after(view, copy, arena);
-            effects.services = services_after(view, copy, arena, effects.moves);
+            effects.moves = plan_after(&call, copy);
+            effects.services = services_after(&call, copy, effects.moves);
             effects.warnings = api_groups_split(copy, arena, NULL);
             api_warn_of_hidden_ports(copy, arena, copy->applied, effects.warnings);
         }

@@ -8,11 +8,10 @@ static const char *nodes_of(const struct api_call *call, const char *version)
 {
     const char *names = "";
 
-    for (int slot = 0; slot < NODES_MAX; slot++) {
+    FOR_NODES(slot, call->table) {
         const struct node *node = &call->table->nodes[slot];
-        if (node->used && strcmp(node->version, version) == 0) {
-            const struct value *longer = api_text(call, "%s%s%s", names, names[0] != '\0' ? ", " : "", node->name);
-            names = value_as_string(longer, names);
+        if (strcmp(node->version, version) == 0) {
+            names = api_phrase(call, "%s%s%s", names, names[0] != '\0' ? ", " : "", node->name);
         }
     }
     return names;
@@ -30,9 +29,7 @@ const char *api_mixed_versions(const struct api_call *call)
             seen = call->table->nodes[before].used && strcmp(call->table->nodes[before].version, node->version) == 0;
         }
         if (!seen) {
-            const struct value *longer =
-                api_text(call, "%s%s%s on %s", text, n++ > 0 ? "; " : "", node->version, nodes_of(call, node->version));
-            text = value_as_string(longer, text);
+            text = api_phrase(call, "%s%s%s on %s", text, n++ > 0 ? "; " : "", node->version, nodes_of(call, node->version));
         }
     }
     return n > 1 ? text : NULL;
@@ -40,9 +37,7 @@ const char *api_mixed_versions(const struct api_call *call)
 
 const char *api_reads(const struct api_call *call, uint32_t first, uint32_t last)
 {
-    const struct value *text = first == last ? api_text(call, "%u", last) : api_text(call, "%u to %u", first, last);
-
-    return last == 0 ? "" : value_as_string(text, "");
+    return last == 0 ? "" : api_phrase(call, first == last ? "%u" : "%u to %u", first, last);
 }
 
 struct value *api_version(const struct api_call *call)
@@ -51,19 +46,15 @@ struct value *api_version(const struct api_call *call)
     struct value *rows = api_list(call);
 
     struct value *result =
-        api_row(call, "version %s, protocol %u, node %s, reads %s, format %u", VIPD_VERSION, CONTROL_VERSION, call->view->daemon->node,
+        api_row(call, "version %s, protocol %u, node %s, reads %s, format %u", VIPD_VERSION, CONTROL_VERSION, call->daemon->node,
                 api_reads(call, FORMAT_FIRST, FORMAT_LAST), table->cluster_id != 0 ? table->format : 0);
-    for (int slot = 0; slot < NODES_MAX; slot++) {
+    FOR_NODES(slot, table) {
         const struct node *node = &table->nodes[slot];
-        if (node->used) {
-            api_push(call, rows,
-                     api_row(call, "name %s, version %s, reads %s", node->name, node->version,
-                             api_reads(call, node->reads_first, node->reads_last)));
-        }
+        api_push(call, rows,
+                 api_row(call, "name %s, version %s, reads %s", node->name, node->version,
+                         api_reads(call, node->reads_first, node->reads_last)));
     }
-    api_fill(call, result, "nodes %p", rows);
-    const char *mixed = api_mixed_versions(call);
-    api_fill(call, result, "mixed %s?", mixed);
+    api_fill(call, result, "nodes %p, mixed %s?", rows, api_mixed_versions(call));
 #if VIPD_PRETEND_FORMAT
     api_fill(call, result, "mark %s", table->mark);
 #endif

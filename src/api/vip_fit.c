@@ -10,7 +10,6 @@ static bool address_is_free(const struct api_call *call, const struct prefix *ad
     int other = table_vip_by_addr(table, &address->addr);
     const char *dev;
     int user = call->request->force ? SLOT_NONE : table_node_by_hop(table, &address->addr, &dev);
-    char text[ADDR_TEXT_MAX];
 
     if (other == SLOT_NONE && user == SLOT_NONE) {
         return true;
@@ -18,13 +17,13 @@ static bool address_is_free(const struct api_call *call, const struct prefix *ad
     if (other == SLOT_NONE) {
         return api_deny(call, CONTROL_UNSAFE,
                         "choose an address that nobody has; --force does it nevertheless, where the VIP is to replace the gateway",
-                        "%s is the gateway of node %s, by %s", addr_format(&address->addr, text), table->nodes[user].name, dev);
+                        "%s is the gateway of node %s, by %s", ADDR_TEXT(&address->addr), table->nodes[user].name, dev);
     }
     api_no(call, CONTROL_CONFLICT,
            table->vips[other].deleted ? "try again in a moment; vipctl vip del --wait waits for it"
-                                      : api_hint(call, "vipctl vip set %s changes it, also its name (--name)", table->vips[other].name),
+                                      : api_phrase(call, "vipctl vip set %s changes it, also its name (--name)", table->vips[other].name),
            table->vips[other].deleted ? "%s is still being released by VIP %s, which was deleted" : "%s is the address of VIP %s",
-           addr_format(&address->addr, text), table->vips[other].name);
+           ADDR_TEXT(&address->addr), table->vips[other].name);
     call->reply->retry = table->vips[other].deleted;
     return false;
 }
@@ -32,13 +31,12 @@ static bool address_is_free(const struct api_call *call, const struct prefix *ad
 bool api_name_is_free(const struct api_call *call, const char *name, int self)
 {
     int other = name[0] == '\0' ? SLOT_NONE : table_vip_by_name(call->table, name);
-    char text[ADDR_TEXT_MAX];
 
     if (other == SLOT_NONE || other == self) {
         return true;
     }
-    return api_deny(call, CONTROL_CONFLICT, api_hint(call, "vipctl vip set %s changes that one, also its name (--name)", name), "the name %s is in use by the VIP with the address %s", name,
-                    addr_format(&call->table->vips[other].address.addr, text));
+    return api_deny(call, CONTROL_CONFLICT, api_phrase(call, "vipctl vip set %s changes that one, also its name (--name)", name), "the name %s is in use by the VIP with the address %s", name,
+                    ADDR_TEXT(&call->table->vips[other].address.addr));
 }
 
 /* Whether some node that may own it has an interface for it, up or not. Unknown, and so true, as long as no node has
@@ -47,9 +45,7 @@ static bool has_place(const struct table *table, const struct vip_spec *spec)
 {
     bool reported = false, has = false;
 
-    for (uint64_t left = cluster_may_hold(table, spec); left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
-
+    FOR_BITS(node, cluster_may_hold(table, spec)) {
         reported |= table->nodes[node].n_links > 0;
         has |= cluster_has_link(table, node, spec);
     }
@@ -135,7 +131,7 @@ static bool is_told_of(const struct table *table, const char *dev)
 
 void api_warn_of_links(const struct api_call *call, struct value *result)
 {
-    const struct api_daemon *daemon = call->view->daemon;
+    const struct api_daemon *daemon = call->daemon;
     const struct value *set = api_arg(call, "set"), *vip = set != NULL ? set : value_first(api_arg(call, "vips"));
     const struct value *track = value_get(vip, "track"), *first = value_is(track, VALUE_STRING) ? track : value_first(track);
     const char *names[NAMES_MAX];

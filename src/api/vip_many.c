@@ -29,7 +29,7 @@ static void note_unchanged(const struct api_call *call, struct value *unchanged)
 static bool set_many(const struct api_call *call, const struct value *first, struct command *command, uint32_t set, wants *wanted)
 {
     const struct table *table = call->table;
-    struct api_scratch *scratch = call->view->scratch;
+    struct api_scratch *scratch = call->scratch;
     struct value_arena *arena = call->view->note != NULL ? call->view->note->arena : call->arena;
     struct value *unchanged = value_array(arena);
     uint32_t n = 0;
@@ -108,7 +108,7 @@ static bool is_from(const struct api_call *call, const struct vip *vip)
         return true;
     }
     if (from != SLOT_NONE) {
-        api_no(call, CONTROL_CONFLICT, api_hint(call, "vipctl vip show %s tells where it is", vip->name), "%s is on %s%s, not on %s",
+        api_no(call, CONTROL_CONFLICT, api_phrase(call, "vipctl vip show %s tells where it is", vip->name), "%s is on %s%s, not on %s",
                vip->name, owner != NULL ? "node " : "no node", owner != NULL ? owner : "", call->table->nodes[from].name);
     }
     return false;
@@ -124,24 +124,22 @@ static int target_of(const struct api_call *call, int slot)
         return SLOT_NONE;
     }
     if (!vip->settings.enabled) {
-        api_no(call, CONTROL_UNSAFE, api_hint(call, "enable it first: vipctl vip enable %s", vip->name), "%s is disabled", vip->name);
-        return SLOT_NONE;
+        return api_no(call, CONTROL_UNSAFE, api_phrase(call, "enable it first: vipctl vip enable %s", vip->name), "%s is disabled", vip->name);
     }
     int to = name != NULL ? api_find_owner(call, name) : other_node(call->view, slot);
     if (to == SLOT_NONE) {
         if (name == NULL) {
             api_no(call, CONTROL_UNSAFE,
                    vip->settings.nodes != 0
-                       ? api_hint(call, "vipctl explain vip %s tells why; vipctl vip set %s --nodes all allows others", vip->name, vip->name)
-                       : api_hint(call, "vipctl explain vip %s tells why; --to and --force move it nevertheless", vip->name),
+                       ? api_phrase(call, "vipctl explain vip %s tells why; vipctl vip set %s --nodes all allows others", vip->name, vip->name)
+                       : api_phrase(call, "vipctl explain vip %s tells why; --to and --force move it nevertheless", vip->name),
                    "no other node can hold %s now", vip->name);
         }
         return SLOT_NONE;
     }
-    if (vip->settings.nodes != 0 && (vip->settings.nodes >> to & 1) == 0) {
-        api_no(call, CONTROL_UNSAFE, api_hint(call, "vipctl vip set %s --nodes all allows it", vip->name), "%s may not be on node %s",
-               vip->name, call->table->nodes[to].name);
-        return SLOT_NONE;
+    if (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, to)) {
+        return api_no(call, CONTROL_UNSAFE, api_phrase(call, "vipctl vip set %s --nodes all allows it", vip->name), "%s may not be on node %s",
+                      vip->name, call->table->nodes[to].name);
     }
     return to;
 }
@@ -168,12 +166,12 @@ static bool move_many(const struct api_call *call, const struct value *first, st
         return false;
     }
     const struct vip_item *barred =
-        call->request->force ? NULL : plan_first_barred(&input, &call->view->scratch->plan, command->apply.vips, command->apply.n_vips);
+        call->request->force ? NULL : plan_first_barred(&input, &call->scratch->plan, command->apply.vips, command->apply.n_vips);
     if (barred != NULL) {
         const char *name = call->table->vips[barred->slot].name;
-        api_no(call, CONTROL_UNSAFE, api_hint(call, "vipctl explain vip %s tells why", name), "node %s cannot hold VIP %s now",
+        api_no(call, CONTROL_UNSAFE, api_phrase(call, "vipctl explain vip %s tells why", name), "node %s cannot hold VIP %s now",
                call->table->nodes[barred->spec.settings.pinned].name, name);
-        call->reply->retry = plan_barred(&input, &call->view->scratch->plan, barred->slot, barred->spec.settings.pinned, &who) == PLAN_UNHEARD;
+        call->reply->retry = plan_barred(&input, &call->scratch->plan, barred->slot, barred->spec.settings.pinned, &who) == PLAN_UNHEARD;
     }
     return barred == NULL;
 }

@@ -17,7 +17,7 @@ struct value *api_wait_for(struct value_arena *arena, const struct control_reque
 
     if (vips != NULL) {
         struct value *names = value_array(arena);
-        for (const struct value *item = value_first(vips); item != NULL; item = item->next) {
+        FOR_ITEMS(item, vips) {
             value_say(arena, names, "%s", api_named(request, item));
         }
         value_put(arena, wait, "vips", names);
@@ -116,7 +116,7 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
     const char *until = value_get_string(args, "until", "");
     bool gone = strcmp(until, "vip.del") == 0;
 
-    for (const struct value *item = value_first(vips); item != NULL; item = item->next) {
+    FOR_ITEMS(item, vips) {
         const char *name = value_as_string(item, "");
         int slot = api_vip_slot(view->table, name);
         if (slot == SLOT_NONE) {
@@ -138,8 +138,8 @@ static bool all_settled(const struct api_view *view, char why[WHY_SIZE])
     if (core_settled(view->core, SLOT_NONE, SLOT_NONE, view->now)) {
         return true;
     }
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        if (vip_is_there(&table->vips[slot]) && !vip_settled(view, slot, SLOT_NONE, why)) {
+    FOR_VIPS(slot, vip, table) {
+        if (!vip_settled(view, slot, SLOT_NONE, why)) {
             return false;
         }
     }
@@ -170,7 +170,7 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
     }
     uint32_t loads[NODES_MAX];
     api_loads(view->table, loads);
-    return loads[node] > 0 ? not_yet("%.63s still owns %u VIP%s", name, loads[node], loads[node] == 1 ? "" : "s")
+    return loads[node] > 0 ? not_yet("%.63s still owns %u VIP%s", name, loads[node], plural(loads[node]))
                            : not_yet("%.63s still releases its VIPs, or leads", name);
 }
 
@@ -256,8 +256,7 @@ struct value *api_wait(const struct api_call *call)
     char why[WHY_SIZE] = "";
 
     if (is_bad(call->request)) {
-        api_no(call, CONTROL_USAGE, NULL, "a wait names up to %u VIPs", API_VIPS_MAX);
-        return NULL;
+        return api_none(call, CONTROL_USAGE, NULL, "a wait names up to %u VIPs", API_VIPS_MAX);
     }
     struct value *result = api_map(call);
     bool done = settled(call->view, call->request, why);
@@ -266,7 +265,7 @@ struct value *api_wait(const struct api_call *call)
         api_fill(call, result, "why %s", why);
     } else if (vips != NULL) {
         struct value *rows = api_list(call);
-        for (const struct value *item = value_first(vips); item != NULL; item = item->next) {
+        FOR_ITEMS(item, vips) {
             int slot = api_vip_slot(call->table, value_as_string(item, ""));
             if (slot != SLOT_NONE) {
                 api_push(call, rows, api_vip_row(call, slot));

@@ -49,6 +49,11 @@ const char *addr_format(const struct addr *addr, char buf[ADDR_TEXT_MAX]);
 const char *prefix_format(const struct prefix *prefix, char buf[PREFIX_TEXT_MAX]);
 const char *endpoint_format(const struct endpoint *endpoint, char buf[ENDPOINT_TEXT_MAX]);
 
+/* The same as a text that lives as long as the caller's block. */
+#define ADDR_TEXT(addr) addr_format(addr, (char[ADDR_TEXT_MAX]){0})
+#define PREFIX_TEXT(prefix) prefix_format(prefix, (char[PREFIX_TEXT_MAX]){0})
+#define ENDPOINT_TEXT(endpoint) endpoint_format(endpoint, (char[ENDPOINT_TEXT_MAX]){0})
+
 bool addr_equal(const struct addr *a, const struct addr *b);
 int addr_compare(const struct addr *a, const struct addr *b); /* family first, then bytes: a total order */
 

@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/buffer.h"
 #include "base/err.h"
 #include "daemon/hooks.h"
+#include "wire/value.h"
 
 struct writer
 {
@@ -28,37 +30,9 @@ static void PRINTF(2, 3) put_env(struct writer *writer, const char *format, ...)
     }
 }
 
-static void put(struct hook_text *to, const char *text)
+static const char *or_null(const char *name)
 {
-    size_t len = strlen(text);
-    if (to->json_len + len < HOOK_TEXT_MAX) {
-        memcpy(to->json + to->json_len, text, len);
-        to->json_len += len;
-    }
-}
-
-/* "KEY": "VALUE", or null for nothing. Names are plain; an interface may have quotes in it. */
-static void put_string(struct hook_text *to, const char *key, const char *value)
-{
-    put(to, to->json_len > 1 ? ", \"" : "\"");
-    put(to, key);
-    put(to, value[0] != '\0' ? "\": \"" : "\": null");
-    for (const char *c = value; *c != '\0'; c++) {
-        char escaped[8] = {'\\', *c, '\0'};
-        bool control = (unsigned char)*c < ' ' || *c == 0x7f;
-        if (control) {
-            snprintf(escaped, sizeof(escaped), "\\u%04x", (unsigned char)*c);
-        }
-        put(to, *c == '"' || *c == '\\' || control ? escaped : (char[]){*c, '\0'});
-    }
-    put(to, value[0] != '\0' ? "\"" : "");
-}
-
-static void put_number(struct hook_text *to, const char *key, uint64_t value)
-{
-    char text[96];
-    snprintf(text, sizeof(text), ", \"%.32s\": %llu", key, (unsigned long long)value);
-    put(to, text);
+    return name[0] != '\0' ? name : NULL;
 }
 
 static const char *reason_of(const struct hook_event *event)
@@ -98,18 +72,15 @@ void hook_text(const struct hook_event *event, const char *node, const char *clu
     put_env(&writer, "VIPD_TO=%s", event->to);
     put_env(&writer, "VIPD_MOVED=%llu", (unsigned long long)event->moved);
     put_env(&writer, "VIPD_STOPPING=%s", event->stopping ? "yes" : "");
-    put(ret, "{");
-    put_string(ret, "event", point);
-    put_string(ret, "vip", event->name);
-    put_string(ret, "address", address);
-    put_number(ret, "length", event->address.len);
-    put_string(ret, "dev", event->dev);
-    put_string(ret, "group", event->group);
-    put_string(ret, "node", node);
-    put_string(ret, "cluster", cluster);
-    put_string(ret, "reason", reason);
-    put_string(ret, "from", event->from);
-    put_string(ret, "to", event->to);
-    put_number(ret, "moved", event->moved);
-    put(ret, event->stopping ? ", \"stopping\": true}\n" : "}\n");
+    struct buffer json = buffer_of(ret->json, sizeof ret->json);
+    struct value_arena arena;
+    value_arena_init(&arena, 16 * HOOK_TEXT_MAX);
+    value_json(value_row(&arena, "event %s, vip %s, address %s, length %u, dev %s, group %s, node %s, cluster %s, reason %s, from %s, to %s, moved %ju, "
+                                 "stopping %d?",
+                         point, or_null(event->name), address, event->address.len, or_null(event->dev), or_null(event->group), node, cluster, reason,
+                         or_null(event->from), or_null(event->to), event->moved, event->stopping),
+               &json);
+    value_arena_close(&arena);
+    buffer_put(&json, "\n");
+    ret->json_len = json.used;
 }

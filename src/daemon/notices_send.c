@@ -158,28 +158,28 @@ void notices_reported(struct daemon *d, uint64_t from, const struct control_requ
 /* ---------------------------------------------------------------- sending */
 
 /* What vipd-notify reads: a line each, an empty one, and the message. */
-static void put_order(const struct sending *s, const struct notice *notice, struct notice_text *to)
+static void put_order(const struct sending *s, const struct notice *notice, struct buffer *to)
 {
     const struct notices *n = s->notices;
     const struct config_notify *config = &n->d->config->notify;
     const struct receiver *receiver = notice->receiver;
     const char *at = receiver->target;
     if (config->credentials[0]) {
-        notice_put(to, "credentials %s\n", config->credentials);
+        buffer_print(to, "credentials %s\n", config->credentials);
     }
     if (config->ca[0]) {
-        notice_put(to, "ca %s\n", config->ca);
+        buffer_print(to, "ca %s\n", config->ca);
     }
     if (receiver->way == RECEIVER_MAIL) {
-        notice_put(to, "url %s\nfrom %s\n", config->relay, config->from[0] ? config->from : "vipd@");
+        buffer_print(to, "url %s\nfrom %s\n", config->relay, config->from[0] ? config->from : "vipd@");
         for (int i = 0; *at; i++) {
             size_t len = strcspn(at, ",");
             if (!s->left || (i < 64 && s->left >> i & 1)) {
-                notice_put(to, "to %.*s\n", (int)len, at);
+                buffer_print(to, "to %.*s\n", (int)len, at);
             }
             at += len + (at[len] == ',');
         }
-        notice_put(to, "\n");
+        buffer_print(to, "\n");
         notice_mail(notice, to);
         return;
     }
@@ -188,13 +188,13 @@ static void put_order(const struct sending *s, const struct notice *notice, stru
     bool bare = len > 5 && (!strcmp(at + len - 5, ":9093") || !strcmp(at + len - 6, ":9093/"));
     bool alerts = bare || (len > 14 && !strcmp(at + len - 14, "/api/v2/alerts"));
     if (config->proxy[0]) {
-        notice_put(to, "proxy %s\n", config->proxy);
+        buffer_print(to, "proxy %s\n", config->proxy);
     }
-    notice_put(to, "url %s%s\n\n", at, !bare ? "" : at[len - 1] == '/' ? "api/v2/alerts" : "/api/v2/alerts");
-    (alerts ? notice_alerts : notice_json)(notice, to);
+    buffer_print(to, "url %s%s\n\n", at, !bare ? "" : at[len - 1] == '/' ? "api/v2/alerts" : "/api/v2/alerts");
+    notice_json(notice, alerts, to);
 }
 
-static int start(struct sending *s, const struct notice *notice, struct notice_text *input)
+static int start(struct sending *s, const struct notice *notice, struct buffer *input)
 {
     static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
     const struct notices *n = s->notices;
@@ -213,7 +213,7 @@ static int start(struct sending *s, const struct notice *notice, struct notice_t
             return -EINVAL;
         }
         snprintf(path, sizeof path, "%.*s/%.31s", (int)(sizeof path - HOOK_PROGRAM_SIZE - 2), n->d->config->hooks_dir, receiver->target);
-        notice_json(notice, input);
+        notice_json(notice, false, input);
     } else {
         put_order(s, notice, input);
     }
@@ -230,7 +230,7 @@ void notices_transmit(struct sending *s, const struct receiver *receiver)
     while (!api_survey_step(&view, &d->requests->survey) && daemon_now() < until) {
     }
     struct notice *notice = notice_make(&view, receiver);
-    struct notice_text input = {.bytes = malloc(CHILD_INPUT_MAX), .size = CHILD_INPUT_MAX};
+    struct buffer input = {.bytes = malloc(CHILD_INPUT_MAX), .size = CHILD_INPUT_MAX};
     int rv = notice && input.bytes ? start(s, notice, &input) : -ENOMEM;
     s->item = (struct delivery_item){.unheld = !notice ? 0 : notice->unheld > notice->missed ? notice->unheld : notice->missed};
     if (rv) {
@@ -240,5 +240,5 @@ void notices_transmit(struct sending *s, const struct receiver *receiver)
         explicit_bzero(input.bytes, input.used);
     }
     free(input.bytes);
-    notice_free(notice);
+    free(notice);
 }

@@ -4,6 +4,7 @@
 #include "document/cluster_read_private.h"
 
 #include "base/addr_trouble.h"
+#include "base/loop.h"
 #include "base/near.h"
 #include "table/route.h"
 #include "table/service_text.h"
@@ -112,7 +113,7 @@ static int parse_failback(struct config_reader *reader, const struct document_no
             char hint[NEAR_HINT_SIZE];
 
             return config_refuse(reader, value, "'%.40s' is no failback: expected never, auto, or a time like 'after 10m'%s", value->text,
-                                 near_hint(near_name(value->text, words, COUNT(words)), '\'', hint));
+                                 near_hint(near_name(value->text, words, LENGTH(words)), '\'', hint));
         }
         int rv = config_read_time(reader, &time, &ms);
         if (rv != 0) {
@@ -151,14 +152,14 @@ static int parse_nodes(struct config_reader *reader, const struct document_node 
     if (value->kind != DOCUMENT_SCALAR && value->n == 0 && !config_is_request(reader)) {
         return config_refuse(reader, value, "an empty list: leave the key out to allow every node");
     }
-    for (const struct document_node *item = cluster_first(value); item != NULL; item = cluster_next(value, item)) {
+    FOR_LISTED(item, value) {
         int node, rv = cluster_read_scalar(reader, item, "a node's name");
 
         rv = rv != 0 ? rv : cluster_read_node(reader, item, &node);
         if (rv != 0) {
             return rv;
         }
-        if ((nodes >> node & 1) != 0) {
+        if (has_bit(nodes, node)) {
             return config_refuse(reader, item, "node '%s' is listed twice", item->text);
         }
         nodes |= 1ull << node;
@@ -167,7 +168,7 @@ static int parse_nodes(struct config_reader *reader, const struct document_node 
     return 0;
 }
 
-static int compare_prefers(const void *a, const void *b)
+int cluster_compare_prefers(const void *a, const void *b)
 {
     return ((const struct prefer *)a)->node - ((const struct prefer *)b)->node;
 }
@@ -183,7 +184,7 @@ static int parse_prefers(struct config_reader *reader, const struct document_nod
     if (value->n > PREFERS_MAX) {
         return config_refuse(reader, value, "%d preferred nodes: expected at most %d", value->n, PREFERS_MAX);
     }
-    for (const struct document_node *item = value->first; item != NULL; item = item->next) {
+    FOR_VALUES(item, value) {
         uint32_t weight = 0;
         int node, rv = cluster_read_node(reader, item->key, &node);
 
@@ -200,7 +201,7 @@ static int parse_prefers(struct config_reader *reader, const struct document_nod
         prefers[n].node = (int8_t)node;
         prefers[n++].weight = (uint16_t)weight;
     }
-    qsort(prefers, n, sizeof prefers[0], compare_prefers);
+    qsort(prefers, n, sizeof prefers[0], cluster_compare_prefers);
     memcpy((char *)of + row->offset, prefers, sizeof prefers);
     *((uint8_t *)of + row->n_offset) = n;
     return 0;
@@ -219,7 +220,7 @@ static int parse_checks(struct config_reader *reader, const struct document_node
         slots[n] = slot;
         n += names[n][0] != '\0';
     }
-    for (const struct document_node *item = cluster_first(value); item != NULL; item = cluster_next(value, item)) {
+    FOR_LISTED(item, value) {
         int i = 0, rv = cluster_read_scalar(reader, item, "a check's name");
 
         while (rv == 0 && i < n && strcmp(names[i], item->text) != 0) {
@@ -227,7 +228,7 @@ static int parse_checks(struct config_reader *reader, const struct document_node
         }
         if (rv == 0 && i == n) {
             rv = cluster_refuse_unknown(reader, item, "a check", "check", names, n);
-        } else if (rv == 0 && (checks >> slots[i] & 1) != 0) {
+        } else if (rv == 0 && has_bit(checks, slots[i])) {
             rv = config_refuse(reader, item, "check '%s' is listed twice", item->text);
         }
         if (rv != 0) {
@@ -358,7 +359,7 @@ static int parse_texts(struct config_reader *reader, const struct document_node 
     size_t used = 0;
 
     memset(list, 0, row->size);
-    for (const struct document_node *item = cluster_first(value); item != NULL; item = cluster_next(value, item)) {
+    FOR_LISTED(item, value) {
         int rv = cluster_read_scalar(reader, item, links ? "an interface's name" : row->type == ATTRIBUTE_RULES ? "a rule" : "a route");
 
         rv = rv != 0 ? rv : links ? parse_link(reader, item, list) : parse_route(reader, item, row->type == ATTRIBUTE_RULES);
@@ -425,7 +426,7 @@ static int parse_hook(struct config_reader *reader, const struct document_node *
 
     hook->timeout_ms = HOOK_TIMEOUT_DEFAULT_MS;
     rv = value->kind == DOCUMENT_SCALAR ? parse_program(reader, value, hook->program)
-                                        : config_read_map(reader, value, keys, COUNT(keys), hook, NULL);
+                                        : config_read_map(reader, value, keys, LENGTH(keys), hook, NULL);
     hook->timeout_ms = hook->program[0] != '\0' ? hook->timeout_ms : 0;
     return rv;
 }
@@ -616,7 +617,7 @@ static int parse_row(struct config_reader *reader, const struct document_node *v
     struct cluster_reader *from = cluster_of(reader);
     int rv = FORMS[row->type].parse(reader, value, of);
 
-    if (rv != 0 || row->since <= from->table->format || row->type >= ATTRIBUTE_TIMING || (row->bit != 0 && config_is_request(reader))) {
+    if (rv != 0 || row->since == 0 /* the node's file has no table */ || row->since <= from->table->format || row->type >= ATTRIBUTE_TIMING || (row->bit != 0 && config_is_request(reader))) {
         return rv;
     }
     bool usual = row->size > sizeof(uint64_t) ? cluster_is_default(row, of) : attribute_number(row, of) == row->standard;
@@ -627,8 +628,7 @@ int cluster_keys(const struct attribute rows[], int n, struct config_key ret[])
 {
     int n_keys = 0;
 
-    for (int i = 0; i < n; i += rows[i].type == ATTRIBUTE_SECTION ? 1 + (int)rows[i].max : 1) {
-        const struct attribute *row = &rows[i];
+    for (const struct attribute *row = rows; row < rows + n; row = attribute_next(row)) {
         unsigned kinds = FORMS[row->type].kinds | (row->type == ATTRIBUTE_SECTION && row->or_zero ? CONFIG_NONE : 0);
 
         ret[n_keys++] = (struct config_key){attribute_short(row),     kinds,     false, parse_row, attribute_base(row),

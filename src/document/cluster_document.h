@@ -5,9 +5,11 @@
  * says, written from it. The keys are the rows of table/attribute.c. What a request gives is read by the same functions.
  *
  * Files: cluster_attribute.c what a value may be; cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes; cluster_place.c what the nodes can
- * honour; cluster_write.c the document as text; cluster_value.c single values; cluster_spec.c a VIP; cluster_services.c what is special about
+ * honour; cluster_write.c the document as text; cluster_value.c single values; cluster_services.c what is special about
  * services. */
 
+#include "base/buffer.h"
+#include "base/loop.h"
 #include "table/attribute.h"
 #include "table/command.h"
 #include "table/table.h"
@@ -63,20 +65,14 @@ struct cluster_document
     int n_receivers;
     struct wanted_receiver receivers[RECEIVERS_MAX];
     /* by cluster_judge(): what is to be changed */
-    uint32_t n_items, n_deletes;
-    struct vip_item items[VIPS_MAX]; /* in the order of their names, as COMMAND_APPLY wants them */
+    struct apply_command changes; /* its lists are these: */
+    struct vip_item items[VIPS_MAX];
     struct move deletes[VIPS_MAX];
-    int n_changed_groups;
     struct group changed_groups[GROUPS_MAX];
-    uint32_t n_changed_nodes;
     struct node_item changed_nodes[NODES_MAX];
-    uint32_t n_changed_checks;
-    struct check_item changed_checks[CHECKS_MAX]; /* in the order of their slots, as COMMAND_APPLY wants them */
-    uint32_t n_changed_services;
-    struct service_item changed_services[2 * SERVICES_MAX]; /* in the order of their names; all of them may have others */
-    uint32_t n_changed_receivers;
-    struct receiver_item changed_receivers[2 * RECEIVERS_MAX]; /* likewise */
-    bool settings_change, voting_change;
+    struct check_item changed_checks[CHECKS_MAX];
+    struct service_item changed_services[2 * SERVICES_MAX]; /* all of them may have other names */
+    struct receiver_item changed_receivers[2 * RECEIVERS_MAX];
 };
 
 #define CLUSTER_HINT_SIZE 192
@@ -121,20 +117,17 @@ const char *cluster_say_dev(const struct table *table, uint64_t nodes, const str
 int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *vip); /* a part of it; a VIP that changes */
 int cluster_judge_services(struct cluster_reader *reader); /* a part of it, once the VIPs have their slots */
 
-/* Whether anything is to be changed; and as the part of a COMMAND_APPLY that the judgement makes. */
-bool cluster_changes(const struct cluster_document *document);
-struct apply_command cluster_command(const struct table *table, const struct cluster_document *document);
+/* Whether it changes anything. */
+bool cluster_changes(const struct apply_command *apply);
 
 /* The value of a key of a VIP or group as it stands in the document, or the map itself. */
 const struct document_node *cluster_place(const struct document_node *map, const char *key);
 
-/* ------------------------------------------------------------------ as text (cluster_write.c, cluster_value.c, cluster_spec.c) */
+/* ------------------------------------------------------------------ as text (cluster_write.c, cluster_value.c) */
 
-/* A growing text; what does not fit is counted, and not written. */
 struct cluster_text
 {
-    char *bytes;
-    size_t size, used;
+    struct buffer to;
     bool hides; /* what may be a secret in the URLs of webhooks */
     bool is_file; /* a long map takes two lines, to fit a terminal, and an address of IPv6 has quotes */
     /* Whose names values have: of the table, or, where a document is given, of that */
@@ -159,23 +152,19 @@ void cluster_value(const struct table *table, const struct cluster_document *doc
 /* Whether it is what leaving the attribute out means; `of` is the struct that the row's offset counts from. */
 bool cluster_is_default(const struct attribute *row, const void *of);
 
-/* The whole of the table as a document; returns the bytes that it takes, also when that is more than text->size. */
-size_t cluster_write(const struct table *table, struct cluster_text *text);
+/* The whole of the table as a document. */
+void cluster_write(const struct table *table, struct cluster_text *text);
 
-/* Pieces of a document: as it is; a name or an address, in quotes where YAML would take it for something else; names as a list, in their
- * order; a list with commas; a value, the default as well; the attributes that are not the default, with their keys. */
-void cluster_put(struct cluster_text *text, const char *string);
-void cluster_put_word(struct cluster_text *text, const char *word);
-void cluster_put_names(struct cluster_text *text, const char *names[], size_t n);
-void cluster_put_list(struct cluster_text *text, const char *list);
+/* Pieces of a document: a name or an address, in quotes where YAML would take it for something else; a value, the default as well; a map of the attributes
+ * that are not the default. */
+void cluster_put_word(struct buffer *to, const char *word);
 void cluster_put_value(struct cluster_text *text, const struct attribute *row, const void *of);
 void cluster_put_attributes(struct cluster_text *text, const struct attribute rows[], int n, const void *of);
 /* Whatever has a slot is written in the order of names, so that equal clusters have equal texts. */
 void cluster_sort_names(const char *names[], size_t n);
 
-/* "never", "auto", "after 10m"; of a VIP or group "" where it is not given */
+/* "never", "auto", "after 10m"; returns ret. */
 #define CLUSTER_SETTING_SIZE 32
-void cluster_failback(uint32_t failback_ms, char ret[CLUSTER_SETTING_SIZE]);
-void cluster_own_failback(uint32_t failback, char ret[CLUSTER_SETTING_SIZE]);
+const char *cluster_failback(uint32_t failback_ms, char ret[CLUSTER_SETTING_SIZE]);
 
 #endif

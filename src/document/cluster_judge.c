@@ -8,6 +8,8 @@
 
 #include <errno.h>
 
+#include "base/loop.h"
+#include "table/vip_texts.h"
 #include "table/upgrade.h"
 #include "table/vmac.h"
 
@@ -26,7 +28,6 @@ static int check_addresses(struct cluster_reader *reader)
 {
     struct cluster_document *into = reader->into;
     uint16_t order[VIPS_MAX];
-    char text[ADDR_TEXT_MAX];
 
     for (uint32_t i = 0; i < into->n_vips; i++) {
         order[i] = (uint16_t)i;
@@ -38,7 +39,7 @@ static int check_addresses(struct cluster_reader *reader)
         if (addr_equal(&a->item.spec.address.addr, &b->item.spec.address.addr)) {
             return config_refuse(&reader->config, cluster_place(b->at, "address"),
                 "%s is the address of VIP '%s' in line %d, too: expected one of its own",
-                addr_format(&b->item.spec.address.addr, text), a->at->key->text, a->at->key->line);
+                ADDR_TEXT(&b->item.spec.address.addr), a->at->key->text, a->at->key->line);
         }
     }
     return 0;
@@ -78,13 +79,12 @@ static int settle_slots(struct cluster_reader *reader)
     for (uint32_t i = 0; i < reader->into->n_vips; i++) {
         struct wanted_vip *vip = &reader->into->vips[i];
         int slot = table_vip_by_addr(table, &vip->item.spec.address.addr);
-        char text[ADDR_TEXT_MAX];
 
         if (slot != SLOT_NONE && table->vips[slot].deleted) {
             reader->retry = true;
             return cluster_hint(reader, CONTROL_CONFLICT,
                 config_refuse(&reader->config, cluster_place(vip->at, "address"), "%s is still being released by a VIP that was deleted",
-                    addr_format(&vip->item.spec.address.addr, text)), "try again in a moment");
+                    ADDR_TEXT(&vip->item.spec.address.addr)), "try again in a moment");
         }
         while (slot == SLOT_NONE && next < VIPS_MAX && table->vips[next].used) {
             next++;
@@ -140,7 +140,7 @@ static void changed_nodes(struct cluster_reader *reader)
         const struct node *at = &reader->table->nodes[node];
 
         if (at->used && at->capacity != into->capacities[node]) {
-            into->changed_nodes[into->n_changed_nodes++] =
+            into->changed_nodes[into->changes.n_nodes++] =
                 (struct node_item){.node = (int8_t)node, .id = at->id, .capacity = into->capacities[node]};
         }
     }
@@ -153,11 +153,11 @@ static int refuse_required(struct cluster_reader *reader, int check)
     const char *what = NULL, *name = NULL;
 
     for (int i = 0; i < table->vips_end && !reader->into->has_vips && what == NULL; i++) {
-        what = vip_is_there(&table->vips[i]) && (table->vips[i].settings.checks >> check & 1) != 0 ? "VIP" : NULL;
+        what = vip_is_there(&table->vips[i]) && has_bit(table->vips[i].settings.checks, check) ? "VIP" : NULL;
         name = table->vips[i].name;
     }
     for (int i = 0; i < GROUPS_MAX && !reader->into->has_groups && what == NULL; i++) {
-        what = table->groups[i].name[0] != '\0' && (table->groups[i].checks >> check & 1) != 0 ? "group" : NULL;
+        what = table->groups[i].name[0] != '\0' && has_bit(table->groups[i].checks, check) ? "group" : NULL;
         name = table->groups[i].name;
     }
     if (what == NULL) {
@@ -181,13 +181,13 @@ static int changed_checks(struct cluster_reader *reader)
         bool is_there = now->name[0] != '\0';
 
         if (wanted->at != NULL && !(is_there && check_spec_equal(now, &wanted->spec))) {
-            into->changed_checks[into->n_changed_checks++] = (struct check_item){.slot = (uint8_t)slot, .spec = wanted->spec};
+            into->changed_checks[into->changes.n_checks++] = (struct check_item){.slot = (uint8_t)slot, .spec = wanted->spec};
         }
         if (wanted->at != NULL || !is_there) {
             continue;
         }
         rv = refuse_required(reader, slot);
-        into->changed_checks[into->n_changed_checks++] = (struct check_item){.slot = (uint8_t)slot, .gone = true, .spec = *now};
+        into->changed_checks[into->changes.n_checks++] = (struct check_item){.slot = (uint8_t)slot, .gone = true, .spec = *now};
     }
     return rv;
 }
@@ -202,7 +202,7 @@ static void changed_groups(struct cluster_reader *reader)
         int slot = table_group_by_name(table, into->groups[i].group.name);
 
         if (!same_group(slot == SLOT_NONE ? &none : &table->groups[slot], &into->groups[i].group)) {
-            into->changed_groups[into->n_changed_groups++] = into->groups[i].group;
+            into->changed_groups[into->changes.n_groups++] = into->groups[i].group;
         }
     }
     for (int slot = 0; into->has_groups && slot < GROUPS_MAX; slot++) {
@@ -211,8 +211,8 @@ static void changed_groups(struct cluster_reader *reader)
         for (int i = 0; i < into->n_groups && !listed; i++) {
             listed = strcmp(into->groups[i].group.name, table->groups[slot].name) == 0;
         }
-        if (!listed && into->n_changed_groups < GROUPS_MAX) {
-            struct group *gone = &into->changed_groups[into->n_changed_groups++];
+        if (!listed && into->changes.n_groups < GROUPS_MAX) {
+            struct group *gone = &into->changed_groups[into->changes.n_groups++];
 
             *gone = (struct group){.n_prefers = 0};
             memcpy(gone->name, table->groups[slot].name, sizeof gone->name);
@@ -222,7 +222,7 @@ static void changed_groups(struct cluster_reader *reader)
 
 static bool group_changes(const struct cluster_document *into, const char *name)
 {
-    for (int i = 0; i < into->n_changed_groups; i++) {
+    for (uint32_t i = 0; i < into->changes.n_groups; i++) {
         if (strcmp(into->changed_groups[i].name, name) == 0) {
             return true;
         }
@@ -254,7 +254,7 @@ static int changed_vip(struct cluster_reader *reader, struct wanted_vip *vip)
         }
     }
     if (item->set != 0) {
-        struct vip_item *to = &into->items[into->n_items++];
+        struct vip_item *to = &into->items[into->changes.n_vips++];
 
         *to = *item;
         if ((to->set & VIP_SET_NAME) == 0) {
@@ -277,19 +277,19 @@ static int deleted_vips(struct cluster_reader *reader)
     uint32_t all = 0;
 
     for (uint32_t i = 0; i < into->n_vips; i++) {
-        stays[into->vips[i].item.slot / 64] |= 1ull << into->vips[i].item.slot % 64;
+        bits_put(stays, into->vips[i].item.slot, true);
     }
     for (int slot = 0; slot < table->vips_end; slot++) {
         if (!table->vips[slot].used || table->vips[slot].deleted) {
             continue;
         }
         all++;
-        if ((stays[slot / 64] >> slot % 64 & 1) == 0) {
-            into->deletes[into->n_deletes++] = (struct move){.vip = (uint16_t)slot, .to = SLOT_NONE,
+        if (!bits_have(stays, slot)) {
+            into->deletes[into->changes.n_deletes++] = (struct move){.vip = (uint16_t)slot, .to = SLOT_NONE,
                 .reason = REASON_DELETED, .moved = table->vips[slot].moved};
         }
     }
-    if (all > 1 && into->n_deletes == all && !reader->force) {
+    if (all > 1 && into->changes.n_deletes == all && !reader->force) {
         return cluster_hint(reader, CONTROL_UNSAFE,
             config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "vips"),
                 "none of the cluster's %u VIPs is in this document, so all would be deleted", all),
@@ -329,7 +329,6 @@ static int judge_notifications(struct cluster_reader *reader)
     struct cluster_document *into = reader->into;
     const struct table *table = reader->table;
 
-    into->n_changed_receivers = 0;
     for (int i = 0; i < into->n_receivers; i++) {
         int slot = table_receiver_by_name(table, into->receivers[i].receiver.name), rv = settle_url(reader, i);
 
@@ -337,7 +336,7 @@ static int judge_notifications(struct cluster_reader *reader)
             return rv;
         }
         if (slot == SLOT_NONE || !receiver_equal(&table->receivers[slot], &into->receivers[i].receiver)) {
-            into->changed_receivers[into->n_changed_receivers++] = (struct receiver_item){.spec = into->receivers[i].receiver};
+            into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.spec = into->receivers[i].receiver};
         }
     }
     for (int slot = 0; slot < RECEIVERS_MAX && into->has_receivers; slot++) {
@@ -347,10 +346,10 @@ static int judge_notifications(struct cluster_reader *reader)
             listed = strcmp(into->receivers[i].receiver.name, table->receivers[slot].name) == 0;
         }
         if (!listed) {
-            into->changed_receivers[into->n_changed_receivers++] = (struct receiver_item){.gone = true, .spec = table->receivers[slot]};
+            into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.gone = true, .spec = table->receivers[slot]};
         }
     }
-    qsort(into->changed_receivers, into->n_changed_receivers, sizeof into->changed_receivers[0], compare_receivers);
+    qsort(into->changed_receivers, into->changes.n_receivers, sizeof into->changed_receivers[0], compare_receivers);
     return 0;
 }
 
@@ -359,10 +358,18 @@ int cluster_judge(struct cluster_reader *reader)
     struct cluster_document *into = reader->into;
     int rv = check_addresses(reader);
 
-    into->n_items = into->n_deletes = 0;
-    into->n_changed_groups = 0;
-    into->n_changed_nodes = 0;
-    into->n_changed_checks = 0;
+    into->changes = (struct apply_command){.revision = reader->table->revision,
+                                           .has_settings = into->has_settings && !settings_equal(&into->settings, &reader->table->settings),
+                                           .settings = into->settings,
+                                           .has_voting = into->has_voters && !voting_equal(&into->voting, &reader->table->voting),
+                                           .voting = into->voting,
+                                           .checks = into->changed_checks,
+                                           .vips = into->items,
+                                           .deletes = into->deletes,
+                                           .groups = into->changed_groups,
+                                           .nodes = into->changed_nodes,
+                                           .services = into->changed_services,
+                                           .receivers = into->changed_receivers};
     rv = rv != 0 ? rv : check_vmacs(reader);
     rv = rv != 0 ? rv : settle_slots(reader);
     for (uint32_t i = 0; i < into->n_vips && rv == 0; i++) {
@@ -372,46 +379,72 @@ int cluster_judge(struct cluster_reader *reader)
     if (rv != 0) {
         return rv;
     }
-    into->settings_change = into->has_settings && !settings_equal(&into->settings, &reader->table->settings);
-    into->voting_change = into->has_voters && !voting_equal(&into->voting, &reader->table->voting);
     changed_nodes(reader);
     rv = changed_checks(reader);
     changed_groups(reader);
     for (uint32_t i = 0; i < into->n_vips && rv == 0; i++) {
         rv = changed_vip(reader, &into->vips[i]);
     }
-    qsort(into->items, into->n_items, sizeof into->items[0], compare_items);
+    qsort(into->items, into->changes.n_vips, sizeof into->items[0], compare_items);
     rv = rv != 0 || !into->has_vips ? rv : deleted_vips(reader);
     rv = rv != 0 ? rv : cluster_judge_services(reader);
     return rv != 0 ? rv : judge_notifications(reader);
 }
 
-bool cluster_changes(const struct cluster_document *document)
+bool cluster_changes(const struct apply_command *apply)
 {
-    return document->settings_change || document->voting_change || document->n_changed_nodes > 0 ||
-           document->n_changed_checks > 0 || document->n_changed_groups > 0 || document->n_items > 0 || document->n_deletes > 0 ||
-           document->n_changed_services > 0 || document->n_changed_receivers > 0;
+    return apply->has_settings || apply->has_voting ||
+           apply->n_nodes + apply->n_checks + apply->n_groups + apply->n_vips + apply->n_deletes + apply->n_services + apply->n_receivers > 0;
 }
 
-struct apply_command cluster_command(const struct table *table, const struct cluster_document *document)
+/* ------------------------------------------------------------------ a VIP of the table as a document has it */
+
+void cluster_spec(const struct table *table, int slot, struct vip_spec *ret)
 {
-    return (struct apply_command){.revision = table->revision,
-                                  .has_settings = document->settings_change,
-                                  .settings = document->settings,
-                                  .has_voting = document->voting_change,
-                                  .voting = document->voting,
-                                  .n_checks = document->n_changed_checks,
-                                  .checks = document->changed_checks,
-                                  .n_vips = document->n_items,
-                                  .vips = document->items,
-                                  .n_deletes = document->n_deletes,
-                                  .deletes = document->deletes,
-                                  .n_groups = (uint32_t)document->n_changed_groups,
-                                  .groups = document->changed_groups,
-                                  .n_nodes = document->n_changed_nodes,
-                                  .nodes = document->changed_nodes,
-                                  .n_services = document->n_changed_services,
-                                  .services = document->changed_services,
-                                  .n_receivers = document->n_changed_receivers,
-                                  .receivers = document->changed_receivers};
+    const struct vip *vip = &table->vips[slot];
+    const struct vip_settings *settings = &vip->settings;
+    struct vip_settings *to = &ret->settings;
+
+    memset(ret, 0, sizeof *ret);
+    memcpy(ret->name, vip->name, sizeof ret->name);
+    ret->address = vip->address;
+    if (vip->group != SLOT_NONE) {
+        memcpy(ret->group, table->groups[vip->group].name, sizeof ret->group);
+    }
+    hooks_set(ret->hooks, table_vip_hooks(table, slot));
+    ret->texts = table_vip_texts(table, slot);
+    vip_settings_assign(to, settings, ~(uint32_t)(VIP_SET_PREFERS | VIP_SET_APART));
+    for (int i = 0; i < settings->n_prefers; i++) { /* what is preferred and may not hold it says nothing, and is refused in a document */
+        if (settings->nodes == 0 || has_bit(settings->nodes, settings->prefers[i].node)) {
+            to->prefers[to->n_prefers].node = settings->prefers[i].node;
+            to->prefers[to->n_prefers++].weight = settings->prefers[i].weight;
+        }
+    }
+    for (int i = 0; i < settings->n_apart; i++) { /* of one that is deleted nobody has to be apart */
+        if (!table->vips[settings->apart[i]].deleted) {
+            to->apart[to->n_apart++] = settings->apart[i];
+        }
+    }
+}
+
+/* Lists whose order says nothing, in one order. */
+static struct vip_settings sorted(const struct vip_settings *settings)
+{
+    struct vip_settings ret = *settings;
+
+    qsort(ret.prefers, ret.n_prefers, sizeof ret.prefers[0], cluster_compare_prefers);
+    qsort(ret.apart, ret.n_apart, sizeof ret.apart[0], cluster_compare_slots);
+    return ret;
+}
+
+uint32_t cluster_differ(const struct vip_spec *a, const struct vip_spec *b)
+{
+    struct vip_settings x = sorted(&a->settings), y = sorted(&b->settings);
+
+    return (vip_settings_differ(&x, &y) & ~(uint32_t)VIP_SET_PINNED) | /* that is no configuration */
+           vip_texts_differ(&a->texts, &b->texts) |
+           (strcmp(a->name, b->name) != 0 ? (uint32_t)VIP_SET_NAME : 0) |
+           (strcmp(a->group, b->group) != 0 ? (uint32_t)VIP_SET_GROUP : 0) |
+           (!hooks_equal(a->hooks, b->hooks) ? (uint32_t)VIP_SET_HOOKS : 0) |
+           (a->address.len != b->address.len ? (uint32_t)VIP_SET_LEN : 0);
 }

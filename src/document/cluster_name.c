@@ -105,10 +105,8 @@ int cluster_read_node(struct config_reader *reader, const struct document_node *
     int node = table_node_find(table, at->text), n = 0;
 
     if (node == SLOT_NONE) {
-        for (int i = 0; i < NODES_MAX; i++) {
-            if (table->nodes[i].used) {
-                names[n++] = table->nodes[i].name;
-            }
+        FOR_NODES(i, table) {
+            names[n++] = table->nodes[i].name;
         }
         return cluster_refuse_unknown(reader, at, "a node", "node", names, n);
     }
@@ -159,7 +157,7 @@ int cluster_read_vip_name(struct cluster_reader *reader, const struct document_n
     return cluster_refuse_unknown(&reader->config, at, "a VIP", "vip", names, n);
 }
 
-static int compare_slots(const void *a, const void *b)
+int cluster_compare_slots(const void *a, const void *b)
 {
     return *(const uint16_t *)a - *(const uint16_t *)b;
 }
@@ -191,6 +189,6 @@ int cluster_settle_apart(struct cluster_reader *reader, const struct document_no
         }
         settings->apart[settings->n_apart++] = (uint16_t)slot;
     }
-    qsort(settings->apart, settings->n_apart, sizeof settings->apart[0], compare_slots);
+    qsort(settings->apart, settings->n_apart, sizeof settings->apart[0], cluster_compare_slots);
     return 0;
 }

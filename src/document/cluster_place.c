@@ -2,6 +2,7 @@
 
 #include "document/cluster_read_private.h"
 
+#include "base/loop.h"
 #include "base/near.h"
 
 uint64_t cluster_may_hold(const struct table *table, const struct vip_spec *spec)
@@ -24,11 +25,11 @@ bool cluster_has_link(const struct table *table, int node, const struct vip_spec
 const char *cluster_say_dev(const struct table *table, uint64_t nodes, const struct vip_spec *spec, char quote, char ret[CLUSTER_DEV_SIZE])
 {
     const char *names[NODES_MAX * LINKS_MAX], *dev = spec->settings.dev;
-    char name[DEV_SIZE], hint[NEAR_HINT_SIZE], address[PREFIX_TEXT_MAX];
+    char name[DEV_SIZE], hint[NEAR_HINT_SIZE];
     size_t n = 0;
 
     for (int node = 0; node < NODES_MAX; node++) {
-        for (int i = 0; (nodes >> node & 1) != 0 && i < table->nodes[node].n_links; i++) {
+        for (int i = 0; has_bit(nodes, node) && i < table->nodes[node].n_links; i++) {
             names[n++] = table->nodes[node].links[i].name;
         }
     }
@@ -36,7 +37,7 @@ const char *cluster_say_dev(const struct table *table, uint64_t nodes, const str
     const char *near = near_name(name, names, n);
     bool there = near != NULL && strcmp(near, dev) == 0;
     snprintf(ret, CLUSTER_DEV_SIZE, "interface %c%s%c%s for %s%s", quote, dev, quote,
-             there && spec->address.addr.family == 6 ? " with IPv6" : "", prefix_format(&spec->address, address),
+             there && spec->address.addr.family == 6 ? " with IPv6" : "", PREFIX_TEXT(&spec->address),
              near_hint(there ? NULL : near, quote, hint));
     return ret;
 }
@@ -95,9 +96,8 @@ static const struct wanted_group *group_of(const struct cluster_document *into, 
 
 static int refuse_gateway(struct cluster_reader *reader, const struct wanted_vip *vip, int node, const char *dev)
 {
-    char text[ADDR_TEXT_MAX];
     int rv = config_refuse(&reader->config, cluster_place(vip->at, "address"), "%s is the gateway of node '%s', by %s: expected an address that nobody has",
-        addr_format(&vip->item.spec.address.addr, text), reader->table->nodes[node].name, dev);
+        ADDR_TEXT(&vip->item.spec.address.addr), reader->table->nodes[node].name, dev);
 
     return cluster_hint(reader, CONTROL_UNSAFE, rv, "--force does it nevertheless, where the VIP is to replace the gateway");
 }

@@ -3,9 +3,11 @@
 
 #include "document/cluster_read_private.h"
 
+#include "base/loop.h"
 #include "table/route.h"
 #include "table/service_text.h"
 #include "table/target.h"
+#include <errno.h>
 
 /* The attributes of a map into the struct that the rows are of. */
 static int read_rows(struct config_reader *reader, const struct document_node *map, const struct attribute rows[], int n, void *into)
@@ -20,7 +22,6 @@ static int read_rows(struct config_reader *reader, const struct document_node *m
 /* struct voting */
 static int parse_voting(struct config_reader *reader, const struct document_node *value, void *field)
 {
-
     return read_rows(reader, value, VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, field);
 }
 
@@ -79,7 +80,7 @@ static int parse_nodes(struct config_reader *reader, const struct document_node 
 
     into->has_nodes = true;
     memset(into->capacities, 0, sizeof into->capacities);
-    for (const struct document_node *item = value->first; item != NULL; item = item->next) {
+    FOR_VALUES(item, value) {
         int node, rv = cluster_read_node(reader, item->key, &node);
 
         rv = rv != 0 ? rv : cluster_read_item(reader, item, "node", "{capacity: 200},", NULL);
@@ -135,7 +136,7 @@ static int parse_checks(struct config_reader *reader, const struct document_node
     }
     into->has_checks = true;
     memset(into->checks, 0, sizeof into->checks);
-    for (const struct document_node *item = value->first; item != NULL; item = item->next) {
+    FOR_VALUES(item, value) {
         struct check_spec spec = check_spec_default();
         int slot, rv = cluster_read_item(reader, item, "check", "{tcp: \"127.0.0.1:5432\"},", spec.name);
 
@@ -195,7 +196,6 @@ static int settle_vip(struct config_reader *reader, const struct document_node *
 {
     const struct document_node *named = config_is_request(reader) ? cluster_place(map, "name") : map->key;
     uint8_t family = spec->address.addr.family;
-    char text[ADDR_TEXT_MAX];
     struct addr addr;
 
     if (!vip_routes_are(spec->texts.route, family)) {
@@ -209,10 +209,10 @@ static int settle_vip(struct config_reader *reader, const struct document_node *
     }
     if (!addr_equal(&addr, &spec->address.addr)) {
         return config_refuse(reader, named, "the name '%s' is another address than the VIP's own: expected %s or a word",
-            spec->name, addr_format(&spec->address.addr, text));
+            spec->name, ADDR_TEXT(&spec->address.addr));
     }
     memset(spec->name, 0, sizeof spec->name);
-    memcpy(spec->name, addr_format(&addr, text), strlen(addr_format(&addr, text)));
+    memcpy(spec->name, ADDR_TEXT(&addr), strlen(ADDR_TEXT(&addr)));
     return 0;
 }
 
@@ -251,7 +251,7 @@ static int parse_vips(struct config_reader *reader, const struct document_node *
     if (value->n > VIPS_MAX) {
         return config_refuse(reader, value, "%d VIPs: expected at most %d", value->n, VIPS_MAX);
     }
-    for (const struct document_node *item = value->first; item != NULL; item = item->next) {
+    FOR_VALUES(item, value) {
         struct wanted_vip *vip = &into->vips[into->n_vips];
 
         memset(vip, 0, sizeof *vip);
@@ -359,15 +359,11 @@ int cluster_read(struct cluster_reader *reader)
     into->n_services = into->n_receivers = into->n_groups = 0;
     into->n_vips = 0;
     reader->code = CONTROL_USAGE;
-    if (root == NULL || root->kind != DOCUMENT_MAP) {
-        struct document_node start = {.line = 1, .column = 1};
-
-        return config_refuse(config, root != NULL ? root : &start,
-            "expected keys and values, like 'vips: {web: {address: 10.0.0.50/24}}', found %s",
-            root != NULL ? document_kind_text(root->kind) : "nothing");
+    if (config_check_root(config, "vips: {web: {address: 10.0.0.50/24}}") != 0) {
+        return -EINVAL;
     }
     /* groups and VIPs refer to checks, wherever in the document these stand */
     const struct document_node *checks = cluster_place(root, "checks");
     int rv = checks != root && checks->kind == DOCUMENT_MAP ? parse_checks(config, checks, into) : 0;
-    return rv != 0 ? rv : config_read_map(config, root, KEYS, COUNT(KEYS), into, NULL);
+    return rv != 0 ? rv : config_read_map(config, root, KEYS, LENGTH(KEYS), into, NULL);
 }

@@ -12,8 +12,6 @@
 #include "document/cluster_document.h"
 #include "table/service_judge.h"
 
-#define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))
-
 static inline struct cluster_reader *cluster_of(struct config_reader *reader)
 {
     return (struct cluster_reader *)reader;
@@ -29,6 +27,12 @@ static inline const struct document_node *cluster_next(const struct document_nod
 {
     return item == list ? NULL : item->next;
 }
+
+#define FOR_LISTED(item, list) for (const struct document_node *item = cluster_first(list); item != NULL; item = cluster_next(list, item))
+
+/* For qsort(): lists whose order says nothing have that of the slots. */
+int cluster_compare_prefers(const void *a, const void *b);
+int cluster_compare_slots(const void *a, const void *b);
 
 /* The rows as keys; how many. Those of a section are its own. */
 int cluster_keys(const struct attribute rows[], int n, struct config_key ret[]);

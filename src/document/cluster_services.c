@@ -123,7 +123,7 @@ static int check_kept(struct cluster_reader *reader)
 {
     const struct cluster_document *into = reader->into;
 
-    for (uint32_t i = 0; i < into->n_deletes; i++) {
+    for (uint32_t i = 0; i < into->changes.n_deletes; i++) {
         const struct service *service = table_service_of_vip(reader->table, into->deletes[i].vip);
 
         if (service != NULL && !into->has_services) {
@@ -142,14 +142,13 @@ int cluster_judge_services(struct cluster_reader *reader)
     const struct table *table = reader->table;
     int rv = 0;
 
-    into->n_changed_services = 0;
     for (int i = 0; i < into->n_services && rv == 0; i++) {
         const struct service *service = &into->services[i].service;
         int slot = table_service_by_name(table, service->name);
 
         rv = settle(reader, i);
         if (rv == 0 && (slot == SLOT_NONE || !service_equal(&table->services[slot], service))) {
-            into->changed_services[into->n_changed_services++] = (struct service_item){.spec = *service};
+            into->changed_services[into->changes.n_services++] = (struct service_item){.spec = *service};
         }
     }
     for (int slot = 0; slot < table->services_end && rv == 0 && into->has_services; slot++) {
@@ -159,9 +158,9 @@ int cluster_judge_services(struct cluster_reader *reader)
             listed = strcmp(into->services[i].service.name, table->services[slot].name) == 0;
         }
         if (!listed) {
-            into->changed_services[into->n_changed_services++] = (struct service_item){.gone = true, .spec = table->services[slot]};
+            into->changed_services[into->changes.n_services++] = (struct service_item){.gone = true, .spec = table->services[slot]};
         }
     }
-    qsort(into->changed_services, into->n_changed_services, sizeof into->changed_services[0], compare_items);
+    qsort(into->changed_services, into->changes.n_services, sizeof into->changed_services[0], compare_items);
     return rv != 0 ? rv : check_kept(reader);
 }

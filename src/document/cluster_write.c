@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/loop.h"
 #include "table/service_text.h"
 
 #define NAMES_MAX (SERVICES_MAX > CHECKS_MAX ? SERVICES_MAX : CHECKS_MAX)
@@ -14,34 +15,43 @@ _Static_assert(RECEIVERS_MAX <= NAMES_MAX, "put_all() has room for all names");
 /* A line for each setting; those of a section are a map. */
 static void put_settings(const struct table *table, struct cluster_text *text)
 {
-    cluster_put(text, "settings:\n");
-    for (int i = 0; i < SETTING_ATTRIBUTES_N;
-         i += SETTING_ATTRIBUTES[i].type == ATTRIBUTE_SECTION ? 1 + (int)SETTING_ATTRIBUTES[i].max : 1) {
-        if (table->format >= SETTING_ATTRIBUTES[i].since) {
-            cluster_put(text, "  ");
-            cluster_put(text, SETTING_ATTRIBUTES[i].name);
-            cluster_put(text, ": ");
-            cluster_put_value(text, &SETTING_ATTRIBUTES[i], &table->settings);
-            cluster_put(text, "\n");
+    buffer_put(&text->to, "settings:");
+    for (const struct attribute *row = SETTING_ATTRIBUTES; row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N; row = attribute_next(row)) {
+        if (table->format >= row->since) {
+            buffer_print(&text->to, "\n  %s: ", row->name);
+            cluster_put_value(text, row, &table->settings);
         }
     }
+    buffer_put(&text->to, "\nvoters: ");
+    cluster_put_attributes(text, VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, &table->voting);
+    buffer_put(&text->to, "\n");
+}
+
+static void put_head(struct cluster_text *text, const char *section, bool any)
+{
+    buffer_print(&text->to, any ? "%s:\n" : "%s: {}\n", section);
+}
+
+static void put_object(struct cluster_text *text, const char *name, const struct attribute rows[], int n, const void *of)
+{
+    buffer_put(&text->to, "  ");
+    cluster_put_word(&text->to, name);
+    buffer_put(&text->to, ": ");
+    cluster_put_attributes(text, rows, n, of);
+    buffer_put(&text->to, "\n");
 }
 
 static void put_capacities(const struct table *table, struct cluster_text *text)
 {
-    bool any = false;
+    uint64_t nodes = 0;
 
-    for (int i = 0; i < NODES_MAX; i++) {
-        if (table->nodes[i].used && table->nodes[i].capacity != 0) {
-            cluster_put(text, any ? "  " : "nodes:\n  ");
-            any = true;
-            cluster_put_word(text, table->nodes[i].name);
-            cluster_put(text, ": {");
-            cluster_put_attributes(text, &NODE_CAPACITY, 1, &table->nodes[i].capacity);
-            cluster_put(text, "}\n");
-        }
+    FOR_NODES(slot, table) {
+        nodes |= (uint64_t)(table->nodes[slot].capacity != 0) << slot;
     }
-    cluster_put(text, any ? "" : "nodes: {}\n");
+    put_head(text, "nodes", nodes != 0);
+    FOR_BITS(slot, nodes) {
+        put_object(text, table->nodes[slot].name, &NODE_CAPACITY, 1, &table->nodes[slot].capacity);
+    }
 }
 
 /* `names` become the section: each is where its object begins. */
@@ -49,14 +59,9 @@ static void put_section(struct cluster_text *text, const char *section, const ch
                         int n_rows)
 {
     cluster_sort_names(names, n);
-    cluster_put(text, section);
-    cluster_put(text, n > 0 ? ":\n" : ": {}\n");
+    put_head(text, section, n > 0);
     for (size_t i = 0; i < n; i++) {
-        cluster_put(text, "  ");
-        cluster_put_word(text, names[i]);
-        cluster_put(text, ": {");
-        cluster_put_attributes(text, rows, n_rows, names[i]);
-        cluster_put(text, "}\n");
+        put_object(text, names[i], rows, n_rows, names[i]);
     }
 }
 
@@ -81,9 +86,9 @@ static void put_groups(const struct table *table, struct cluster_text *text)
     bool has_vips[GROUPS_MAX] = {false};
     size_t n = 0;
 
-    for (int i = 0; i < table->vips_end; i++) {
-        if (vip_is_there(&table->vips[i]) && table->vips[i].group != SLOT_NONE) {
-            has_vips[table->vips[i].group] = true;
+    FOR_VIPS(slot, vip, table) {
+        if (vip->group != SLOT_NONE) {
+            has_vips[vip->group] = true;
         }
     }
     for (int i = 0; i < GROUPS_MAX; i++) {
@@ -107,31 +112,22 @@ static void put_vips(const struct table *table, struct cluster_text *text)
     struct vip_spec spec;
     size_t n = 0;
 
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        if (vip_is_there(&table->vips[slot])) {
-            order[n++] = (uint16_t)slot;
-        }
+    FOR_VIPS(slot, vip, table) {
+        order[n++] = (uint16_t)slot;
     }
     qsort_r(order, n, sizeof order[0], compare_names, (void *)table);
-    cluster_put(text, n > 0 ? "vips:\n" : "vips: {}\n");
+    put_head(text, "vips", n > 0);
     for (size_t i = 0; i < n; i++) {
         cluster_spec(table, order[i], &spec);
-        cluster_put(text, "  ");
-        cluster_put_word(text, spec.name);
-        cluster_put(text, ": {");
-        cluster_put_attributes(text, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N, &spec);
-        cluster_put(text, "}\n");
+        put_object(text, spec.name, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N, &spec);
     }
 }
 
-size_t cluster_write(const struct table *table, struct cluster_text *text)
+void cluster_write(const struct table *table, struct cluster_text *text)
 {
     text->table = table;
     text->is_file = true;
     put_settings(table, text);
-    cluster_put(text, "voters: {");
-    cluster_put_attributes(text, VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, &table->voting);
-    cluster_put(text, "}\n");
     put_capacities(table, text);
     put_all(text, "checks", table->checks, sizeof table->checks[0], CHECKS_MAX, CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N);
     put_groups(table, text);
@@ -140,5 +136,4 @@ size_t cluster_write(const struct table *table, struct cluster_text *text)
     if (table->format >= 2) {
         put_all(text, "notifications", table->receivers, sizeof table->receivers[0], RECEIVERS_MAX, RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N);
     }
-    return text->used;
 }

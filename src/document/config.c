@@ -10,13 +10,6 @@
 
 _Static_assert(CONFIG_ERROR_SIZE == DOCUMENT_ERROR_SIZE, "an error of the document is an error of the configuration");
 
-#define CONTROL_DEFAULT "/run/vipd/control.sock"
-#define CONTROL_GROUP_DEFAULT "vipd"
-#define ADMIN_GROUP_DEFAULT "vipd-admin"
-#define CHECKS_DIR_DEFAULT "/etc/vipd/checks.d"
-#define HOOKS_DIR_DEFAULT "/etc/vipd/hooks.d"
-#define RELAY_DEFAULT "smtp://localhost:25"
-
 enum config_key_index
 {
     CLUSTER,
@@ -119,7 +112,6 @@ static int check_self(struct config_reader *reader, const struct config *config,
         return 0;
     }
     const struct config_peer *self = find_peer(config, config->node);
-    char listen[ENDPOINT_TEXT_MAX], peer[ENDPOINT_TEXT_MAX];
 
     if (self == NULL) {
         const char *names[NODES_MAX];
@@ -131,7 +123,7 @@ static int check_self(struct config_reader *reader, const struct config *config,
     }
     if (memcmp(&self->at, &config->listen, sizeof(self->at)) != 0) {
         return config_refuse(reader, values[LISTEN], "this node listens on %s, but peers has '%s' at %s: expected the "
-            "same", endpoint_format(&config->listen, listen), config->node, endpoint_format(&self->at, peer));
+            "same", ENDPOINT_TEXT(&config->listen), config->node, ENDPOINT_TEXT(&self->at));
     }
     return 0;
 }
@@ -142,23 +134,8 @@ static int read_config(struct config_reader *reader, struct config *config)
     const struct document_node *values[CONFIG_KEYS_N];
     int rv;
 
-    config->timing = *config_profile("default");
-    config->range = timing_range_default();
-    config->fence = CONFIG_FENCE_KERNEL;
-    config->log = LOG_NOTE;
-    memcpy(config->control, CONTROL_DEFAULT, sizeof(CONTROL_DEFAULT));
-    memcpy(config->control_group, CONTROL_GROUP_DEFAULT, sizeof(CONTROL_GROUP_DEFAULT));
-    memcpy(config->admin_group, ADMIN_GROUP_DEFAULT, sizeof(ADMIN_GROUP_DEFAULT));
-    memcpy(config->checks_dir, CHECKS_DIR_DEFAULT, sizeof(CHECKS_DIR_DEFAULT));
-    memcpy(config->hooks_dir, HOOKS_DIR_DEFAULT, sizeof(HOOKS_DIR_DEFAULT));
-    memcpy(config->notify.relay, RELAY_DEFAULT, sizeof(RELAY_DEFAULT));
-    if (root == NULL || root->kind != DOCUMENT_MAP) {
-        struct document_node start = {.line = 1, .column = 1};
-
-        return config_refuse(reader, root != NULL ? root : &start, "expected keys and values, like 'cluster: prod', "
-            "found %s", root != NULL ? document_kind_text(root->kind) : "nothing");
-    }
-    rv = config_read_map(reader, root, CONFIG_KEYS, CONFIG_KEYS_N, config, values);
+    rv = config_check_root(reader, "cluster: prod");
+    rv = rv != 0 ? rv : config_read_map(reader, root, CONFIG_KEYS, CONFIG_KEYS_N, config, values);
     return rv != 0 ? rv : check_self(reader, config, root, values);
 }
 
@@ -166,7 +143,18 @@ static int read_config(struct config_reader *reader, struct config *config)
 static int judge(struct document *document, bool to_run, struct config *ret, char *error)
 {
     struct config_reader reader = {.document = document, .error = error};
-    struct config config = {0};
+    struct config config = {
+        .control = "/run/vipd/control.sock",
+        .control_group = "vipd",
+        .admin_group = "vipd-admin",
+        .checks_dir = "/etc/vipd/checks.d",
+        .hooks_dir = "/etc/vipd/hooks.d",
+        .notify.relay = "smtp://localhost:25",
+        .timing = *timing_profile("default"),
+        .range = timing_range_default(),
+        .fence = CONFIG_FENCE_KERNEL,
+        .log = LOG_NOTE,
+    };
     int rv = read_config(&reader, &config);
 
     if (rv == 0 && to_run && config.keys.n == 0) {
@@ -216,7 +204,6 @@ static uint64_t fnv_number(uint64_t hash, uint32_t number)
 
 uint64_t config_founding_digest(const struct config *config)
 {
-    const struct timing *t = &config->timing;
     uint64_t hash = 0xcbf29ce484222325;
     char text[ENDPOINT_TEXT_MAX];
 
@@ -228,10 +215,8 @@ uint64_t config_founding_digest(const struct config *config)
         endpoint_format(&peer->at, text);
         hash = fnv(hash, text, strlen(text) + 1);
     }
-    hash = fnv_number(hash, t->interval_ms);
-    hash = fnv_number(hash, t->suspect_ms);
-    hash = fnv_number(hash, t->promise_ms);
-    hash = fnv_number(hash, t->margin_ms);
-    hash = fnv_number(hash, t->election_ms);
+    for (int i = 0; i < TIMING_ATTRIBUTES_N; i++) {
+        hash = fnv_number(hash, (uint32_t)attribute_number(&TIMING_ATTRIBUTES[i], &config->timing));
+    }
     return config->range.slowest_ms == 0 ? hash : fnv_number(fnv_number(hash, config->range.fastest_ms), config->range.slowest_ms);
 }

@@ -19,7 +19,6 @@
 #define CONFIG_CONTROL_SIZE 108   /* sockaddr_un.sun_path, with the NUL */
 #define CONFIG_KEY_SIZE 32        /* 256 bits */
 #define CONFIG_KEYS_MAX 2         /* of a key file: the one in use first */
-#define CONFIG_DURATION_MAX_MS 600000
 #define CONFIG_URL_SIZE 256       /* of a server's URL, with the NUL */
 #define CONFIG_JOIN_MAX 16        /* addresses of members to ask */
 
@@ -103,9 +102,6 @@ NODISCARD int config_parse(const char *name, const void *bytes, size_t size, str
 
 /* Read a key file again. As config_load(), without a place in the error; erase *ret after use. */
 NODISCARD int config_load_keys(const char *path, struct config_keys *ret, char error[CONFIG_ERROR_SIZE]);
-
-/* The timing of the profile "fast", "default" or "wan"; NULL for another name. */
-const struct timing *config_profile(const char *name);
 
 /* What the founding nodes must agree on: FNV-1a of cluster, peers and timing. Comments, order of keys, notation of
  * addresses and durations make no difference. */

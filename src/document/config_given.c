@@ -5,7 +5,7 @@
 
 #include "document/config_schema.h"
 
-#include "document/document_tree.h"
+#include "document/document_text.h"
 
 static struct document_node *new_node(struct value_arena *arena, const struct document_node *like)
 {
@@ -29,9 +29,9 @@ static const char *text_of(struct value_arena *arena, const struct value *value)
     case VALUE_BOOL:
         return value->boolean ? "true" : "false";
     case VALUE_UINT:
-        return value_as_string(value_format(arena, "%llu%s", (unsigned long long)value->unsigned_integer, unit), NULL);
+        return value_as_string(value_format(arena, "%ju%s", value->unsigned_integer, unit), NULL);
     case VALUE_INT:
-        return value_as_string(value_format(arena, "%lld", (long long)value->integer), NULL);
+        return value_as_string(value_format(arena, "%jd", value->integer), NULL);
     case VALUE_NIL:
     case VALUE_ARRAY:
     case VALUE_MAP:
@@ -58,7 +58,7 @@ static int convert(struct config_reader *reader, struct value_arena *arena, cons
         return document_text_complaint(ret->text, strlen(ret->text), true, wrong) ? config_refuse(reader, ret, "%s", wrong) : 0;
     }
     ret->kind = value->type == VALUE_ARRAY ? DOCUMENT_LIST : DOCUMENT_MAP;
-    for (const struct value *item = value_first(value); item != NULL; item = item->next) {
+    FOR_ITEMS(item, value) {
         const struct document_node of = {.kind = DOCUMENT_SCALAR, .text = item->key, .key = key->line != 0 ? key : NULL, .line = 1};
         const struct document_node *name = ret->kind == DOCUMENT_MAP ? new_node(arena, &of) : key;
         struct document_node *node = new_node(arena, &of);

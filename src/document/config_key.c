@@ -15,8 +15,7 @@
 #define DIGITS (2 * CONFIG_KEY_SIZE)
 #define FORBIDDEN_MODE (S_IRWXG | S_IRWXO)
 
-static int complain(char error[CONFIG_ERROR_SIZE], int rv, const char *format, ...) PRINTF(3, 4);
-static int complain(char error[CONFIG_ERROR_SIZE], int rv, const char *format, ...)
+static int PRINTF(3, 4) complain(char error[CONFIG_ERROR_SIZE], int rv, const char *format, ...)
 {
     va_list args;
 

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "base/buffer.h"
+#include "base/loop.h"
 #include "base/near.h"
 #include "base/utf8.h"
 
@@ -42,16 +44,13 @@ int config_refuse(struct config_reader *reader, const struct document_node *at, 
 /* "a, b, c", or as many as there is room for: "a, b and 5 others" */
 static void join_words(const char *const words[], int n, char ret[WORDS_SIZE])
 {
-    size_t at = 0;
-    int i;
+    struct buffer to = buffer_of(ret, WORDS_SIZE);
+    int i = 0;
 
-    ret[0] = '\0';
-    for (i = 0; i < n && at + strlen(words[i]) + OTHERS_SIZE < WORDS_SIZE; i++) {
-        at += (size_t)snprintf(ret + at, WORDS_SIZE - at, "%s%s", i > 0 ? ", " : "", words[i]);
+    for (; i < n && to.used + strlen(words[i]) + OTHERS_SIZE < WORDS_SIZE; i++) {
+        buffer_print(&to, "%s%s", i > 0 ? ", " : "", words[i]);
     }
-    if (i < n) {
-        snprintf(ret + at, WORDS_SIZE - at, " and %d others", n - i);
-    }
+    buffer_print(&to, i < n ? " and %d others" : "", n - i);
 }
 
 /* The key that has another name in documents of other programs; NULL. */
@@ -66,7 +65,7 @@ static const char *known_elsewhere(const char *word, const char *const words[], 
         {"virtual_ipaddress", "vips"}, {"virtual_ips", "vips"}, {"virtual-ips", "vips"}, {"addresses", "vips"}, {"ips", "vips"},
     };
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; i < LENGTH(names); i++) {
         for (int k = 0; strcasecmp(word, names[i][0]) == 0 && k < n; k++) {
             if (strcmp(words[k], names[i][1]) == 0) {
                 return words[k];
@@ -108,23 +107,22 @@ static int find_key(const struct config_reader *reader, const struct config_key 
 static int refuse_key(struct config_reader *reader, const struct document_node *at, const struct config_key keys[],
     int n)
 {
-    const char *names[CONFIG_KEYS_N + CONFIG_TIMING_KEYS_N];
-    int n_names = 0;
+    const char *names[ATTRIBUTES_MAX];
 
     if (strchr(at->text, ':') != NULL) {
         return config_refuse(reader, at, "'%.60s' is not a key: a blank belongs behind the colon", at->text);
     }
     for (int i = 0; i < n; i++) {
-        names[n_names++] = keys[i].name;
+        names[i] = keys[i].name;
     }
-    return config_refuse_word(reader, at, "a key", names, n_names);
+    return config_refuse_word(reader, at, "a key", names, n);
 }
 
 bool config_is_nothing(const struct document_node *value)
 {
     static const char *const words[] = {"", "~", "null", "Null", "NULL"};
 
-    for (int i = 0; value->kind == DOCUMENT_SCALAR && !value->quoted && i < (int)(sizeof words / sizeof words[0]); i++) {
+    for (int i = 0; value->kind == DOCUMENT_SCALAR && !value->quoted && i < (int)LENGTH(words); i++) {
         if (strcmp(value->text, words[i]) == 0) {
             return true;
         }
@@ -213,7 +211,7 @@ int config_read_map(struct config_reader *reader, const struct document_node *ma
     if (ret_values != NULL) {
         memset(ret_values, 0, (size_t)n * sizeof(ret_values[0]));
     }
-    for (const struct document_node *value = map->first; value != NULL; value = value->next) {
+    FOR_VALUES(value, map) {
         int i = find_key(reader, keys, n, value->key->text);
         if (i >= 0 && config_is_request(reader)) {
             ((struct document_node *)value->key)->text = keys[i].name; /* people are told the name that documents have */
@@ -229,10 +227,19 @@ int config_read_map(struct config_reader *reader, const struct document_node *ma
         }
     }
     for (int i = 0; i < n; i++) {
-        if (keys[i].required && (given >> i & 1) == 0) {
+        if (keys[i].required && !has_bit(given, i)) {
             return config_refuse(reader, map, "key '%s' is missing: expected %s, %s", keys[i].name, expected(&keys[i], text),
                 keys[i].help);
         }
     }
     return 0;
+}
+
+int config_check_root(struct config_reader *reader, const char *example)
+{
+    const struct document_node *root = document_root(reader->document), start = {.line = 1, .column = 1};
+
+    return root != NULL && root->kind == DOCUMENT_MAP ? 0
+                                                      : config_refuse(reader, root != NULL ? root : &start, "expected keys and values, like '%s', found %s",
+                                                                      example, root != NULL ? document_kind_text(root->kind) : "nothing");
 }

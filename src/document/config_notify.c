@@ -2,10 +2,9 @@
 
 #include "document/config_schema.h"
 
+#include "base/loop.h"
 #include "base/url.h"
 #include "document/cluster_read_private.h"
-
-#define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))
 
 /* Printable, without blanks and quotes, and below the limit. */
 static int check_word(struct config_reader *reader, const struct document_node *value, const char *expected)
@@ -70,7 +69,7 @@ static const struct config_key KEYS[] = {
 
 int config_parse_notify(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    return config_read_map(reader, value, KEYS, COUNT(KEYS), field, NULL);
+    return config_read_map(reader, value, KEYS, LENGTH(KEYS), field, NULL);
 }
 
 /* ------------------------------------------------------------------ bgp */
@@ -82,7 +81,7 @@ static int parse_neighbors(struct config_reader *reader, const struct document_n
     if (value->n == 0 || value->n > NEIGHBORS_MAX) {
         return config_refuse(reader, value, "%d routers: expected 1 to %d", value->n, NEIGHBORS_MAX);
     }
-    for (const struct document_node *item = value->first; item != NULL; item = item->next) {
+    FOR_VALUES(item, value) {
         if (item->kind != DOCUMENT_SCALAR || addr_parse(item->text, &bgp->neighbors[bgp->n]) != 0 || !addr_is_unicast(&bgp->neighbors[bgp->n])) {
             return config_refuse(reader, item, "expected a router's address, like 10.1.0.1, found '%.40s'", item->kind == DOCUMENT_SCALAR ? item->text : document_kind_text(item->kind));
         }
@@ -124,7 +123,6 @@ int config_parse_bgp(struct config_reader *reader, const struct document_node *v
         {"table", CONFIG_SCALAR, false, parse_table, offsetof(struct config_bgp, table), "a number",
             "the kernel's table for the routes; default: the main one", NULL},
     };
-    const struct document_node *values[COUNT(keys)];
 
-    return config_read_map(reader, value, keys, COUNT(keys), field, values);
+    return config_read_map(reader, value, keys, LENGTH(keys), field, NULL);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/loop.h"
 #include "document/config.h"
 #include "document/document.h"
 #include "table/attribute.h"
@@ -60,13 +61,13 @@ bool config_key_is(const char *name, const char *key);
 #define CONFIG_KEYS_N 19
 extern const struct config_key CONFIG_KEYS[CONFIG_KEYS_N]; /* fields of struct config */
 
-#define CONFIG_TIMING_KEYS_N 5
-extern const struct config_key CONFIG_TIMING_KEYS[CONFIG_TIMING_KEYS_N]; /* fields of struct timing */
-
 /* Parse every value of `map` by its key's line in keys[n]; ret_values[i] = the value of keys[i], NULL where it is not
  * given; ret_values may be NULL. Refused: unknown keys, missing required ones, wrong kinds, and what the parsers refuse. */
 NODISCARD int config_read_map(struct config_reader *reader, const struct document_node *map,
     const struct config_key keys[], int n, void *base, const struct document_node *ret_values[]);
+
+/* Refuses a document that is no map. */
+NODISCARD int config_check_root(struct config_reader *reader, const char *example);
 
 /* "file:line:column: message" for the place of `at`, in a request "key: message"; returns -EINVAL. */
 int config_refuse(struct config_reader *reader, const struct document_node *at, const char *format, ...) PRINTF(3, 4);

@@ -2,85 +2,44 @@
 
 #include "document/config_schema.h"
 
+#include "document/cluster_read_private.h"
 #include "table/timing.h"
 
-#define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))
 #define INTERVAL_MIN_MS 5 /* ranges: struct timing in table/table.h */
 #define INTERVAL_MAX_MS 60000
-
-const struct timing *config_profile(const char *name)
-{
-    return timing_profile(name);
-}
-
-static int parse_duration(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    uint32_t ms = 0;
-    int rv = config_read_time(reader, value, &ms);
-
-    if (rv == 0 && ms > CONFIG_DURATION_MAX_MS) {
-        return config_refuse(reader, value, "%.40s is too long: expected at most %um", value->text, CONFIG_DURATION_MAX_MS / 60000);
-    }
-    *(uint32_t *)field = rv == 0 ? ms : *(uint32_t *)field;
-    return rv;
-}
-
-enum timing_key
-{
-    INTERVAL,
-    SUSPECT,
-    PROMISE,
-    MARGIN,
-    ELECTION,
-};
-
-#define DURATION "a duration, like 100ms or 1s"
-
-const struct config_key CONFIG_TIMING_KEYS[CONFIG_TIMING_KEYS_N] = {
-    [INTERVAL] = {"interval", CONFIG_SCALAR, false, parse_duration, offsetof(struct timing, interval_ms), DURATION,
-        "between two heartbeats of a node", NULL},
-    [SUSPECT] = {"suspect", CONFIG_SCALAR, false, parse_duration, offsetof(struct timing, suspect_ms), DURATION,
-        "silence after which the leader fences a node", NULL},
-    [PROMISE] = {"promise", CONFIG_SCALAR, false, parse_duration, offsetof(struct timing, promise_ms), DURATION,
-        "for how long a voter's ack supports a node", NULL},
-    [MARGIN] = {"margin", CONFIG_SCALAR, false, parse_duration, offsetof(struct timing, margin_ms), DURATION,
-        "by how much a lease ends before the promise behind it, on top of the clocks' drift", NULL},
-    [ELECTION] = {"election", CONFIG_SCALAR, false, parse_duration, offsetof(struct timing, election_ms), DURATION,
-        "the election timeout, the fall-back when the quick election does not come", NULL},
-};
 
 /* The rules between the durations. Each is told at the value that breaks it, or at the map where that is the profile's.
  */
 static int check_timing(struct config_reader *reader, const struct document_node *map,
-    const struct document_node *values[CONFIG_TIMING_KEYS_N], const struct timing *timing)
+    const struct document_node *values[TIMING_ATTRIBUTES_N], const struct timing *timing)
 {
     const struct timing *t = timing;
-    const struct document_node *at[CONFIG_TIMING_KEYS_N];
+    const struct document_node *at[TIMING_ATTRIBUTES_N];
 
-    for (int i = 0; i < CONFIG_TIMING_KEYS_N; i++) {
+    for (int i = 0; i < TIMING_ATTRIBUTES_N; i++) {
         at[i] = values[i] != NULL ? values[i] : map;
     }
     if (t->interval_ms < INTERVAL_MIN_MS || t->interval_ms > INTERVAL_MAX_MS) {
-        return config_refuse(reader, at[INTERVAL], "interval is %ums: expected %ums to %ums", t->interval_ms,
+        return config_refuse(reader, at[TIMING_INTERVAL], "interval is %ums: expected %ums to %ums", t->interval_ms,
             INTERVAL_MIN_MS, INTERVAL_MAX_MS);
     }
     if (t->suspect_ms < 2 * t->interval_ms) {
-        return config_refuse(reader, at[SUSPECT],
+        return config_refuse(reader, at[TIMING_SUSPECT],
             "suspect is %ums: expected at least 2 intervals (%ums), so that one lost heartbeat fences nobody",
             t->suspect_ms, 2 * t->interval_ms);
     }
     if (t->promise_ms < t->suspect_ms + t->interval_ms) {
-        return config_refuse(reader, at[PROMISE],
+        return config_refuse(reader, at[TIMING_PROMISE],
             "promise is %ums: expected at least suspect + interval (%ums), so that no lease ends before a silent node "
             "is fenced",
             t->promise_ms, t->suspect_ms + t->interval_ms);
     }
     if (t->margin_ms < 1 || t->margin_ms > (t->promise_ms - 1) / 2) {
-        return config_refuse(reader, at[MARGIN], "margin is %ums: expected at least 1ms and less than half of promise "
+        return config_refuse(reader, at[TIMING_MARGIN], "margin is %ums: expected at least 1ms and less than half of promise "
             "(%ums)", t->margin_ms, t->promise_ms);
     }
     if (t->election_ms <= t->suspect_ms) {
-        return config_refuse(reader, at[ELECTION],
+        return config_refuse(reader, at[TIMING_ELECTION],
             "election is %ums: expected more than suspect (%ums), since it is the fall-back", t->election_ms,
             t->suspect_ms);
     }
@@ -104,7 +63,7 @@ static int parse_profile(struct config_reader *reader, const struct document_nod
 {
     static const char *const words[TIMING_PROFILES_N + 1] = {"fast", "default", "wan", "auto"};
 
-    if (config_profile(value->text) == NULL && strcmp(value->text, "auto") != 0) {
+    if (timing_profile(value->text) == NULL && strcmp(value->text, "auto") != 0) {
         return config_refuse_word(reader, value, "a timing profile", words, TIMING_PROFILES_N + 1);
     }
     *(const char **)field = value->text;
@@ -123,38 +82,36 @@ static const struct document_node *find(const struct document_node *map, const c
 
 struct wanted
 {
+    struct timing times; /* first: its rows count from here */
     const char *profile; /* "": none is named */
-    struct timing times;
     struct timing_range steps;
 };
 
 int config_parse_chosen_timing(struct config_reader *reader, const struct document_node *value, struct timing *timing, struct timing_range *range)
 {
     static const struct config_key bounds[] = {
-        {"fastest", CONFIG_SCALAR, false, parse_bound, offsetof(struct timing_range, fastest_ms), TIMING_STEP_NAMES, "no faster timing is chosen", NULL},
-        {"slowest", CONFIG_SCALAR, false, parse_bound, offsetof(struct timing_range, slowest_ms), TIMING_STEP_NAMES, "no slower timing is chosen", NULL},
+        {"fastest", CONFIG_SCALAR, false, parse_bound, offsetof(struct wanted, steps.fastest_ms), TIMING_STEP_NAMES, "no faster timing is chosen", NULL},
+        {"slowest", CONFIG_SCALAR, false, parse_bound, offsetof(struct wanted, steps.slowest_ms), TIMING_STEP_NAMES, "no slower timing is chosen", NULL},
     };
     static const struct config_key named = {"profile", CONFIG_SCALAR, false, parse_profile, offsetof(struct wanted, profile), "fast, default, wan or auto", "", NULL};
-    const struct document_node *values[CONFIG_TIMING_KEYS_N + 1], *name = value->kind == DOCUMENT_SCALAR ? value : find(value, "profile");
+    const struct document_node *values[TIMING_ATTRIBUTES_N + 1], *name = value->kind == DOCUMENT_SCALAR ? value : find(value, "profile");
     bool is_changed = config_is_request(reader); /* else what is left out is the default */
-    struct wanted wanted = {"", is_changed ? *timing : *config_profile("default"), is_changed && range->slowest_ms != 0 ? *range : timing_range_default()};
-    struct config_key keys[CONFIG_TIMING_KEYS_N + 1];
+    struct wanted wanted = {is_changed ? *timing : *timing_profile("default"), "", is_changed && range->slowest_ms != 0 ? *range : timing_range_default()};
+    struct config_key keys[TIMING_ATTRIBUTES_N + 1];
     int n = 0, rv = name != NULL ? parse_profile(reader, name, &wanted.profile) : 0;
     bool chosen = strcmp(wanted.profile, "auto") == 0 || (name == NULL && (find(value, "fastest") != NULL || find(value, "slowest") != NULL));
     char why[192];
 
     if (!chosen && wanted.profile[0] != '\0') {
-        wanted.times = *config_profile(wanted.profile);
+        wanted.times = *timing_profile(wanted.profile);
     }
-    for (; n < (chosen ? 2 : CONFIG_TIMING_KEYS_N); n++) {
-        keys[n] = chosen ? bounds[n] : CONFIG_TIMING_KEYS[n];
-        keys[n].offset += chosen ? offsetof(struct wanted, steps) : offsetof(struct wanted, times);
-    }
+    memcpy(keys, bounds, sizeof bounds);
+    n = chosen ? (int)LENGTH(bounds) : cluster_keys(TIMING_ATTRIBUTES, TIMING_ATTRIBUTES_N, keys);
     keys[n++] = named;
-    for (int i = 0; chosen && rv == 0 && i < CONFIG_TIMING_KEYS_N; i++) {
-        const struct document_node *by_hand = find(value, CONFIG_TIMING_KEYS[i].name);
+    for (int i = 0; chosen && rv == 0 && i < TIMING_ATTRIBUTES_N; i++) {
+        const struct document_node *by_hand = find(value, TIMING_ATTRIBUTES[i].name);
 
-        rv = by_hand == NULL ? 0 : config_refuse(reader, by_hand, "%s is set by hand, and the cluster chooses the timing: expected one of both", CONFIG_TIMING_KEYS[i].name);
+        rv = by_hand == NULL ? 0 : config_refuse(reader, by_hand, "%s is set by hand, and the cluster chooses the timing: expected one of both", TIMING_ATTRIBUTES[i].name);
     }
     if (rv == 0 && value->kind == DOCUMENT_MAP) {
         rv = config_read_map(reader, value, keys, n, &wanted, values);

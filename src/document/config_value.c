@@ -5,8 +5,7 @@
 #include <ctype.h>
 
 #include "base/duration.h"
-
-#define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))
+#include "base/loop.h"
 
 int config_take_text(int rv, const struct document_node *value, void *field)
 {
@@ -140,14 +139,15 @@ int config_read_time(struct config_reader *reader, const struct document_node *v
     return 0;
 }
 
-static int find_word(const char *word, const char *const words[], int n)
+/* Its place among the words; a negative errno after the refusal. */
+static int read_word(struct config_reader *reader, const struct document_node *value, const char *what, const char *const words[], int n)
 {
     for (int i = 0; i < n; i++) {
-        if (strcmp(words[i], word) == 0) {
+        if (strcmp(words[i], value->text) == 0) {
             return i;
         }
     }
-    return -1;
+    return config_refuse_word(reader, value, what, words, n);
 }
 
 int config_parse_fence(struct config_reader *reader, const struct document_node *value, void *field)
@@ -156,25 +156,19 @@ int config_parse_fence(struct config_reader *reader, const struct document_node 
         [CONFIG_FENCE_KERNEL] = "kernel",
         [CONFIG_FENCE_ADDRESSES] = "addresses",
     };
-    int found = find_word(value->text, words, COUNT(words));
+    int found = read_word(reader, value, "a fence", words, LENGTH(words));
 
-    if (found < 0) {
-        return config_refuse_word(reader, value, "a fence", words, COUNT(words));
-    }
     *(enum config_fence *)field = (enum config_fence)found;
-    return 0;
+    return found < 0 ? found : 0;
 }
 
 int config_parse_log(struct config_reader *reader, const struct document_node *value, void *field)
 {
     static const char *const words[] = {"error", "warn", "note", "info", "trace"};
-    int found = find_word(value->text, words, COUNT(words));
+    int found = read_word(reader, value, "a log level", words, LENGTH(words));
 
-    if (found < 0) {
-        return config_refuse_word(reader, value, "a log level", words, COUNT(words));
-    }
     *(enum log_level *)field = (enum log_level)(LOG_ERROR + found);
-    return 0;
+    return found < 0 ? found : 0;
 }
 
 int config_parse_join(struct config_reader *reader, const struct document_node *value, void *field)
@@ -184,7 +178,7 @@ int config_parse_join(struct config_reader *reader, const struct document_node *
     if (value->n == 0 || value->n > CONFIG_JOIN_MAX) {
         return config_refuse(reader, value, "%d addresses: expected those of 1 to %d members", value->n, CONFIG_JOIN_MAX);
     }
-    for (const struct document_node *item = value->first; item != NULL; item = item->next) {
+    FOR_VALUES(item, value) {
         if (item->kind != DOCUMENT_SCALAR) {
             return config_refuse(reader, item, "expected a member's ADDRESS:PORT, found %s", document_kind_text(item->kind));
         }
@@ -223,7 +217,7 @@ int config_parse_interfaces(struct config_reader *reader, const struct document_
     if (value->n > LINKS_MAX) {
         return config_refuse(reader, value, "%d interfaces: expected at most %d", value->n, LINKS_MAX);
     }
-    for (const struct document_node *item = value->first; item != NULL; item = item->next) {
+    FOR_VALUES(item, value) {
         if (item->kind != DOCUMENT_SCALAR) {
             return config_refuse(reader, item, "expected an interface's name, found %s",
                 document_kind_text(item->kind));
@@ -251,7 +245,6 @@ static int compare_peers(const void *a, const void *b)
 static int parse_peer(struct config_reader *reader, const struct document_node *value, struct config *config)
 {
     struct config_peer *peer = &config->peers[config->n_peers];
-    char text[ENDPOINT_TEXT_MAX];
     int rv = check_name(reader, value->key);
 
     if (rv != 0) {
@@ -268,7 +261,7 @@ static int parse_peer(struct config_reader *reader, const struct document_node *
     for (int i = 0; i < config->n_peers; i++) {
         if (memcmp(&config->peers[i].at, &peer->at, sizeof(peer->at)) == 0) {
             return config_refuse(reader, value, "nodes '%s' and '%s' have the same endpoint %s", config->peers[i].name,
-                value->key->text, endpoint_format(&peer->at, text));
+                value->key->text, ENDPOINT_TEXT(&peer->at));
         }
     }
     memcpy(peer->name, value->key->text, strlen(value->key->text) + 1);
@@ -286,7 +279,7 @@ int config_parse_peers(struct config_reader *reader, const struct document_node 
     if (value->n > NODES_MAX) {
         return config_refuse(reader, value, "%d peers: expected at most %d", value->n, NODES_MAX);
     }
-    for (const struct document_node *peer = value->first; peer != NULL; peer = peer->next) {
+    FOR_VALUES(peer, value) {
         int rv = parse_peer(reader, peer, config);
 
         if (rv != 0) {

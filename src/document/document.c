@@ -4,11 +4,41 @@
  * Failure modes: unreadable or too large a file; text that is not YAML (libyaml's words, at libyaml's place); what the
  * subset refuses; a limit. Each ends the reading with one message. Nothing recurses, so depth costs no stack. */
 
-#include "document/document_tree.h"
+#include "document/document_text.h"
 
+#include <errno.h>
+#include <search.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <yaml.h>
 
+#include "base/file.h"
+#include "base/loop.h"
 #include "base/utf16.h"
+#include "base/utf8.h"
+#include "wire/value.h"
+
+#define NAME_SHOWN_MAX 255 /* bytes of the file's name in a message: its end, the rest is for the message */
+
+struct document
+{
+    char name[NAME_SHOWN_MAX + 1];
+    int n_nodes;
+    struct document_node *root;
+    struct value_arena arena; /* its nodes, texts and anchors */
+};
+
+/* Libraries write anchors and aliases for a value that stands in several places (&id001, *id001). An alias is as if the value were written out: its
+ * lists and maps are shared, and count for the limits as often as they stand there. */
+struct anchor
+{
+    const char *name;
+    struct document_node *node; /* NULL: it is not complete yet */
+    int n_nodes;                /* of the document, before it; then: how many it has itself */
+    int depth, deepest;         /* where it stands; the innermost map or list within it */
+};
 
 /* A map or list that is not closed yet. */
 struct open_node
@@ -16,7 +46,7 @@ struct open_node
     struct document_node *node;
     struct document_node *last; /* its last value */
     struct document_node *key;  /* of a map: the key that waits for its value */
-    int anchor;                 /* place of its anchor, or -1 */
+    struct anchor *anchor;      /* or NULL */
 };
 
 struct reader
@@ -26,11 +56,12 @@ struct reader
     int depth;
     struct open_node open[DOCUMENT_DEPTH_MAX];
     int n_documents;
-    struct anchors anchors;
+    void *anchors; /* a tree of tsearch(): the last one of each name */
+    int n_anchors;
     size_t aliased; /* bytes of text that aliases stand for */
     bool end;
     void (*between)(void); /* may be NULL */
-    struct keys keys; /* of all maps so far */
+    void *keys; /* likewise, of all maps so far: to compare all of them, a map of thousands would take seconds */
 };
 
 static void set_name(struct document *document, const char *name)
@@ -44,55 +75,80 @@ static void set_name(struct document *document, const char *name)
     }
 }
 
-static int fault_at(struct reader *reader, int rv, const yaml_mark_t *mark, const char *format, ...) PRINTF(4, 5);
-
-static int fault_at(struct reader *reader, int rv, const yaml_mark_t *mark, const char *format, ...)
+const char *document_kind_text(enum document_kind kind)
 {
+    return kind == DOCUMENT_SCALAR ? "a value" : kind == DOCUMENT_LIST ? "a list" : "a map";
+}
+
+int document_fault(const struct document *document, const struct document_node *at, char error[DOCUMENT_ERROR_SIZE], const char *format, ...)
+{
+    int n = snprintf(error, DOCUMENT_ERROR_SIZE, "%s:%d:%d: ", document->name, at->line, at->column);
+    char text[DOCUMENT_ERROR_SIZE];
     va_list args;
 
     va_start(args, format);
-    document_write_fault(reader->document, (int)mark->line + 1, (int)mark->column + 1, reader->error, format, args);
+    vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    return rv;
+    utf8_reveal(text, error + n, DOCUMENT_ERROR_SIZE - (size_t)n); /* the name leaves half of it, at least */
+    return -EINVAL;
+}
+
+static struct document_node node_at(const yaml_mark_t *mark)
+{
+    return (struct document_node){.line = (int)mark->line + 1, .column = (int)mark->column + 1};
+}
+
+#define fault_at(reader, rv, mark, ...) (document_fault((reader)->document, (struct document_node[]){node_at(mark)}, (reader)->error, __VA_ARGS__), rv)
+
+static int no_memory(struct reader *reader)
+{
+    return fault_at(reader, -ENOMEM, &(yaml_mark_t){0}, "out of memory");
+}
+
+static const char *keep_text(struct reader *reader, const char *text, size_t len)
+{
+    return value_as_string(value_text(&reader->document->arena, text, len), NULL);
 }
 
 static int new_node(struct reader *reader, enum document_kind kind, const yaml_mark_t *mark, struct document_node **ret)
 {
-    struct document *document = reader->document;
-
-    struct chunk *chunk = document->chunks;
-
-    if (document->n_nodes == DOCUMENT_NODES_MAX) {
+    if (reader->document->n_nodes++ == DOCUMENT_NODES_MAX) {
         return fault_at(reader, -EFBIG, mark, "more than %d keys and values", DOCUMENT_NODES_MAX);
     }
-    if (chunk == NULL || chunk->n == CHUNK_NODES) {
-        chunk = malloc(sizeof *chunk);
-        if (chunk == NULL) {
-            return fault_at(reader, -ENOMEM, mark, "out of memory");
-        }
-        chunk->n = 0;
-        chunk->before = document->chunks;
-        document->chunks = chunk;
+    struct document_node *node = value_arena_take(&reader->document->arena, sizeof *node);
+    if (node == NULL) {
+        return no_memory(reader);
     }
-    struct document_node *node = &chunk->nodes[chunk->n++];
-    document->n_nodes++;
-    *node = (struct document_node){.kind = kind, .line = (int)mark->line + 1, .column = (int)mark->column + 1};
+    *node = node_at(mark);
+    node->kind = kind;
     *ret = node;
     return 0;
 }
 
-static int check_duplicate(struct reader *reader, const struct document_node *map, const struct document_node *key)
+static int compare_keys(const void *a, const void *b)
 {
-    const struct document_node *first;
+    const struct document_node *x = a, *y = b;
 
-    if (keys_add(&reader->keys, map, key, &first) != 0) {
-        return fault_at(reader, -ENOMEM, &(yaml_mark_t){0}, "out of memory");
-    }
-    if (first != key) {
-        return document_fault(reader->document, key, reader->error, "duplicate key '%.64s', first given in line %d",
-            key->text, first->line);
-    }
-    return 0;
+    return x->parent == y->parent ? strcmp(x->text, y->text) : (uintptr_t)x->parent < (uintptr_t)y->parent ? -1 : 1;
+}
+
+static int compare_anchors(const void *a, const void *b)
+{
+    return strcmp(((const struct anchor *)a)->name, ((const struct anchor *)b)->name);
+}
+
+/* The arena has what the trees point to. */
+static void keep(void *item)
+{
+}
+
+static int check_duplicate(struct reader *reader, const struct document_node *key)
+{
+    const struct document_node **first = tsearch(key, &reader->keys, compare_keys);
+
+    return first == NULL   ? no_memory(reader)
+           : *first == key ? 0
+                           : document_fault(reader->document, key, reader->error, "duplicate key '%.64s', first given in line %d", key->text, (*first)->line);
 }
 
 /* Hang a node below the innermost open one. */
@@ -103,13 +159,14 @@ static int attach(struct reader *reader, struct document_node *node)
         return 0;
     }
     struct open_node *parent = &reader->open[reader->depth - 1];
+    node->parent = parent->node;
     if (parent->node->kind == DOCUMENT_MAP && parent->key == NULL) {
         if (node->kind != DOCUMENT_SCALAR) {
             return document_fault(reader->document, node, reader->error, "expected a key, found %s",
                 document_kind_text(node->kind));
         }
         parent->key = node;
-        return check_duplicate(reader, parent->node, node);
+        return check_duplicate(reader, node);
     }
     node->key = parent->key;
     parent->key = NULL;
@@ -127,7 +184,7 @@ static int check_tag(struct reader *reader, const yaml_mark_t *mark, const yaml_
 {
     static const char *const CORE[] = {YAML_STR_TAG, YAML_INT_TAG, YAML_BOOL_TAG, YAML_FLOAT_TAG, YAML_NULL_TAG, YAML_MAP_TAG, YAML_SEQ_TAG};
 
-    for (size_t i = 0; tag != NULL && i < sizeof CORE / sizeof CORE[0]; i++) { /* they say what is there anyway */
+    for (size_t i = 0; tag != NULL && i < LENGTH(CORE); i++) { /* they say what is there anyway */
         tag = strcmp((const char *)tag, CORE[i]) == 0 ? NULL : tag;
     }
     if (tag != NULL) {
@@ -136,44 +193,41 @@ static int check_tag(struct reader *reader, const yaml_mark_t *mark, const yaml_
     return 0;
 }
 
-/* A node that has a name; of a map or list it is complete at its end. *ret: its place. */
-static int add_anchor(struct reader *reader, struct document_node *node, const yaml_mark_t *mark, const yaml_char_t *name, int *ret)
+/* A node that has a name; of a map or list it is complete at its end. */
+static int add_anchor(struct reader *reader, struct document_node *node, const yaml_mark_t *mark, const char *name, struct anchor **ret)
 {
     bool is_scalar = node->kind == DOCUMENT_SCALAR;
-    struct anchor anchor = {.node = is_scalar ? node : NULL, .n_nodes = is_scalar ? 1 : reader->document->n_nodes - 1,
-                            .depth = reader->depth, .deepest = reader->depth};
 
-    *ret = -1;
     if (name == NULL) {
         return 0;
     }
-    int rv = anchors_add(&reader->anchors, (const char *)name, &anchor);
-    *ret = reader->anchors.n - 1;
-    return rv == -ENOSPC ? fault_at(reader, -EFBIG, mark, "more than %d anchors (&%.32s): write values out", DOCUMENT_ANCHORS_MAX, (const char *)name)
-           : rv != 0     ? fault_at(reader, rv, mark, "out of memory")
-                         : 0;
+    if (reader->n_anchors++ == DOCUMENT_ANCHORS_MAX) {
+        return fault_at(reader, -EFBIG, mark, "more than %d anchors (&%.32s): write values out", DOCUMENT_ANCHORS_MAX, name);
+    }
+    struct anchor *anchor = value_arena_take(&reader->document->arena, sizeof *anchor), **newest = NULL;
+    if (anchor != NULL) {
+        *anchor = (struct anchor){keep_text(reader, name, strlen(name)), is_scalar ? node : NULL, is_scalar ? 1 : reader->document->n_nodes - 1,
+                                  reader->depth, reader->depth};
+        newest = anchor->name != NULL ? tsearch(anchor, &reader->anchors, compare_anchors) : NULL;
+    }
+    if (newest == NULL) {
+        return no_memory(reader);
+    }
+    *ret = *newest = anchor;
+    return 0;
 }
 
-static int open_container(struct reader *reader, enum document_kind kind, const yaml_mark_t *mark,
-    const yaml_char_t *anchor, const yaml_char_t *tag)
+static int open_container(struct reader *reader, enum document_kind kind, const yaml_mark_t *mark, const yaml_char_t *anchor, const yaml_char_t *tag)
 {
-    struct document_node *node = NULL;
-    int rv = check_tag(reader, mark, tag), place = -1;
+    struct open_node open = {.node = NULL};
+    int rv = reader->depth < DOCUMENT_DEPTH_MAX ? check_tag(reader, mark, tag)
+                                                : fault_at(reader, -EFBIG, mark, "more than %d maps and lists within each other", DOCUMENT_DEPTH_MAX);
 
-    if (rv == 0 && reader->depth == DOCUMENT_DEPTH_MAX) {
-        rv = fault_at(reader, -EFBIG, mark, "more than %d maps and lists within each other", DOCUMENT_DEPTH_MAX);
-    }
+    rv = rv != 0 ? rv : new_node(reader, kind, mark, &open.node);
+    rv = rv != 0 ? rv : attach(reader, open.node);
+    rv = rv != 0 ? rv : add_anchor(reader, open.node, mark, (const char *)anchor, &open.anchor);
     if (rv == 0) {
-        rv = new_node(reader, kind, mark, &node);
-    }
-    if (rv == 0) {
-        rv = attach(reader, node);
-    }
-    if (rv == 0) {
-        rv = add_anchor(reader, node, mark, anchor, &place);
-    }
-    if (rv == 0) {
-        reader->open[reader->depth++] = (struct open_node){.node = node, .anchor = place};
+        reader->open[reader->depth++] = open;
     }
     return rv;
 }
@@ -182,7 +236,7 @@ static int open_container(struct reader *reader, enum document_kind kind, const 
 static void note_depth(struct reader *reader, int deepest)
 {
     for (int i = 0; i < reader->depth; i++) {
-        struct anchor *anchor = reader->open[i].anchor < 0 ? NULL : &reader->anchors.list[reader->open[i].anchor];
+        struct anchor *anchor = reader->open[i].anchor;
         if (anchor != NULL && anchor->deepest < deepest) {
             anchor->deepest = deepest;
         }
@@ -194,10 +248,9 @@ static void close_container(struct reader *reader)
     note_depth(reader, reader->depth);
     const struct open_node *open = &reader->open[--reader->depth];
 
-    if (open->anchor >= 0) {
-        struct anchor *anchor = &reader->anchors.list[open->anchor];
-        anchor->node = open->node;
-        anchor->n_nodes = reader->document->n_nodes - anchor->n_nodes;
+    if (open->anchor != NULL) {
+        open->anchor->node = open->node;
+        open->anchor->n_nodes = reader->document->n_nodes - open->anchor->n_nodes;
     }
 }
 
@@ -205,7 +258,7 @@ static void close_container(struct reader *reader)
 static int add_alias(struct reader *reader, const yaml_event_t *event)
 {
     const char *name = (const char *)event->data.alias.anchor;
-    const struct anchor *anchor = anchors_find(&reader->anchors, name);
+    struct anchor **found = tfind(&(struct anchor){.name = name}, &reader->anchors, compare_anchors), *anchor = found != NULL ? *found : NULL;
     const yaml_mark_t *mark = &event->start_mark;
     struct document_node *node = NULL;
 
@@ -229,17 +282,10 @@ static int add_alias(struct reader *reader, const yaml_event_t *event)
     node->quoted = anchor->node->quoted;
     node->first = anchor->node->first;
     node->n = anchor->node->n;
-    if (anchor->node->text != NULL) {
-        reader->aliased += strlen(anchor->node->text) + 1;
-        if (reader->aliased > DOCUMENT_SIZE_MAX) {
-            return fault_at(reader, -EFBIG, mark, "larger than %d bytes, with what aliases stand for", DOCUMENT_SIZE_MAX);
-        }
-        node->text = strdup(anchor->node->text);
-        if (node->text == NULL) {
-            return fault_at(reader, -ENOMEM, mark, "out of memory");
-        }
-    }
-    return attach(reader, node);
+    node->text = anchor->node->text;
+    reader->aliased += node->text != NULL ? strlen(node->text) + 1 : 0;
+    return reader->aliased <= DOCUMENT_SIZE_MAX ? attach(reader, node)
+                                                : fault_at(reader, -EFBIG, mark, "larger than %d bytes, with what aliases stand for", DOCUMENT_SIZE_MAX);
 }
 
 static bool is_block(const yaml_event_t *event)
@@ -261,7 +307,8 @@ static int add_scalar(struct reader *reader, const yaml_event_t *event)
     size_t len = event->data.scalar.length;
     const yaml_mark_t *mark = &event->start_mark;
     struct document_node *node = NULL;
-    int rv = check_tag(reader, mark, event->data.scalar.tag), place;
+    struct anchor *anchor;
+    int rv = check_tag(reader, mark, event->data.scalar.tag);
     char wrong[DOCUMENT_ERROR_SIZE];
 
     if (rv != 0) {
@@ -281,12 +328,9 @@ static int add_scalar(struct reader *reader, const yaml_event_t *event)
         return rv;
     }
     node->quoted = is_text(event);
-    node->text = strndup(text, len);
-    if (node->text == NULL) {
-        return fault_at(reader, -ENOMEM, mark, "out of memory");
-    }
-    rv = attach(reader, node);
-    return rv != 0 ? rv : add_anchor(reader, node, mark, event->data.scalar.anchor, &place);
+    node->text = keep_text(reader, text, len);
+    rv = node->text != NULL ? attach(reader, node) : no_memory(reader);
+    return rv != 0 ? rv : add_anchor(reader, node, mark, (const char *)event->data.scalar.anchor, &anchor);
 }
 
 static int start_document(struct reader *reader, const yaml_event_t *event)
@@ -355,7 +399,7 @@ static int not_yaml(struct reader *reader, const yaml_parser_t *parser, const ch
     char words[DOCUMENT_ERROR_SIZE / 2], text[DOCUMENT_ERROR_SIZE];
 
     if (parser->error == YAML_MEMORY_ERROR) {
-        return fault_at(reader, -ENOMEM, &mark, "out of memory");
+        return no_memory(reader);
     }
     if (parser->context == NULL) {
         snprintf(words, sizeof(words), "%s", problem);
@@ -378,7 +422,7 @@ static int read_events(struct reader *reader, const char *bytes, size_t size)
     int rv = 0;
 
     if (!yaml_parser_initialize(&parser)) {
-        return fault_at(reader, -ENOMEM, &(yaml_mark_t){0}, "out of memory");
+        return no_memory(reader);
     }
     yaml_parser_set_encoding(&parser, YAML_UTF8_ENCODING);
     yaml_parser_set_input_string(&parser, (const unsigned char *)bytes, size);
@@ -427,21 +471,51 @@ int document_parse_slowly(const char *name, const void *bytes, size_t size, void
         return -ENOMEM;
     }
     set_name(document, name);
+    value_arena_init(&document->arena, SIZE_MAX); /* the limits above bound it */
     if (size > DOCUMENT_SIZE_MAX) {
         rv = fault_at(&reader, -EFBIG, &(yaml_mark_t){0}, "larger than %d bytes", DOCUMENT_SIZE_MAX);
     } else if (utf16_is(bytes, size)) {
         text = utf16_to_utf8(bytes, size, &size);
         bytes = text;
-        rv = text == NULL ? fault_at(&reader, -ENOMEM, &(yaml_mark_t){0}, "out of memory") : 0;
+        rv = text == NULL ? no_memory(&reader) : 0;
     }
     rv = rv != 0 ? rv : read_text(&reader, bytes, size);
     free(text);
-    keys_free(&reader.keys);
-    anchors_free(&reader.anchors);
+    tdestroy(reader.keys, keep);
+    tdestroy(reader.anchors, keep);
     if (rv != 0) {
         document_free(document);
         return rv;
     }
     *ret = document;
     return 0;
+}
+
+int document_load(const char *path, struct document **ret, char error[DOCUMENT_ERROR_SIZE])
+{
+    char *bytes = malloc(DOCUMENT_SIZE_MAX + 1);
+    ssize_t n = bytes == NULL ? -ENOMEM : file_read(path, bytes, DOCUMENT_SIZE_MAX + 1);
+    int rv;
+
+    if (n < 0) {
+        snprintf(error, DOCUMENT_ERROR_SIZE, "cannot read %.300s: %s", path, file_error((int)-n));
+        rv = (int)n;
+    } else {
+        rv = document_parse(path, bytes, (size_t)n, ret, error);
+    }
+    free(bytes);
+    return rv;
+}
+
+void document_free(struct document *document)
+{
+    if (document != NULL) {
+        value_arena_close(&document->arena);
+        free(document);
+    }
+}
+
+const struct document_node *document_root(const struct document *document)
+{
+    return document->root;
 }

@@ -14,6 +14,7 @@
 #define DOCUMENT_SIZE_MAX (8 * 1024 * 1024) /* bytes of a file */
 #define DOCUMENT_DEPTH_MAX 8            /* maps and lists within each other */
 #define DOCUMENT_NODES_MAX 1048576      /* keys and values */
+#define DOCUMENT_ANCHORS_MAX 4096       /* in one file */
 #define DOCUMENT_TEXT_MAX 4095          /* bytes of one key or value, without the NUL */
 #define DOCUMENT_ERROR_SIZE 512         /* "file:line:column: message" */
 
@@ -32,10 +33,13 @@ struct document_node
     bool quoted;      /* a scalar in quotes, or a block: text, never a number or a truth value */
     const char *text; /* a scalar's; valid UTF-8 without control characters; NULL for the others */
     const struct document_node *key; /* the scalar before the colon, of a value in a map; else NULL */
+    const struct document_node *parent; /* the list or map that it was read in */
     const struct document_node *first; /* the first value in a list or map, in the order of the file */
     const struct document_node *next;  /* the next value of the same list or map */
     int n;                             /* how many are in the list or map */
 };
+
+#define FOR_VALUES(value, container) for (const struct document_node *value = (container)->first; value != NULL; value = value->next)
 
 struct document; /* opaque */
 

@@ -8,16 +8,7 @@
 
 #define DIGITS ((size_t)2 * CONFIG_KEY_SIZE)
 
-static int refuse(char ret_why[KEY_TEXT_WHY_SIZE], const char *format, ...) PRINTF(2, 3);
-static int refuse(char ret_why[KEY_TEXT_WHY_SIZE], const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(ret_why, KEY_TEXT_WHY_SIZE, format, args);
-    va_end(args);
-    return -EINVAL;
-}
+#define refuse(ret_why, ...) (snprintf(ret_why, KEY_TEXT_WHY_SIZE, __VA_ARGS__), -EINVAL)
 
 static int digit(char c)
 {

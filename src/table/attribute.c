@@ -123,6 +123,16 @@ const struct attribute SETTING_ATTRIBUTES[] = {
 };
 const int SETTING_ATTRIBUTES_N = sizeof SETTING_ATTRIBUTES / sizeof SETTING_ATTRIBUTES[0];
 
+#define TIMING_ROW(name, member, text) {name, 0, ATTRIBUTE_TIME, OF(timing, member), .max = 600000, .help = text}
+
+const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N] = {
+    TIMING_ROW("interval", interval_ms, "between two heartbeats of a node"),
+    TIMING_ROW("suspect", suspect_ms, "silence after which the leader fences a node"),
+    TIMING_ROW("promise", promise_ms, "for how long a voter's ack supports a node"),
+    TIMING_ROW("margin", margin_ms, "by how much a lease ends before the promise behind it, on top of the clocks' drift"),
+    TIMING_ROW("election", election_ms, "the election timeout, the fall-back when the quick election does not come"),
+};
+
 const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N] = {
     {"count", 0, ATTRIBUTE_NUMBER, OF(voting, count), .min = 3, .max = VOTERS_MAX, .odd = true, .expected = "3, 5 or 7", .help = "how many nodes vote"},
     {"replace", 0, ATTRIBUTE_TIME, OF(voting, replace_ms), .min = 1000, .max = 86400000, .standard = VOTER_REPLACE_MS,

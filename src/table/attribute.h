@@ -86,6 +86,8 @@ extern const struct attribute GROUP_ATTRIBUTES[];
 extern const int GROUP_ATTRIBUTES_N;
 extern const struct attribute SETTING_ATTRIBUTES[]; /* of struct settings */
 extern const int SETTING_ATTRIBUTES_N;
+enum { TIMING_INTERVAL, TIMING_SUSPECT, TIMING_PROMISE, TIMING_MARGIN, TIMING_ELECTION, TIMING_ATTRIBUTES_N };
+extern const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N]; /* of struct timing */
 #define VOTING_ATTRIBUTES_N 2
 extern const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N]; /* of struct voting */
 extern const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N]; /* of struct receiver; those of services are in table/service_text.h */
@@ -108,6 +110,12 @@ static inline size_t attribute_base(const struct attribute *attribute)
     return attribute->bit == 0 || !attribute_is_setting(attribute) ? 0
            : attribute_is_text(attribute)                          ? offsetof(struct vip_spec, texts)
                                                                    : offsetof(struct vip_spec, settings);
+}
+
+/* The next row that is not of this one's section. */
+static inline const struct attribute *attribute_next(const struct attribute *attribute)
+{
+    return attribute + 1 + (attribute->type == ATTRIBUTE_SECTION ? attribute->max : 0);
 }
 
 /* The row of a bit of enum vip_set; NULL: there is none. */

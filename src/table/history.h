@@ -31,6 +31,23 @@ struct history_walk
     uint64_t at;  /* ... and from here on are the names of the others */
 };
 
+/* The entry of that number, as table->n_history counts them; the number of the oldest one that the ring has. */
+static inline const struct history *history_entry(const struct table *table, uint64_t entry)
+{
+    return &table->history[entry % HISTORY_MAX];
+}
+
+static inline uint64_t history_first_entry(const struct table *table)
+{
+    return table->n_history > HISTORY_MAX ? table->n_history - HISTORY_MAX : 0;
+}
+
+/* Declares `entry`, which is each of at most `within` entries before number `end`, the newest first; ENTRY_number is its number. */
+#define FOR_ENTRIES_BEFORE(entry, table, end, within)                                                                                      \
+    for (uint64_t entry##_number = (end), entry##_once = 1; entry##_once; entry##_once = 0)                                                \
+        for (const struct history *entry; entry##_number > history_first_entry(table) && (end) - entry##_number < (within) &&              \
+                                          (entry = history_entry(table, --entry##_number), true);)
+
 /* The number of the oldest event that is still there; that of the next one that comes. */
 uint64_t history_oldest(const struct table *table);
 uint64_t history_end(const struct table *table);

@@ -326,6 +326,28 @@ const char *table_name_at(const struct table *table, int slot, uint64_t index);
 /* Rebuild the derived indexes after a snapshot was decoded into the table. */
 void table_index(struct table *table);
 
+/* Loops, which declare what they name: over the VIPs that users see, and over the nodes. */
+#define FOR_VIPS(slot, vip, table)                                                                                                         \
+    for (int slot = 0, slot##_once = 1; slot##_once; slot##_once = 0)                                                                      \
+        for (const struct vip *vip; (vip = table_next_vip(table, &slot)) != NULL; slot++)
+#define FOR_NODES(slot, table) for (int slot = table_next_node(table, 0); slot < NODES_MAX; slot = table_next_node(table, slot + 1))
+
+static inline const struct vip *table_next_vip(const struct table *table, int *slot)
+{
+    while (*slot < table->vips_end && !vip_is_there(&table->vips[*slot])) {
+        ++*slot;
+    }
+    return *slot < table->vips_end ? &table->vips[*slot] : NULL;
+}
+
+static inline int table_next_node(const struct table *table, int slot)
+{
+    while (slot < NODES_MAX && !table->nodes[slot].used) {
+        slot++;
+    }
+    return slot;
+}
+
 /* Lookups; slot or SLOT_NONE. A name may also be an address in table_vip_find. */
 int table_vip_by_name(const struct table *table, const char *name);
 int table_vip_by_addr(const struct table *table, const struct addr *addr);

@@ -115,6 +115,7 @@ void value_put_bytes(struct value_arena *arena, struct value *map, const char *k
 const struct value *value_get(const struct value *map, const char *key);
 /* The first item of an array or a map (then ->next), or NULL. */
 const struct value *value_first(const struct value *container);
+#define FOR_ITEMS(item, container) for (const struct value *item = value_first(container); item != NULL; item = item->next)
 
 bool value_is(const struct value *value, enum value_type type);
 bool value_as_bool(const struct value *value, bool otherwise);
@@ -125,11 +126,17 @@ const char *value_as_string(const struct value *value, const char *otherwise);
 /* The same of the item of that key. */
 const char *value_get_string(const struct value *map, const char *key, const char *otherwise);
 uint64_t value_get_uint(const struct value *map, const char *key, uint64_t otherwise);
+#define value_get_int(map, key, otherwise) value_as_int(value_get(map, key), otherwise)
+#define value_get_bool(map, key, otherwise) value_as_bool(value_get(map, key), otherwise)
 
 /* Such a string's bytes; how many, 0: it is none, or has more than max, and ret may have been written. */
 size_t value_as_bytes(const struct value *value, uint8_t *ret, size_t max);
 
 bool value_equal(const struct value *a, const struct value *b);
+
+struct buffer;
+/* Appends it as JSON in one line. */
+void value_json(const struct value *value, struct buffer *to);
 
 /* Decode exactly one value out of exactly len bytes of MessagePack. -EBADMSG: malformed, cut short, with bytes behind
  * its end, or of a type that is not used here (floats, binary, extensions, keys other than strings, strings with a NUL

@@ -71,7 +71,7 @@ static void apply(void)
     struct command command = {.type = COMMAND_APPLY, .format = table.format, .at_ms = 1000};
     struct outcome outcome;
 
-    command.apply = cluster_command(&table, &wanted);
+    command.apply = wanted.changes;
     table_apply(&table, table.applied + 1, &command, &outcome);
     if (outcome.code != OUTCOME_DONE) {
         fprintf(stderr, "%s\n", outcome.detail);
@@ -81,17 +81,17 @@ static void apply(void)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct cluster_text text = {.bytes = written, .size = sizeof written};
+    struct cluster_text text = {.to = buffer_of(written, sizeof written)};
 
     found();
     if (!take("given", data, size)) {
         return 0;
     }
-    if (cluster_changes(&wanted)) {
+    if (cluster_changes(&wanted.changes)) {
         apply();
     }
-    size_t len = cluster_write(&table, &text);
-    FUZZ_CHECK(len < sizeof written);
-    FUZZ_CHECK(take("written", written, len) && !cluster_changes(&wanted));
+    cluster_write(&table, &text);
+    FUZZ_CHECK(text.to.lost == 0);
+    FUZZ_CHECK(take("written", written, text.to.used) && !cluster_changes(&wanted.changes));
     return 0;
 }

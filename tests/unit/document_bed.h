@@ -86,7 +86,7 @@ static inline void apply(void)
     struct command command = {.type = COMMAND_APPLY, .format = table.format, .at_ms = 1000};
     struct outcome outcome;
 
-    command.apply = cluster_command(&table, &wanted);
+    command.apply = wanted.changes;
     table_apply(&table, table.applied + 1, &command, &outcome);
     assert_string_equal(outcome.detail, "");
     assert_int_equal(outcome.code, OUTCOME_DONE);
@@ -94,16 +94,15 @@ static inline void apply(void)
 
 static inline bool changes(void)
 {
-    return cluster_changes(&wanted);
+    return cluster_changes(&wanted.changes);
 }
 
 static inline const char *exported(char to[TEXT_MAX])
 {
-    struct cluster_text out = {.bytes = to, .size = TEXT_MAX - 1};
-    size_t size = cluster_write(&table, &out);
+    struct cluster_text out = {.to = buffer_of(to, TEXT_MAX)};
 
-    assert_true(size < TEXT_MAX);
-    to[size] = '\0';
+    cluster_write(&table, &out);
+    assert_int_equal(out.to.lost, 0);
     return to;
 }
 

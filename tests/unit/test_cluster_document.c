@@ -130,7 +130,7 @@ static void services_arrive_whole(void **state)
     /* a drained backend stays so, and one that stays is no new one */
     table.services[table_service_by_name(&table, "dns")].backends[1].draining = true;
     assert_int_equal(judge("services: {dns: {vips: [db], ports: [53/udp], to: [10.0.0.20, 10.0.0.22]}}", false), CONTROL_DONE);
-    assert_true(wanted.n_changed_services == 2 && wanted.changed_services[1].gone);
+    assert_true(wanted.changes.n_services == 2 && wanted.changed_services[1].gone);
     apply();
     dns = &table.services[table_service_by_name(&table, "dns")];
     assert_true(dns->backends[1].draining && !dns->backends[0].draining && dns->backends[0].added > dns->backends[1].added);
@@ -186,11 +186,11 @@ static void a_section_that_is_left_out_stays(void **state)
     assert_int_equal(judge(SAMPLE, false), CONTROL_DONE);
     apply();
     assert_int_equal(judge("settings: {}\n", false), CONTROL_DONE);
-    assert_true(wanted.settings_change && wanted.n_items == 0 && wanted.n_deletes == 0 && wanted.n_changed_groups == 0);
+    assert_true(wanted.changes.has_settings && wanted.changes.n_vips == 0 && wanted.changes.n_deletes == 0 && wanted.changes.n_groups == 0);
     apply();
     assert_true(table.settings.announce_count == 5);
     assert_int_equal(judge("groups: {}\n", false), CONTROL_DONE);
-    assert_true(wanted.n_changed_groups == 1 && wanted.n_items == 0); /* web loses its preferences; bare has none */
+    assert_true(wanted.changes.n_groups == 1 && wanted.changes.n_vips == 0); /* web loses its preferences; bare has none */
     apply();
     assert_int_equal(table.groups[table_group_by_name(&table, "web")].n_prefers, 0);
 }
@@ -208,12 +208,12 @@ static void checks_come_and_go_with_what_requires_them(void **state)
     /* what passes stays known when the document changes something else */
     table.checks[check].passing = 3;
     assert_int_equal(judge("checks: {new: {tcp: \"127.0.0.1:80\"}, more: {ping: gateway}}", false), CONTROL_DONE);
-    assert_int_equal(wanted.n_changed_checks, 1);
+    assert_int_equal(wanted.changes.n_checks, 1);
     apply();
     assert_true(table.checks[check].passing == 3 && table_check_by_name(&table, "more") != SLOT_NONE);
     /* changed: what was known of it is no longer */
     assert_int_equal(judge("checks: {new: {tcp: \"127.0.0.1:81\"}}", false), CONTROL_DONE);
-    assert_int_equal(wanted.n_changed_checks, 2);
+    assert_int_equal(wanted.changes.n_checks, 2);
     apply();
     assert_true(table.checks[check].passing == 0 && table_check_by_name(&table, "more") == SLOT_NONE);
     /* required by what the document does not speak of: refused, with the place and the remedy */
@@ -268,13 +268,13 @@ static void known_by_its_address(void **state)
     apply();
     int first = table_vip_find(&table, "a"), second = table_vip_find(&table, "b");
     assert_int_equal(judge("vips:\n  b: {address: 10.0.0.1/24}\n  a: {address: 10.0.0.2/24}\n", false), CONTROL_DONE);
-    assert_true(wanted.n_items == 2 && wanted.n_deletes == 0 && wanted.items[0].set == VIP_SET_NAME);
+    assert_true(wanted.changes.n_vips == 2 && wanted.changes.n_deletes == 0 && wanted.items[0].set == VIP_SET_NAME);
     apply();
     assert_int_equal(table_vip_find(&table, "a"), second);
     assert_int_equal(table_vip_find(&table, "b"), first);
     /* the same name with another address: a new VIP, and the end of the old one */
     assert_int_equal(judge("vips:\n  b: {address: 10.0.0.3/24}\n  a: {address: 10.0.0.2/16}\n", false), CONTROL_DONE);
-    assert_true(wanted.n_items == 2 && wanted.n_deletes == 1 && wanted.deletes[0].vip == first);
+    assert_true(wanted.changes.n_vips == 2 && wanted.changes.n_deletes == 1 && wanted.deletes[0].vip == first);
     apply();
     assert_int_equal(table.vips[second].address.len, 16);
     assert_true(table_vip_find(&table, "b") != first);
@@ -608,7 +608,7 @@ static void as_many_as_there_may_be(void **state)
         at += (size_t)sprintf(text + at, "  v%d: {address: 10.1.%d.%d/16}\n", i, i / 250, i % 250 + 1);
     }
     assert_int_equal(judge(text, false), CONTROL_DONE);
-    assert_int_equal(wanted.n_items, VIPS_MAX);
+    assert_int_equal(wanted.changes.n_vips, VIPS_MAX);
     apply();
     clock_t begun = clock();
     assert_int_equal(judge(exported(again), false), CONTROL_DONE);

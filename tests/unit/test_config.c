@@ -16,6 +16,8 @@
 #include "document/config.h"
 #include "document/config_schema.h"
 #include "document/document.h"
+#include "table/attribute.h"
+#include "table/timing.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -196,9 +198,9 @@ static const struct wrong WRONG[] = {
     {"timing: {interval: 100us}\n", 1, 20, "'100us' is not a duration: expected a number and a unit (ms, s, m, h, d)"},
     {"timing: {interval: -1s}\n", 1, 20, "'-1s' is not a duration"},
     {"timing: {interval: ms}\n", 1, 20, "'ms' is not a duration"},
-    {"timing: {interval: [1s]}\n", 1, 20, "'interval' is a list: expected a duration"},
+    {"timing: {interval: [1s]}\n", 1, 20, "'interval' is a list: expected a time"},
     {"timing: {interval: }\n", 1, 10, "'interval' has no value"},
-    {"timing: {election: 11m}\n", 1, 20, "11m is too long: expected at most 10m"},
+    {"timing: {election: 11m}\n", 1, 20, "11m is out of range: expected a time from 0s to 10m"},
     {"timing: {election: 99999999999999999999ms}\n", 1, 20, "is not a duration"},
     {"timing: {interval: 4ms}\n", 1, 20, "interval is 4ms: expected 5ms to 60000ms"},
     {"timing: {interval: 61s}\n", 1, 20, "interval is 61000ms: expected 5ms to 60000ms"},
@@ -275,7 +277,7 @@ static void what_is_left_out_has_its_default(void **state)
     assert_int_equal(config.n_interfaces, 0);
     assert_string_equal(config.control, "/run/vipd/control.sock");
     assert_false(config.witness);
-    assert_memory_equal(&config.timing, config_profile("default"), sizeof(config.timing));
+    assert_memory_equal(&config.timing, timing_profile("default"), sizeof(config.timing));
     assert_int_equal(config.fence, CONFIG_FENCE_KERNEL);
     assert_int_equal(config.log, LOG_NOTE);
 }
@@ -553,9 +555,9 @@ static void profiles_keep_the_rules_and_their_leases(void **state)
         double lease_min_ms, lease_max_ms;
     } profiles[] = {{"fast", 110, 130}, {"default", 495, 505}, {"wan", 2800, 3000}};
 
-    assert_null(config_profile("other"));
+    assert_null(timing_profile("other"));
     for (size_t i = 0; i < COUNT(profiles); i++) {
-        const struct timing *t = config_profile(profiles[i].name);
+        const struct timing *t = timing_profile(profiles[i].name);
         struct config named, written;
         char text[512];
 
@@ -575,7 +577,7 @@ static void profiles_keep_the_rules_and_their_leases(void **state)
 static void a_timing_map_fills_up_from_the_default(void **state)
 {
     struct config config;
-    struct timing expected = *config_profile("default");
+    struct timing expected = *timing_profile("default");
 
     expected.election_ms = 2000;
     assert_good(GOOD "timing:\n  election: 2s\n", &config);
@@ -756,8 +758,8 @@ static void the_example_is_good_and_complete(void **state)
         snprintf(key, sizeof(key), "%s:", CONFIG_KEYS[i].name);
         assert_non_null(strstr(text, key));
     }
-    for (int i = 0; i < CONFIG_TIMING_KEYS_N; i++) {
-        assert_non_null(strstr(text, CONFIG_TIMING_KEYS[i].name));
+    for (int i = 0; i < TIMING_ATTRIBUTES_N; i++) {
+        assert_non_null(strstr(text, TIMING_ATTRIBUTES[i].name));
     }
 }
 
@@ -788,8 +790,8 @@ static void the_manual_has_every_key(void **state)
         assert_non_null(strstr(text, heading));
     }
     text = read_text("docs/timing.md");
-    for (int i = 0; i < CONFIG_TIMING_KEYS_N; i++) {
-        snprintf(heading, sizeof(heading), "| `%s` |", CONFIG_TIMING_KEYS[i].name);
+    for (int i = 0; i < TIMING_ATTRIBUTES_N; i++) {
+        snprintf(heading, sizeof(heading), "| `%s` |", TIMING_ATTRIBUTES[i].name);
         assert_non_null(strstr(text, heading));
     }
 }

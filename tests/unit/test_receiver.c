@@ -354,7 +354,7 @@ static void what_a_user_named_stays_on_one_line(void **state)
     assert_non_null(strstr(notice->title, "a.yaml"));
     assert_null(strpbrk(notice->title, "\r\n"));
     assert_null(strpbrk(notice->items[0].text, "\r\n"));
-    notice_free(notice);
+    free(notice);
     free(table);
 }
 
@@ -364,22 +364,22 @@ static void a_mail_has_short_lines(void **state)
     struct table *table = new_table();
     struct receiver receiver = {.name = "ops", .target = "ops@example.com", .severity = SEVERITY_INFO};
     char bytes[8192] = "", *body;
-    struct notice_text text = {.bytes = bytes, .size = sizeof bytes};
+    struct buffer text = {.bytes = bytes, .size = sizeof bytes};
     unsigned words = 0;
 
     (void)state;
     struct notice *notice = make(table, &receiver);
     assert_non_null(notice);
     notice->text.used = 0;
-    notice_put(&notice->text, "Now\n\n  ");
+    buffer_print(&notice->text, "Now\n\n  ");
     for (int i = 0; i < 200; i++) {
-        notice_put(&notice->text, "w\u00f6rd-%03d ", i);
+        buffer_print(&notice->text, "w\u00f6rd-%03d ", i);
     }
-    notice_put(&notice->text, "\n  ");
+    buffer_print(&notice->text, "\n  ");
     for (int i = 0; i < 1200; i++) {
-        notice_put(&notice->text, "\u00f6"); /* one word */
+        buffer_print(&notice->text, "\u00f6"); /* one word */
     }
-    notice_put(&notice->text, "\nend\n");
+    buffer_print(&notice->text, "\nend\n");
     notice_mail(notice, &text);
     body = strstr(bytes, "\r\n\r\n");
     assert_non_null(body);
@@ -401,7 +401,7 @@ static void a_mail_has_short_lines(void **state)
         snprintf(word, sizeof word, "w\u00f6rd-%03d", i);
         assert_non_null(strstr(body, word));
     }
-    notice_free(notice);
+    free(notice);
     free(table);
 }
 
@@ -423,7 +423,7 @@ static void a_subject_is_ascii(void **state)
     assert_non_null(notice);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char bytes[8192] = "", expected[256];
-        struct notice_text text = {.bytes = bytes, .size = sizeof bytes};
+        struct buffer text = {.bytes = bytes, .size = sizeof bytes};
 
         snprintf(notice->title, sizeof notice->title, "%s", cases[i][0]);
         snprintf(expected, sizeof expected, "\r\nSubject: %s\r\nDate: ", cases[i][1]);
@@ -432,7 +432,7 @@ static void a_subject_is_ascii(void **state)
             fail_msg("%s: %.300s", cases[i][0], bytes);
         }
     }
-    notice_free(notice);
+    free(notice);
     free(table);
 }
 
@@ -442,7 +442,7 @@ static void an_alert_ends_when_its_event_was(void **state)
     struct table *table = new_table();
     struct receiver receiver = {.name = "ops", .severity = SEVERITY_INFO, .unheld = 1};
     char bytes[8192] = "";
-    struct notice_text text = {.bytes = bytes, .size = sizeof bytes};
+    struct buffer text = {.bytes = bytes, .size = sizeof bytes};
 
     (void)state;
     happens(table, HISTORY_FENCE, 1, "b");
@@ -451,12 +451,12 @@ static void an_alert_ends_when_its_event_was(void **state)
     table->history[(table->n_history - 1) % HISTORY_MAX].at_ms = 1699999990000;
     struct notice *notice = make(table, &receiver); /* at 1700000000000 */
     assert_non_null(notice);
-    notice_alerts(notice, &text);
+    notice_json(notice, true, &text);
     assert_non_null(strstr(bytes, "VipdNodeDown"));
     assert_non_null(strstr(bytes, "\"startsAt\": \"2023-11-14T22:12:10.000Z\", \"endsAt\": \"2023-11-14T22:12:10.000Z\""));
     assert_non_null(strstr(bytes, "VipdVipDown"));
     assert_non_null(strstr(bytes, "\"startsAt\": \"2023-11-14T22:12:20.000Z\", \"endsAt\": \"2023-11-14T22:12:20.000Z\""));
-    notice_free(notice);
+    free(notice);
     free(table);
 }
 
@@ -465,7 +465,7 @@ static void the_largest_message_is_sent_whole(void **state)
 {
     struct table *table = new_table();
     struct receiver receiver = {.name = "ops", .severity = SEVERITY_INFO};
-    struct notice_text text = {.bytes = malloc(CHILD_INPUT_MAX), .size = CHILD_INPUT_MAX};
+    struct buffer text = {.bytes = malloc(CHILD_INPUT_MAX), .size = CHILD_INPUT_MAX};
 
     (void)state;
     happens(table, HISTORY_FENCE, 1, "b");
@@ -480,11 +480,11 @@ static void the_largest_message_is_sent_whole(void **state)
     }
     memset(notice->text.bytes, '"', notice->text.size - 1);
     notice->unheld = 1;
-    notice_json(notice, &text);
+    notice_json(notice, false, &text);
     assert_true(text.used > 65536);
     assert_string_equal(text.bytes + text.used - 3, "]}\n");
     free(text.bytes);
-    notice_free(notice);
+    free(notice);
     free(table);
 }
 
