@@ -1668,7 +1668,11 @@ static void test_who_is_heard_otherwise(void **state)
             assert_true(world.now - from <= 5);
         }
 
-        world.cut[place(first->id)][place(voter->id)] = world.cut[place(first->id)][place(third->id)] = true;
+        world.cut[place(first->id)][place(voter->id)] = true;
+        run_overheard(1000 + 2 * ELECTION_MS);
+        assert_true(consensus_leader(voter->consensus) == 0 && consensus_is_leader(first->consensus)); /* it knows that it is cut off */
+
+        world.cut[place(first->id)][place(third->id)] = true;
         assert_true(tells == 0 || submit(first));
         run_overheard((tells ? 0 : 1000) + 4 * ELECTION_MS);
         assert_true(leader() != NULL && leader() != first);

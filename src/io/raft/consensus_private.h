@@ -60,6 +60,8 @@ struct consensus_first
     bool asked;
 };
 
+#define RARE_MS 1000 /* between heartbeats to a follower that is heard otherwise */
+
 /* What the leader has sent to a server, beyond what the library keeps. */
 struct consensus_follower
 {
@@ -105,6 +107,7 @@ struct consensus
     struct consensus_letter *letters, *letters_last;
     size_t letters_bytes;
     uint64_t heard_ms; /* when a leader was last heard */
+    uint64_t led_ms;   /* ... by its connection */
     bool commit_news;  /* of a leader: the commit index has advanced, and not everybody was told */
     struct raft_append_entries_result answer; /* this server's last one to a leader */
     uint64_t answer_ms;

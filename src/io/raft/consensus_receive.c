@@ -130,7 +130,7 @@ void consensus_heard(struct consensus *c, uint64_t id, uint64_t leader, uint64_t
     struct consensus_follower *follower = leader == c->raft.id && consensus_server(c, id) != NULL ? consensus_follower(c, id) : NULL;
     if (follower != NULL) {
         follower->heard_ms = c->now_ms;
-    } else if (leader == id && c->raft.state == RAFT_FOLLOWER) {
+    } else if (leader == id && c->raft.state == RAFT_FOLLOWER && c->now_ms - c->led_ms < RARE_MS) { /* else the connection is dead */
         c->heard_ms = c->raft.election_timer_start = c->now_ms;
     }
 }
@@ -220,7 +220,7 @@ int consensus_receive(struct consensus *c, uint64_t from, const void *frame, siz
         return 0;
     }
     if (leads != 0) {
-        c->heard_ms = c->now_ms;
+        c->heard_ms = c->led_ms = c->now_ms;
     }
     if (message.type == RAFT_APPEND_ENTRIES && message.append_entries.n_entries > 0 && disk_is_behind(c)) {
         c->stats.held_back++; /* lost: the leader sends it again */

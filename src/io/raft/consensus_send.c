@@ -4,7 +4,6 @@
 #include <string.h>
 
 #define SPARE_ONE_IN 3
-#define RARE_MS 1000
 
 /* Messages on their way out. They are encoded at once, because the log may change before they may be sent: those that
  * rest on a term or a vote wait until it is on disk, and all behind them, so that their order stays.
