@@ -17,10 +17,11 @@ uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now)
     return kept;
 }
 
-/* Checks begin at the same time on all nodes, and their first results come one after the other. */
+/* Checks begin at the same time on all nodes, and their first results come one after the other; whether anybody answers a node is known after a
+ * second, whatever the timing. */
 static time_ns first_results(const struct core *core)
 {
-    return 2 * core_promise(core);
+    return core_promise(core) > 500 * MS ? 2 * core_promise(core) : 1000 * MS;
 }
 
 /* Whether there is reason to plan anew. */
@@ -71,7 +72,8 @@ static void plan(struct core *core, struct plan_input *input, time_ns now, struc
 /* Evening out once was asked for, and nothing is left to be moved for it. */
 static bool end_rebalance(struct core *core, struct actions *actions)
 {
-    if (!core->table->rebalance || core->lead.n_planned || core->lead.any_unsettled || maintenance_is_open(&core->table->maintenance)) {
+    if (!core->table->rebalance || core->lead.n_planned || core->lead.any_unsettled || core->lead.awaited_by ||
+        maintenance_is_open(&core->table->maintenance)) {
         return false;
     }
     leader_command(core, COMMAND_REBALANCE)->rebalance.done = core->table->rebalance;

@@ -289,8 +289,11 @@ void plan_able(struct plan *plan)
         const struct vip *vip = &plan->table->vips[slot];
 
         if ((plan->scratch->aux[slot] & PLAN_ACTIVE) != 0) {
-            plan->scratch->able[slot] =
-                able(plan, vip, networks.too_many ? with_link(plan, vip) : remembered(plan, &networks, vip));
+            struct places places = networks.too_many ? with_link(plan, vip) : remembered(plan, &networks, vip);
+
+            plan->scratch->able[slot] = able(plan, vip, places);
+            /* Who has asked for even loads means the node that has just come back, too. */
+            plan->scratch->awaits |= plan->input->patient && plan->table->rebalance != 0 && places.answered != 0 && (silent(places) & ~places.alone) != 0;
         }
     }
 }

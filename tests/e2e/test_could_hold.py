@@ -123,6 +123,21 @@ def test_nothing_moves_to_where_nobody_has_answered_yet(cluster):
         b.vipctl("vip", "del", "new", "--wait")
 
 
+def test_a_rebalance_waits_for_the_first_answer():
+    with Cluster(3, CALM, separate=True) as own:
+        own.start().wait_formed()
+        node, b = own["a"], own["b"]
+        node.link("down")
+        wait_until(lambda: not own.can_hold("a"), SOON, "the node is known to be away")
+        vips = [own.vip4(number) for number in range(3)]
+        b.vipctl("vip", "add", *vips, "--wait")
+        wait_until(lambda: all(row["reached"] for row in b.rows("vip", "list")), SOON, "the others are answered")
+        node.link("up")
+        wait_until(lambda: own.can_hold("a"), SOON, "the interface is known to be up")
+        b.vipctl("rebalance", "--wait")
+        assert len({row["owner"] for row in b.rows("vip", "list")}) == 3
+
+
 def test_a_move_by_hand_waits_for_the_first_answer(cluster):
     node, b = cluster["a"], cluster["b"]
     b.vipctl("settings", "set", "failback=never")
