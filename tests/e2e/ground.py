@@ -233,8 +233,8 @@ class Ground(Cluster):
             return rows and here is None
 
         wait_until(forgotten, RENEW_S, f"{node.name} removed", every=0.1)
-        if node.running:
-            node.kill()
+        node.process.kill()  # unless it has ended by itself, as it does at this moment
+        node.process.wait(clusters.PATIENCE_S)
         for path in node.data.iterdir():
             path.unlink()  # the folder may be a disk of its own
         self.any(but=[node.name]).vipctl("node", "add", node.name, node.endpoint)

@@ -1,69 +1,60 @@
-"""The kernel has one lock for the configuration of all networks, and whoever holds it may have the least priority of all."""
+"""The kernel has one lock for the configuration of networks, and whoever holds it may do so for seconds."""
 
 import contextlib
-import os
-import pathlib
-import time
+import subprocess
 
 import pytest
 
-from cluster import Cluster, ip_batch, wait_until
+from cluster import Cluster, wait_until
 from witness import spawn
 
 TIMING = "{interval: 100ms, suspect: 1s, promise: 1500ms, margin: 20ms, election: 1200ms}"
 HELD_S = 2.2  # one and a half leases
-GROUP = 7
-LINKS = 4
-TRIES = 8
 SLOW = "the kernel took long"
 LOST = "no majority supports this node"
+
+# The kernel has the lock while it writes the list of addresses (SIOCGIFCONF), here into a page that comes only when the time is over.
+HOLDER = """
+import ctypes, fcntl, mmap, os, platform, socket, struct, sys, threading, time
+UFFDIO_API, UFFDIO_REGISTER, SIOCGIFCONF = 0xC018AA3F, 0xC020AA00, 0x8912
+faults = ctypes.CDLL(None).syscall(323 if platform.machine() == "x86_64" else 282, 0)
+if faults < 0:
+    sys.exit(print("this kernel has no userfaultfd"))
+page = mmap.mmap(-1, mmap.PAGESIZE, flags=mmap.MAP_PRIVATE)
+at = ctypes.addressof(ctypes.c_char.from_buffer(page))
+fcntl.ioctl(faults, UFFDIO_API, struct.pack("QQQ", 0xAA, 0, 0))
+fcntl.ioctl(faults, UFFDIO_REGISTER, struct.pack("QQQQ", at, mmap.PAGESIZE, 1, 0))
+threading.Thread(target=fcntl.ioctl, args=(socket.socket(), SIOCGIFCONF, struct.pack("iP", mmap.PAGESIZE, at))).start()
+os.read(faults, 32)
+print("held", flush=True)
+time.sleep(float(sys.argv[1]))
+os.close(faults)
+"""
 
 
 @contextlib.contextmanager
 def held(netns):
-    """A process of the idle class has the lock, while others compute on all processors; at the end it gets the priority to let go of it."""
-    ip_batch([f"link add lock{number} type bridge" for number in range(LINKS)], netns)
-    ip_batch([f"link set lock{number} group {GROUP} up" for number in range(LINKS)], netns)
-    with contextlib.ExitStack() as busy:
-        for _ in range(os.cpu_count()):
-            busy.callback(spawn(["sh", "-c", "while :; do :; done"]).kill)
-        process = busy.enter_context(spawn(["chrt", "-i", "0", "ip", "-n", netns, "link", "del", "group", str(GROUP)]))
-        stat = pathlib.Path(f"/proc/{process.pid}/stat")
-        wait_until(lambda: stat.read_text().rsplit(")", 1)[1].split()[0] in "DZ", 20, "it waits in the kernel")
-        begin = time.monotonic()
-        try:
-            yield process
-            wait_until(lambda: process.poll() is not None or time.monotonic() > begin + HELD_S, 2 * HELD_S, "its time is over")
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.sched_setscheduler(process.pid, os.SCHED_RR, os.sched_param(1))
-
-
-def changed_meanwhile(cluster, change, vips):
-    """The VIPs are added or deleted while somebody has the lock. What the nodes said."""
-    node = cluster.any()
-    marks = {other.name: len(other.log_text()) for other in cluster}
-    with held(cluster.client):
-        node.vipctl("vip", change, *vips, *["--no-probe"][: change == "add"])
-    if change == "add":
-        cluster.wait_held(*vips)
-    else:
-        wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), 15, "removed everywhere")
-    return "".join(other.log_text()[marks[other.name] :] for other in cluster)
+    with spawn(["ip", "netns", "exec", netns, "/usr/bin/python3", "-c", HOLDER, str(HELD_S)], stdout=subprocess.PIPE, text=True) as holder:
+        said = holder.stdout.readline().strip()
+        if "userfaultfd" in said:
+            pytest.skip(said)
+        assert said == "held"
+        yield
 
 
 @pytest.mark.alone
 def test_who_has_the_lock_costs_no_lease():
-    """Until a node had to wait for an addition, and for a removal: whether the idle process gets the processor meanwhile is chance."""
-    waited = set()
     with Cluster(3, profile=TIMING) as cluster:
         cluster.start().wait_formed()
+        node = cluster.any()
         vips = [cluster.vip4(number) for number in range(6)]
-        for _ in range(TRIES):
-            for change in ("add", "del"):
-                told = changed_meanwhile(cluster, change, vips)
-                assert LOST not in told
-                waited |= {change} if SLOW in told else set()
-            if waited == {"add", "del"}:
-                break
-    assert waited == {"add", "del"}, "no node had to wait for the lock"
+        for change in ("add", "del"):
+            marks = {other.name: len(other.log_text()) for other in cluster}
+            with held(node.netns):
+                node.vipctl("vip", change, *vips, *["--no-probe"][: change == "add"])
+            if change == "add":
+                cluster.wait_held(*vips)
+            else:
+                wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), 15, "removed everywhere")
+            told = "".join(other.log_text()[marks[other.name] :] for other in cluster)
+            assert SLOW in told and LOST not in told
