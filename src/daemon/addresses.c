@@ -12,7 +12,7 @@
 #include "daemon/guard.h"
 #include "daemon/renewal.h"
 #include "daemon/services.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 
 #define BATCH_MAX NETLINK_RENEW_MAX
 #define BUDGET_MS 8 /* away from the loop with addresses, at a time */
@@ -175,10 +175,10 @@ static int add_batch(struct daemon *d, const struct action *list, int n)
     return done;
 }
 
-/* Whether it tells anything: else the core asks again when kernel_hands_free() tells it to. */
+/* Whether it tells anything: else the core asks again when kernel_requester_free() tells it to. */
 static bool is_answer(const struct daemon *d, const struct netlink_item *item)
 {
-    return item->result != HANDS_BUSY && (item->result != HANDS_LATE || netlink_comes(d->netlink, &item->address.addr));
+    return item->result != REQUESTER_BUSY && (item->result != REQUESTER_LATE || netlink_comes(d->netlink, &item->address.addr));
 }
 
 static void log_failure(const char *what, const struct netlink_item *item)
@@ -234,7 +234,7 @@ unsigned kernel_addresses(struct daemon *d, const struct action *list, unsigned 
         }
         done = netlink_address_del_some(d->netlink, items, n, BUDGET_MS);
         int synced = netlink_sync(d->netlink);
-        if (synced && synced != HANDS_LATE && synced != HANDS_BUSY) {
+        if (synced && synced != REQUESTER_LATE && synced != REQUESTER_BUSY) {
             log_write(LOG_NETLINK, "what=sync"); /* N3: the kernel's word; a resync follows by itself */
         }
     }

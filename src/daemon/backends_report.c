@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "daemon/backends_private.h"
-#include "daemon/patrol.h"
+#include "daemon/attachment.h"
 #include "daemon/services.h"
 
 #define REPORT_AGAIN_MS 5000u /* from report to report, at most, while nothing changes */
@@ -23,7 +23,7 @@ static void describe(const struct daemon *d, const struct watched_service *of, s
     ret->checked = of->changed;
     ret->fresh = of->fresh;
     const char *trouble = services_trouble(d);
-    bool serves = patrol_serves(d);
+    bool serves = attachment_serves(d);
     for (int i = 0; i < of->n; i++) {
         const struct watched *watched = of->backends[i];
         struct api_backend *backend = &ret->backends[ret->n++];

@@ -22,7 +22,7 @@
 #include "base/log.h"
 #include "io/bgp/bird.h"
 #include "io/net/gateway.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "table/bgp.h"
 #include "table/lookup.h"
 
@@ -101,15 +101,15 @@ static void configure(struct daemon *d)
     if (strcmp(file.text, bgp->file.text) == 0) {
         return;
     }
-    int err = hands_ask(d->hands, write_file, &file, sizeof file);
-    if (err == HANDS_BUSY) {
+    int err = requester_ask(d->requester, write_file, &file, sizeof file);
+    if (err == REQUESTER_BUSY) {
         return; /* with the next round */
     }
-    if (err < 0 && err != HANDS_LATE && err != bgp->error) {
+    if (err < 0 && err != REQUESTER_LATE && err != bgp->error) {
         log_write(LOG_NETLINK, "what=\"the file for BIRD\" error=\"%s\"", strerror(-err));
     }
     bgp->error = err;
-    if (err == 0 || err == HANDS_LATE) {
+    if (err == 0 || err == REQUESTER_LATE) {
         memcpy(bgp->file.text, file.text, sizeof file.text);
         bgp->anew = true;
     }
@@ -155,8 +155,8 @@ static void look(struct daemon *d)
 
     for (uint8_t family = 4; family <= 6 && d->config->bgp.n == 0; family += 2) {
         struct way way = {.family = family};
-        int err = hands_ask(d->hands, ask_way, &way, sizeof way);
-        if (err == HANDS_BUSY || err == HANDS_LATE) {
+        int err = requester_ask(d->requester, ask_way, &way, sizeof way);
+        if (err == REQUESTER_BUSY || err == REQUESTER_LATE) {
             return; /* not known: as before */
         }
         if (err == 0) {

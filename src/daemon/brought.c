@@ -20,10 +20,10 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "daemon/comeback.h"
+#include "daemon/backoff.h"
 #include "daemon/renewal.h"
 #include "io/net/gateway.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/route.h"
 #include "io/net/vrf.h"
 #include "table/bgp.h"
@@ -56,7 +56,7 @@ struct brought
         int error; /* the last one that was logged */
         bool sure; /* a subnet's route: its interface has not changed since it was set */
         time_ns until; /* it is wanted no more, and goes then; 0 = not so */
-        struct comeback comeback;
+        struct backoff backoff;
     } of[PATHS_MAX];
 };
 
@@ -72,15 +72,15 @@ static int delete_it(void *arg)
     return path->is_rule ? gateway_rule_delete(&path->rule, path->vip.family) : gateway_delete(&path->gateway);
 }
 
-/* HANDS_LATE, HANDS_BUSY: tried again by kernel_hands_free(). */
+/* REQUESTER_LATE, REQUESTER_BUSY: tried again by kernel_requester_free(). */
 static int add(struct daemon *d, struct path path)
 {
-    return hands_ask(d->hands, add_it, &path, sizeof path);
+    return requester_ask(d->requester, add_it, &path, sizeof path);
 }
 
 static int delete(struct daemon *d, struct path path)
 {
-    return hands_ask(d->hands, delete_it, &path, sizeof path);
+    return requester_ask(d->requester, delete_it, &path, sizeof path);
 }
 
 static int find(const struct brought *brought, const struct path *path)
@@ -114,7 +114,7 @@ static void resolve(const struct daemon *d, const char *dev, struct gateway *gat
     if (gateway->route.vrf[0] != '\0') {
         struct vrf vrf = {.table = 0};
         snprintf(vrf.name, sizeof vrf.name, "%s", gateway->route.vrf);
-        gateway->route.table = hands_ask(d->hands, ask_table, &vrf, sizeof vrf) == 0 ? vrf.table : 0;
+        gateway->route.table = requester_ask(d->requester, ask_table, &vrf, sizeof vrf) == 0 ? vrf.table : 0;
     }
     for (int i = 0; i < gateway->route.n_hops; i++) {
         const char *own = gateway->route.hops[i].dev;
@@ -153,7 +153,7 @@ static bool find_default(const struct daemon *d, struct path *path)
     route->n_hops = 1;
     route->hops[0].weight = 1;
     struct default_route asked = {.ifindex = path->gateway.ifindex[0], .family = path->vip.family};
-    int err = hands_ask(d->hands, ask_default, &asked, sizeof asked);
+    int err = requester_ask(d->requester, ask_default, &asked, sizeof asked);
     route->hops[0].via = asked.via;
     return err == 0;
 }
@@ -301,11 +301,11 @@ static void set(struct daemon *d, const struct vip *vip, const struct path *path
         memcpy(&brought->of[brought->n++].path, path, sizeof *path);
     }
     uint64_t wait_ms = UINT64_MAX;
-    if (brought->of[at].sure || !comeback_is_due(&brought->of[at].comeback, &wait_ms)) {
+    if (brought->of[at].sure || !backoff_is_due(&brought->of[at].backoff, &wait_ms)) {
         return;
     }
     err = add(d, *path);
-    if (err == HANDS_LATE || err == HANDS_BUSY) {
+    if (err == REQUESTER_LATE || err == REQUESTER_BUSY) {
         return;
     }
     err = err == ROUTE_THERE ? 0 : err;
@@ -503,9 +503,9 @@ uint64_t brought_again(struct daemon *d)
     for (int i = 0; i < brought->n; i++) {
         const struct path *path = &brought->of[i].path;
         char text[PREFIX_TEXT_MAX], what[PREFIX_TEXT_MAX + 16];
-        if (comeback_is_due(&brought->of[i].comeback, &wait_ms) && add(d, *path) == 0) { /* a refusal is logged with the next renewal */
+        if (backoff_is_due(&brought->of[i].backoff, &wait_ms) && add(d, *path) == 0) { /* a refusal is logged with the next renewal */
             snprintf(what, sizeof what, "%s-of=%s", path->is_rule ? "rule" : "route", name_of(path, text));
-            comeback_note(&brought->of[i].comeback, what);
+            backoff_note(&brought->of[i].backoff, what);
         }
     }
     return wait_ms;

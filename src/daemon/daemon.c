@@ -17,7 +17,7 @@
 #include "base/log.h"
 #include "daemon/notify.h"
 #include "daemon/services.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/peers/openssl.h"
 #include "io/process/host.h"
 #include "io/process/priority.h"
@@ -287,7 +287,7 @@ static int open_parts(struct daemon *d)
     rv = rv ? rv : worker_start(&d->watchman, &d->loop);
     rv = rv ? rv : worker_start(&d->finder, &d->loop);
     rv = rv ? rv : worker_start(&d->reader, &d->loop);
-    rv = rv ? rv : hands_open(&d->hands, &d->loop, kernel_hands_free, d);
+    rv = rv ? rv : requester_open(&d->requester, &d->loop, kernel_requester_free, d);
     if (rv) {
         log_write(LOG_FATAL, "what=threads error=\"%s\"", strerror(-rv));
         return rv;

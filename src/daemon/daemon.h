@@ -148,14 +148,14 @@ struct daemon
     struct worker *reader;     /* call_document.c */
     struct reading *readings;  /* documents that wait for it; it is at the first one */
     struct worker *renewer, *watchman; /* threads for calls that the kernel may delay: one renews addresses, the other tests the fence */
-    struct hands *hands; /* makes the requests that wait for the kernel's lock of the network configuration */
+    struct requester *requester; /* makes the requests that wait for the kernel's lock of the network configuration */
     struct netlink *netlink;
     struct announce *announce;
     struct watch *watch;
     struct others *others; /* foreign.c */
     struct probe *probe;
     struct fence *fence; /* NULL: fence: addresses */
-    struct patrol *patrol; /* patrol.c */
+    struct attachment *attachment; /* attachment.c */
     struct routes *routes; /* routes.c */
     struct brought *brought; /* brought.c */
     struct bgp *bgp; /* bgp.c */
@@ -397,7 +397,7 @@ void keys_drop(struct daemon *d);
 /* kernel.c */
 int kernel_open(struct daemon *d);
 void kernel_close(struct daemon *d);
-void kernel_hands_free(void *d, uint64_t ms); /* io/net/hands.h: a request that took so long has ended; those that were refused meanwhile are repeated */
+void kernel_requester_free(void *d, uint64_t ms); /* io/net/requester.h: a request that took so long has ended; those that were refused meanwhile are repeated */
 void kernel_release(struct daemon *d); /* the node ends: closes the fence and removes all VIPs, before it returns */
 void kernel_table_changed(struct daemon *d);
 void kernel_caught_up(struct daemon *d); /* the table is known: this run's fence replaces that of the run before */

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "daemon/presence.h"
+#include "daemon/neighbour_watch.h"
 #include "table/lookup.h"
 #include "table/vmac.h"
 
@@ -256,7 +256,7 @@ static void on_foreign(void *ud, const struct addr *addr, const uint8_t mac[6], 
         return;
     }
     (void)dev;
-    bool answers = !probes && core_probing(d->core, vip) && !netlink_has(d->netlink, addr) && !presence_is_member(d, vip, mac);
+    bool answers = !probes && core_probing(d->core, vip) && !netlink_has(d->netlink, addr) && !neighbour_watch_is_member(d, vip, mac);
     if (answers && waits(d, vip, mac)) {
         return;
     }

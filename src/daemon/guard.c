@@ -1,4 +1,4 @@
-/* The kernel fence's part of the node: which addresses it knows. (On which interfaces it is: patrol.c.)
+/* The kernel fence's part of the node: which addresses it knows. (On which interfaces it is: attachment.c.)
  *
  * Happy path: guard_open() takes an earlier run's fence over as it is; once the table is known, its VIPs become the set.
  * Failure modes: an address that is no VIP any more but still in the kernel stays in the set; a set that cannot be written
@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "daemon/patrol.h"
+#include "daemon/attachment.h"
 #include "daemon/routes.h"
 
 #define CHECK_MS 1000
@@ -245,7 +245,7 @@ static void on_check(uv_timer_t *timer)
     if (d->n_kept) {
         guard_write_set(d); /* the strays may be gone by now */
     }
-    patrol_round(d, true);
+    attachment_round(d, true);
     routes_look(d);
 }
 

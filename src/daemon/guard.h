@@ -6,7 +6,7 @@
 
 #include "daemon/daemon.h"
 
-/* Loads it. An earlier run's programs stay in force until patrol_begin(). -errno, told in the log, or another of fence_open(). */
+/* Loads it. An earlier run's programs stay in force until attachment_begin(). -errno, told in the log, or another of fence_open(). */
 NODISCARD int guard_open(struct daemon *d);
 /* The addresses that an earlier run left are removed, or taken over. If this run has no fence, removes that of the earlier run, which would block
  * this run's VIPs. */

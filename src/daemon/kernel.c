@@ -16,12 +16,12 @@
 #include "daemon/daemon.h"
 #include "daemon/addresses.h"
 #include "daemon/guard.h"
-#include "daemon/patrol.h"
+#include "daemon/attachment.h"
 #include "daemon/link_local.h"
 #include "daemon/renewal.h"
 #include "daemon/services.h"
 #include "daemon/routes.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/sockaddr.h"
 #include "io/peers/credential.h"
 #include "table/lookup.h"
@@ -38,7 +38,7 @@ void kernel_lease(struct daemon *d, time_ns end)
 {
     if (!d->stopping) { /* who has a lease does not wait long for the kernel: heartbeats are in time */
         uint32_t ms = d->table->timing.interval_ms / PATIENCE;
-        hands_set_patience(d->hands, ms > 0 ? (int)ms : 1);
+        requester_set_patience(d->requester, ms > 0 ? (int)ms : 1);
     }
     if (d->fence) {
         fence_set_lease(d->fence, end);
@@ -133,7 +133,7 @@ void kernel_links_changed(struct daemon *d)
     char names[LINKS_MAX][DEV_SIZE];
     int n_names = 0;
     for (int i = 0; i < n; i++) {
-        links[i].up = links[i].up && patrol_covers(d, links[i].name);
+        links[i].up = links[i].up && attachment_covers(d, links[i].name);
         if (!netlink_is_altname(d->netlink, links[i].name)) {
             memcpy(names[n_names++], links[i].name, DEV_SIZE);
         }
@@ -172,7 +172,7 @@ void kernel_links_changed(struct daemon *d)
 void kernel_caught_up(struct daemon *d)
 {
     services_caught_up(d);
-    patrol_begin(d);
+    attachment_begin(d);
     kernel_links_changed(d);
 }
 
@@ -184,7 +184,7 @@ static void on_lingered(uv_timer_t *timer)
 static void on_links(void *ud)
 {
     kernel_links_changed(ud);
-    patrol_round(ud, false);
+    attachment_round(ud, false);
     routes_look(ud);
 }
 
@@ -277,7 +277,7 @@ static void on_back(uv_timer_t *timer)
     }
 }
 
-void kernel_hands_free(void *ud, uint64_t ms)
+void kernel_requester_free(void *ud, uint64_t ms)
 {
     struct daemon *d = ud;
     if (ms >= d->table->timing.interval_ms) {
@@ -371,7 +371,7 @@ int kernel_open(struct daemon *d)
         .links = on_links, .hardware = on_hardware, .address = on_address, .filter_gone = on_filter_gone, .path_gone = on_path_gone,
         .deaf = on_deaf, .resync = on_resync};
     struct netlink_config config = {
-        .interfaces = d->config->interfaces, .n = d->config->n_interfaces, .worker = d->renewer, .hands = d->hands};
+        .interfaces = d->config->interfaces, .n = d->config->n_interfaces, .worker = d->renewer, .requester = d->requester};
     int rv = netlink_init(&d->netlink, &d->loop, &config, &NETLINK, d);
     if (rv) {
         log_write(LOG_FATAL, "what=netlink error=\"%s\"", strerror(-rv));
@@ -386,7 +386,7 @@ int kernel_open(struct daemon *d)
         log_write(LOG_FATAL, "what=routes error=\"%s\"", strerror(-rv));
         return rv;
     }
-    rv = patrol_open(d, kernel_links_changed);
+    rv = attachment_open(d, kernel_links_changed);
     rv = rv ? rv : guard_open(d);
     if (rv) {
         return rv;
@@ -435,8 +435,8 @@ static int remove_unmarked(struct daemon *d)
 
 void kernel_release(struct daemon *d)
 {
-    hands_set_patience(d->hands, -1);
-    hands_settle(d->hands); /* an addition may be under way */
+    requester_set_patience(d->requester, -1);
+    requester_settle(d->requester); /* an addition may be under way */
     if (d->handing) {
         d->left_behind = true; /* all stays as it is, until the lease's end, for the run that comes next */
         return;
@@ -471,9 +471,9 @@ void kernel_close(struct daemon *d)
     routes_close(d);
     link_local_end(d, d->left_behind);
     netlink_close(d->netlink, NULL, NULL);
-    hands_close(d->hands);
-    d->hands = NULL;
-    patrol_close(d);
+    requester_close(d->requester);
+    d->requester = NULL;
+    attachment_close(d);
     services_close(d);
     guard_close(d);
     if (d->linger_timer.data) {

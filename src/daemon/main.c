@@ -18,7 +18,7 @@
 #include "document/config.h"
 #include "daemon/daemon.h"
 #include "daemon/guest.h"
-#include "daemon/patrol.h"
+#include "daemon/attachment.h"
 #include "daemon/recover.h"
 #include "daemon/services.h"
 #include "io/process/confine.h"
@@ -172,8 +172,8 @@ static int run(const char *path, struct config *config)
     if (others_can_write(path)) {
         log_write(LOG_CONFIG_OPEN, "file=%s", path);
     }
-    patrol_recall();
-    services_recall();
+    attachment_inherit();
+    services_inherit();
     int rv = confine(config);
     if (rv) {
         log_stop();

@@ -12,7 +12,7 @@
 #include "daemon/core_log.h"
 #include "daemon/services.h"
 #include "daemon/daemon.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/process/priority.h"
 
 /* ---------------------------------------------------------------- actions */
@@ -191,7 +191,7 @@ static void step(struct daemon *d, struct event *event)
     clock_look(&d->clock, daemon_now(), &event->slew);
     event->now = daemon_now();
     event->writing_since = d->consensus ? consensus_writing_since_ms(d->consensus) * MS : 0;
-    event->waits = d->hands && hands_are_late(d->hands);
+    event->waits = d->requester && requester_is_late(d->requester);
     event->wall_ms = daemon_wall_ms();
     event->phase = interval_ms ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
     time_ns late = event->now > d->actions.deadline ? event->now - d->actions.deadline : 0;

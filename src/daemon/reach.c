@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "daemon/way.h"
+#include "daemon/return_route.h"
 #include "table/lookup.h"
 
 static void put_soon(struct reach_round *round, int vip, bool on)
@@ -33,7 +33,7 @@ static enum reach answered(const struct reach_round *round, const struct questio
 {
     int self = table_node_by_id(round->d->table, round->d->self);
     struct addr own;
-    return self != SLOT_NONE && node_address_beside(&round->d->table->nodes[self], &question->to, &own) && way_leads_far(&own) ? REACH_ANSWERED_FAR : REACH_ANSWERED;
+    return self != SLOT_NONE && node_address_beside(&round->d->table->nodes[self], &question->to, &own) && return_route_leads_far(&own) ? REACH_ANSWERED_FAR : REACH_ANSWERED;
 }
 
 /* One question of each node and family: the silent VIPs take turns. */
@@ -108,14 +108,14 @@ static void on_answer(void *ud, const struct addr *from, const struct echo_tag *
 }
 
 /* Whether a host says that it has the address; what is not known of this VIP another silent one of the node tells. */
-static enum presence_word answers_arp(struct reach_round *round, const struct question *question)
+static enum neighbour_state answers_arp(struct reach_round *round, const struct question *question)
 {
     const struct question *other = &round->by_arp[question->node][question->to.family == 6];
-    enum presence_word is = presence_of(round->presence, &question->to);
-    if (is == PRESENCE_THERE) {
+    enum neighbour_state is = neighbour_watch_of(round->seen, &question->to);
+    if (is == HOST_THERE) {
         round->states[question->vip].unreachable = false;
     }
-    return is != PRESENCE_UNKNOWN || round->states[other->vip].moved != other->moved ? is : presence_of(round->presence, &other->to);
+    return is != HOST_UNKNOWN || round->states[other->vip].moved != other->moved ? is : neighbour_watch_of(round->seen, &other->to);
 }
 
 /* The interface of the VIP's node where the VIP is. */
@@ -130,58 +130,58 @@ static int place_of(const struct reach_round *round, const struct question *ques
 static void conclude(struct reach_round *round, const struct question *question, bool ever)
 {
     struct state *state = &round->states[question->vip];
-    enum presence_word is = answers_arp(round, question);
+    enum neighbour_state is = answers_arp(round, question);
     int on = place_of(round, question);
     struct silence silence = {
         .others = reach_hears(round, question->link, question->node, FRESH) ||
-                  presence_others(round->presence, round->d, question->link, question->node, &question->to),
+                  neighbour_watch_others(round->seen, round->d, question->link, question->node, &question->to),
         .own = on != SLOT_NONE && round->own_heard[question->node][on][question->to.family == 6] > question->at,
-        .answered = ever && is == PRESENCE_GONE,
+        .answered = ever && is == HOST_GONE,
         .unfound = state->unreachable,
-        .other_mac = presence_other_mac(round->presence, round->d, question->link, question->node, &question->to),
+        .other_mac = neighbour_watch_other_mac(round->seen, round->d, question->link, question->node, &question->to),
     };
-    state->knocks = false;
-    if (silence.others && !state->unreachable && is == PRESENCE_UNKNOWN) {
+    state->tcp_only = false;
+    if (silence.others && !state->unreachable && is == HOST_UNKNOWN) {
         return; /* the next question tells */
     }
     reach_tell_of(round, question->vip, question->moved, reach_judge(&silence));
 }
 
 /* False: too many are under way, or the kernel knows no way. */
-static bool knock(struct reach_round *round, const struct question *question)
+static bool tcp_probe(struct reach_round *round, const struct question *question)
 {
     struct endpoint to = {.addr = question->to, .port = round->d->table->nodes[question->node].at.port};
-    for (int i = 0; i < KNOCKS_MAX; i++) {
-        if (!round->knocks[i].open) {
-            round->knock_fds[i] = knock_begin(&to);
-            round->knocks[i] = *question;
-            round->knocks[i].at = round->tick;
-            round->knocks[i].open = round->knock_fds[i] >= 0;
-            return round->knocks[i].open;
+    for (int i = 0; i < TCP_PROBES_MAX; i++) {
+        if (!round->tcp_only[i].open) {
+            round->tcp_probe_fds[i] = tcp_probe_begin(&to);
+            round->tcp_only[i] = *question;
+            round->tcp_only[i].at = round->tick;
+            round->tcp_only[i].open = round->tcp_probe_fds[i] >= 0;
+            return round->tcp_only[i].open;
         }
     }
     return false;
 }
 
-static void look_at_knocks(struct reach_round *round)
+static void look_at_tcp_probes(struct reach_round *round)
 {
-    for (int i = 0; i < KNOCKS_MAX; i++) {
-        struct question *question = &round->knocks[i];
-        enum knock is = question->open ? knock_look(round->knock_fds[i]) : KNOCK_WAITS;
-        if (!question->open || (is == KNOCK_WAITS && round->tick - question->at < AGAIN)) {
+    for (int i = 0; i < TCP_PROBES_MAX; i++) {
+        struct question *question = &round->tcp_only[i];
+        enum tcp_probe is = question->open ? tcp_probe_look(round->tcp_probe_fds[i]) : TCP_PROBE_WAITS;
+        if (!question->open || (is == TCP_PROBE_WAITS && round->tick - question->at < AGAIN)) {
             continue;
         }
-        knock_end(round->knock_fds[i]);
+        tcp_probe_end(round->tcp_probe_fds[i]);
         question->open = false;
         struct state *state = &round->states[question->vip];
         if (state->moved != question->moved) {
             continue;
         }
-        if (is != KNOCK_ANSWERED) {
+        if (is != TCP_PROBE_ANSWERED) {
             conclude(round, question, round->heard[question->link][question->node] != 0);
             continue;
         }
-        state->knocks = true;
+        state->tcp_only = true;
         take(round, question);
     }
 }
@@ -198,7 +198,7 @@ static void give_up(struct reach_round *round, struct question *question)
     put_soon(round, question->vip, true);
     reach_doubt(round, &question->to);
     doubt_owner(round, question);
-    if (state->fails == FALL && (state->unreachable || !knock(round, question))) {
+    if (state->fails == FALL && (state->unreachable || !tcp_probe(round, question))) {
         conclude(round, question, round->echoes[question->link] >> question->node & 1);
     }
 }
@@ -211,7 +211,7 @@ static void read_answers(struct reach_round *round)
             give_up(round, &round->questions[i]);
         }
     }
-    look_at_knocks(round);
+    look_at_tcp_probes(round);
 }
 
 /* ---------------------------------------------------------------- questions */
@@ -253,7 +253,7 @@ static bool look_at_vip(struct reach_round *round, int vip, int self)
         return false;
     }
     const struct question question = {.vip = (int16_t)vip, .node = v->owner, .link = (int8_t)link, .moved = v->moved, .to = v->address.addr};
-    if (state->knocks && knock(round, &question)) {
+    if (state->tcp_only && tcp_probe(round, &question)) {
         return true;
     }
     if (!ask(round, &question)) {
@@ -324,10 +324,10 @@ static bool look_at_link(struct reach_round *round, int self, int link)
 {
     const struct report *report = &round->d->report;
     const struct link *at = NULL;
-    struct own_presence *own = &round->on[link];
+    struct own_watch *own = &round->on[link];
     unsigned ifindex = netlink_index(round->d->netlink, round->d->table->nodes[self].links[link].name);
     if (own->ifindex != ifindex) {
-        *own = (struct own_presence){.ifindex = ifindex, .vip = own->vip};
+        *own = (struct own_watch){.ifindex = ifindex, .vip = own->vip};
         memset(round->heard[link], 0, sizeof round->heard[link]);
     }
     for (unsigned i = 0; i < report->n_links; i++) {
@@ -346,9 +346,9 @@ static bool look_at_link(struct reach_round *round, int self, int link)
     }
     uint32_t age = round->tick - own->since;
     bool heard = age > 1 && reach_hears(round, link, self, age <= FRESH_OWN ? age - 1 : FRESH_OWN);
-    enum presence_word others = presence_on(round->presence, link, (uint64_t)age * TICK_MS);
-    if (heard || others != PRESENCE_UNKNOWN) {
-        bool answered = heard || others == PRESENCE_THERE;
+    enum neighbour_state others = neighbour_watch_on(round->seen, link, (uint64_t)age * TICK_MS);
+    if (heard || others != HOST_UNKNOWN) {
+        bool answered = heard || others == HOST_THERE;
         kernel_link_heard(round->d, at->name, answered, !answered);
     }
     if (comes || (round->tick % AGAIN == 0 && !reach_hears(round, link, self, QUIET))) {
@@ -385,13 +385,13 @@ static void ask_hosts(struct reach_round *round, int self)
         return;
     }
     round->hosts_at = round->tick;
-    struct addr asked[PRESENCE_ASKED] = {round->silent};
-    unsigned n_asked = ask_owners(round, asked + 1, PRESENCE_ASKED - 1) + 1;
+    struct addr asked[HOST_ASKED] = {round->silent};
+    unsigned n_asked = ask_owners(round, asked + 1, HOST_ASKED - 1) + 1;
     if (!doubts) {
         return;
     }
     ask_nodes(round, self, link, &round->silent);
-    presence_look(round->presence, round->d, asked, n_asked, say, round);
+    neighbour_watch_look(round->seen, round->d, asked, n_asked, say, round);
 }
 
 static void look_for_moves(struct reach_round *round, int self)
@@ -483,7 +483,7 @@ int reach_open(struct daemon *d)
     if (!round) {
         return -ENOMEM;
     }
-    int rv = presence_open(&round->presence);
+    int rv = neighbour_watch_open(&round->seen);
     if (rv) {
         free(round);
         return rv;
@@ -491,7 +491,7 @@ int reach_open(struct daemon *d)
     rv = echo_open(&round->echo);
     if (rv) {
         log_write(LOG_NETLINK, "what=echo error=\"%s\"", strerror(-rv)); /* the node does without: it asks nobody */
-        presence_close(round->presence);
+        neighbour_watch_close(round->seen);
         free(round);
         return 0;
     }
@@ -506,13 +506,13 @@ int reach_open(struct daemon *d)
 static void on_closed(uv_handle_t *handle)
 {
     struct reach_round *round = handle->data;
-    for (int i = 0; i < KNOCKS_MAX; i++) {
-        if (round->knocks[i].open) {
-            knock_end(round->knock_fds[i]);
+    for (int i = 0; i < TCP_PROBES_MAX; i++) {
+        if (round->tcp_only[i].open) {
+            tcp_probe_end(round->tcp_probe_fds[i]);
         }
     }
     echo_close(round->echo);
-    presence_close(round->presence);
+    neighbour_watch_close(round->seen);
     free(round);
 }
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "daemon/reach_private.h"
-#include "daemon/way.h"
-#include "io/net/hands.h"
+#include "daemon/return_route.h"
+#include "io/net/requester.h"
 #include "io/net/neighbours.h"
 #include "table/lookup.h"
 
@@ -26,7 +26,7 @@ struct look
 static int look_at(void *arg)
 {
     struct look *look = arg;
-    int err = way_far(&look->vip, &look->hop);
+    int err = return_route_far(&look->vip, &look->hop);
     return err != 0 || look->hop.via.family == 0 ? err : neighbour_find((unsigned)look->hop.ifindex, &look->hop.via, &look->entry);
 }
 
@@ -53,7 +53,7 @@ enum reach reach_look_at_gateway(struct reach_round *round, const struct addr *v
 {
     struct look look = {.vip = *vip};
     char dev[IF_NAMESIZE];
-    int err = hands_ask(round->d->hands, look_at, &look, sizeof look);
+    int err = requester_ask(round->d->requester, look_at, &look, sizeof look);
     if (err != 0 || look.hop.via.family == 0) {
         return REACH_UNKNOWN;
     }

@@ -1,7 +1,7 @@
 /* What speaks against answers of VIPs that this node holds itself. */
 
 #include "daemon/reach_private.h"
-#include "daemon/way.h"
+#include "daemon/return_route.h"
 #include "table/lookup.h"
 
 /* What speaks against answers of this node by one of its interfaces, `on`: the same for all VIPs there that are in the subnet of `link`, by which
@@ -23,15 +23,15 @@ static enum reach look_at_link(struct reach_round *round, int vip, int link, int
     if (!askers) {
         return REACH_UNKNOWN;
     }
-    bool alone = !reach_hears(round, link, self, FRESH_OWN) && presence_on(round->presence, link, UINT64_MAX) == PRESENCE_GONE;
+    bool alone = !reach_hears(round, link, self, FRESH_OWN) && neighbour_watch_on(round->seen, link, UINT64_MAX) == HOST_GONE;
     own->at = round->tick;
     struct addr there;
     const char *dev = node->links[on].name;
-    enum reach reach = !way_exists(addr, &to) || way_strays(d, node, addr, &to)                 ? REACH_NO_ROUTE
-                       : !way_answers_arp(d, dev, addr, node_address_beside(node, addr, &there)) ? REACH_NO_ARP
-                       : !way_is_open(d, dev, &to, addr, true)                                   ? REACH_DROPPED
+    enum reach reach = !return_route_exists(addr, &to) || return_route_strays(d, node, addr, &to)                 ? REACH_NO_ROUTE
+                       : !host_answers_arp(d, dev, addr, node_address_beside(node, addr, &there)) ? REACH_NO_ARP
+                       : !host_accepts_packet(d, dev, &to, addr, true)                                   ? REACH_DROPPED
                        : alone                                                                   ? REACH_ALONE
-                       : !way_leads_far(addr)                                                    ? REACH_NO_GATEWAY
+                       : !return_route_leads_far(addr)                                                    ? REACH_NO_GATEWAY
                                                                                                  : reach_look_at_gateway(round, addr);
     own->reach = (uint8_t)reach;
     return (enum reach)own->reach;

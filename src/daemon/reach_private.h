@@ -3,9 +3,9 @@
 
 /* What the files of reach.c have in common. */
 
-#include "daemon/presence.h"
+#include "daemon/neighbour_watch.h"
 #include "io/net/echo.h"
-#include "io/net/knock.h"
+#include "io/net/tcp_probe.h"
 #include "io/net/route.h"
 
 #define TICK_MS 200
@@ -20,11 +20,11 @@
 #define QUIET 7      /* ... without an answer by an interface: other nodes are asked for one */
 #define TAKE_BACK 3  /* times that the owner says of a VIP that nothing speaks against answers any more: heartbeats get lost */
 #define HOSTS 3      /* other nodes that are asked for that at a time ... */
-#define OWNERS (PRESENCE_ASKED - 1) /* ... and nodes that have silent VIPs */
+#define OWNERS (HOST_ASKED - 1) /* ... and nodes that have silent VIPs */
 #define MUTE_FOR 150 /* ticks after a firewall of this host has dropped a VIP's answer: the next question comes earlier, unless thousands are silent */
 #define LOOKS_MAX 2048 /* VIPs that are looked at in one tick */
 #define OUT_MAX 512
-#define KNOCKS_MAX 16 /* attempts at connections at a time */
+#define TCP_PROBES_MAX 16 /* attempts at connections at a time */
 #define FAR_GATEWAYS 4
 
 struct question
@@ -47,7 +47,7 @@ struct state /* of a VIP */
     uint32_t mute_at; /* tick in which a firewall of this host dropped its answer; 0 = never */
     uint8_t fails;    /* questions without an answer, up to FALL */
     bool unreachable; /* no host has the address, by the kernel */
-    bool knocks;      /* it answers attempts at connections alone */
+    bool tcp_only;    /* it answers attempts at connections alone */
     bool silent;      /* others get no answer, by the table */
     bool claimed;     /* the last to say that he has the address was no node of this cluster */
     uint8_t own;      /* how often what was said of it as its owner is still to be taken back */
@@ -59,7 +59,7 @@ struct own_link
     uint8_t reach;
 };
 
-struct own_presence /* by an interface of this node: whether anybody answers there */
+struct own_watch /* by an interface of this node: whether anybody answers there */
 {
     unsigned ifindex; /* the interfaces that the table has may stand in another order than before */
     uint32_t since;   /* tick: only later answers count */
@@ -90,19 +90,19 @@ struct reach_round
     unsigned n_silent;
     struct question silent_of[OWNERS]; /* unanswered ones, of different nodes: whether anybody says that he has the address */
     struct question by_arp[NODES_MAX][2]; /* the last one of each node for which that was asked, of IPv4 and IPv6 */
-    struct presence *presence;
+    struct neighbour_watch *seen;
     unsigned next_question;
     struct question questions[OUT_MAX];
     struct state states[VIPS_MAX];
-    struct own_presence on[LINKS_MAX];
+    struct own_watch on[LINKS_MAX];
     uint32_t heard[LINKS_MAX][NODES_MAX]; /* the last tick in which the node answered by that interface; 0 = never */
     uint32_t own_heard[NODES_MAX][LINKS_MAX][2]; /* ... by its own IPv4 and IPv6 address on that interface of it, when a VIP there was silent */
     uint64_t echoes[LINKS_MAX];           /* nodes that have answered an echo by it: with them its absence says something */
     struct own_link own[LINKS_MAX][LINKS_MAX][2]; /* what speaks against answers by an interface to the subnet of another, of IPv4 and IPv6 */
     struct far_gateway gateways[FAR_GATEWAYS];
     unsigned next_gateway;
-    struct question knocks[KNOCKS_MAX];
-    int knock_fds[KNOCKS_MAX]; /* of those that are open */
+    struct question tcp_probes[TCP_PROBES_MAX];
+    int tcp_probe_fds[TCP_PROBES_MAX]; /* of those that are open */
     struct asked_vip told[2 * OUT_MAX];
     unsigned n_told;
 };

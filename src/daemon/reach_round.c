@@ -32,7 +32,7 @@ bool reach_counts(struct reach_round *round, const struct question *question)
 void reach_claimed(struct daemon *d, int vip, const uint8_t mac[MAC_SIZE])
 {
     if (d->reach) {
-        d->reach->states[vip].claimed = !presence_is_member(d, vip, mac);
+        d->reach->states[vip].claimed = !neighbour_watch_is_member(d, vip, mac);
     }
 }
 

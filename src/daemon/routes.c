@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "daemon/brought.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/route.h"
 #include "io/net/sysctl.h"
 #include "io/process/priority.h"
@@ -82,7 +82,7 @@ static bool pass_over(struct daemon *d, const char *dev, bool on)
 {
     struct passing passing = {.value = on ? '1' : '0'};
     snprintf(passing.dev, sizeof passing.dev, "%s", dev);
-    return hands_ask(d->hands, write_passing, &passing, sizeof passing) != HANDS_BUSY;
+    return requester_ask(d->requester, write_passing, &passing, sizeof passing) != REQUESTER_BUSY;
 }
 
 static bool was_set_by_host(const char *dev)

@@ -17,7 +17,7 @@
 #include "daemon/backends.h"
 #include "daemon/direct.h"
 #include "daemon/notify.h"
-#include "daemon/patrol.h"
+#include "daemon/attachment.h"
 #include "daemon/services_private.h"
 #include "table/bgp.h"
 #include "table/service_pool.h"
@@ -76,7 +76,7 @@ void services_look(struct daemon *d)
             }
         }
     }
-    guests_look(d);
+    transit_look(d);
 }
 
 void services_leave(struct daemon *d, const struct addr *addr)
@@ -261,7 +261,7 @@ static void write_all(struct daemon *d)
         flows_end(d);
     }
     s->ends = balance_ends(s->balance);
-    guests_look(d);
+    transit_look(d);
 }
 
 /* ---------------------------------------------------------------- begin and end */
@@ -296,9 +296,9 @@ static bool has_services(const struct daemon *d)
 static struct balance_tables earlier = {.fds = {-1, -1, -1}, .cgroups = -1};
 static const char *const TABLES[BALANCE_TABLES_N] = {[BALANCE_FLOWS] = "flows", [BALANCE_REPLIES] = "replies", [BALANCE_TOTALS] = "totals"};
 
-void services_recall(void)
+void services_inherit(void)
 {
-    balance_recall(&earlier);
+    balance_inherit(&earlier);
     for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
         int kept = notify_kept(TABLES[i]);
         if (earlier.fds[i] < 0) {
@@ -317,7 +317,7 @@ static void stop(struct daemon *d, bool remove)
     uv_timer_stop(&s->news_timer);
     worker_stop(s->counter);
     copies_stop(s);
-    guests_stop(s);
+    transit_stop(s);
     s->counter = NULL;
     if (remove && balance_remove_all()) { /* an earlier run's as well */
         log_write(LOG_SERVICES, "why=\"%s\"", balance_error());
@@ -378,7 +378,7 @@ static void on_opened(void *ud)
     struct daemon *d = ud;
     if (d->replica.caught_up) { /* else services_caught_up() does it */
         take_into_use(d);
-        patrol_anew(d);
+        attachment_anew(d);
     }
 }
 

@@ -7,7 +7,7 @@
 #include "io/balance/balance.h"
 
 /* Before privileges are given up: whose tables of flows this run goes on with. */
-void services_recall(void);
+void services_inherit(void);
 
 /* -ENOMEM */
 NODISCARD int services_open(struct daemon *d);

@@ -69,7 +69,7 @@ struct services
     uint64_t all_to;
     bool copying; /* the worker makes it */
 
-    struct worker *adopter; /* guests.c; NULL: nothing has come yet */
+    struct worker *adopter; /* transit.c; NULL: nothing has come yet */
     char adopted[192];      /* what failed; "": nothing */
 
     struct worker *counter; /* reads the flow table beside the loop */
@@ -98,9 +98,9 @@ void flows_end(struct daemon *d);   /* there are connections to be reset: it cou
 /* Sends what fits into one datagram to each of the nodes; how many flows that were. */
 size_t flows_send(struct daemon *d, uint64_t nodes, const struct flow_copy *flows, size_t n);
 
-/* guests.c: after VIPs may have come here. */
-void guests_look(struct daemon *d);
-void guests_stop(struct services *s);
+/* transit.c: after VIPs may have come here. */
+void transit_look(struct daemon *d);
+void transit_stop(struct services *s);
 
 /* copies.c */
 void copies_on_timer(uv_timer_t *timer);

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "daemon/routes.h"
-#include "daemon/way.h"
+#include "daemon/return_route.h"
 #include "table/lookup.h"
 
 #define LOOK_MS 1000
@@ -62,7 +62,7 @@ static bool takes(const struct daemon *d, const struct link *links, int n, const
 {
     const struct prefix *own = find_shared(link, other);
     struct addr from;
-    return own == NULL || !find_neighbour(links, n, own, &from) || way_is_open(d, link->name, &from, &own->addr, if_unknown);
+    return own == NULL || !find_neighbour(links, n, own, &from) || host_accepts_packet(d, link->name, &from, &own->addr, if_unknown);
 }
 
 /* Whether one of them is in a subnet that contains an address of the other. */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "daemon/brought.h"
-#include "daemon/patrol.h"
+#include "daemon/attachment.h"
 #include "daemon/routes.h"
 #include "table/lookup.h"
 
@@ -76,7 +76,7 @@ static bool has_moved(const struct search *search, const struct link *from, cons
 {
     for (int i = 0; i < search->n; i++) {
         const struct link *to = &search->links[i];
-        if (to != from && to->up && patrol_covers(search->d, to->name) && link_carries(to, &subnet->addr) && !carried(search->d, to->name, &subnet->addr)) {
+        if (to != from && to->up && attachment_covers(search->d, to->name) && link_carries(to, &subnet->addr) && !carried(search->d, to->name, &subnet->addr)) {
             return true;
         }
     }

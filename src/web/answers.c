@@ -1,4 +1,4 @@
-/* Happy path: a request needs an answer (answers_want()), its connection is suspended, the asker's thread runs the command, and the answer
+/* Happy path: a request needs an answer (answers_want()), its connection is suspended, the command thread runs the command, and the answer
  * resumes all connections that wait for it. If the daemon hangs, they all share one timeout. */
 
 #include <errno.h>
@@ -27,7 +27,7 @@ struct answer
 
 struct answers
 {
-    struct asker *asker;
+    struct command_thread *commands;
     answers_watcher watcher;
     void *context;
     struct answer *at_work;
@@ -38,7 +38,7 @@ struct answers
 int answers_open(const char *socket, answers_watcher watcher, void *context, struct answers **ret)
 {
     struct answers *answers = calloc(1, sizeof *answers);
-    int r = answers == NULL ? -ENOMEM : asker_open(socket, &answers->asker);
+    int r = answers == NULL ? -ENOMEM : command_thread_open(socket, &answers->commands);
 
     if (r < 0) {
         free(answers);
@@ -52,7 +52,7 @@ int answers_open(const char *socket, answers_watcher watcher, void *context, str
 
 int answers_fd(const struct answers *answers)
 {
-    return asker_fd(answers->asker);
+    return command_thread_fd(answers->commands);
 }
 
 static void forget(struct answer *answer)
@@ -94,7 +94,7 @@ bool answers_want(struct answers *answers, struct request *request, const struct
     }
     request->answer = answer;
     answer->users++;
-    answer->used_us = asker_now_us();
+    answer->used_us = command_now_us();
     if (answer->response == NULL || answer->begun_us < request->since_us) {
         answer->wanted_us = answer->wanted_us != 0 ? answer->wanted_us : answer->used_us;
         request->next = answer->waiting;
@@ -125,7 +125,7 @@ void answers_watch(struct answers *answers, const struct route *route)
 
     if (answer != NULL && answer != answers->at_work) {
         answer->watched = true;
-        answer->used_us = asker_now_us();
+        answer->used_us = command_now_us();
         answer->wanted_us = answer->wanted_us != 0 ? answer->wanted_us : answer->used_us;
     }
 }
@@ -210,7 +210,7 @@ void answers_take(struct answers *answers)
     struct answer *answer = answers->at_work;
     struct asked asked;
 
-    if (answer == NULL || !asker_take(answers->asker, &asked)) {
+    if (answer == NULL || !command_thread_take(answers->commands, &asked)) {
         return;
     }
     answers->at_work = NULL;
@@ -252,7 +252,7 @@ static struct answer *next_wanted(struct answers *answers, uint64_t now_us)
 
 int answers_ask(struct answers *answers)
 {
-    uint64_t now_us = asker_now_us();
+    uint64_t now_us = command_now_us();
     struct answer *next = answers->at_work != NULL ? NULL : next_wanted(answers, now_us);
 
     if (next == NULL) {
@@ -262,6 +262,6 @@ int answers_ask(struct answers *answers)
         return (int)((answers->rest_us - now_us) / 1000) + 1;
     }
     answers->at_work = next;
-    asker_ask(answers->asker, &next->route);
+    command_thread_ask(answers->commands, &next->route);
     return -1;
 }

@@ -9,7 +9,7 @@
 
 #include <microhttpd.h>
 
-#include "web/asker.h"
+#include "web/command_thread.h"
 
 #define ANSWERS_MAX 64 /* different questions at a time */
 

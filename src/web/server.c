@@ -1,4 +1,4 @@
-/* One thread serves all connections. A request that needs the daemon is suspended until the asker's thread has an answer, so neither a slow
+/* One thread serves all connections. A request that needs the daemon is suspended until the command thread has an answer, so neither a slow
  * client nor a slow daemon delays other clients. */
 
 #include <errno.h>
@@ -167,7 +167,7 @@ static uint64_t since_of(const struct server *server, struct MHD_Connection *con
 
 static enum MHD_Result ask(struct server *server, struct request *request, const struct route *route)
 {
-    request->since_us = since_of(server, request->connection, asker_now_us());
+    request->since_us = since_of(server, request->connection, command_now_us());
     if (!answers_want(server->answers, request, route)) {
         return refuse(request->connection, MHD_HTTP_SERVICE_UNAVAILABLE, VIPD_FAILED, "too many different things are asked for at a time", "ask again",
                       "Retry-After", "1");
@@ -237,7 +237,7 @@ static bool let_in(struct server *server, struct MHD_Connection *connection, enu
     }
     char *password = NULL, *name = MHD_basic_auth_get_username_password(connection, &password);
     enum access access = users_check(served->users, client_of(connection), MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION), name,
-                                     password, asker_now_us());
+                                     password, command_now_us());
     MHD_free(name);
     MHD_free(password);
     if (access == ACCESS_LATER) {
@@ -264,7 +264,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     }
     struct client *client = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     client->answering = true;
-    client->since_us = asker_now_us();
+    client->since_us = command_now_us();
     if (!let_in(server, connection, &r)) {
         return r;
     }
@@ -296,7 +296,7 @@ static void on_completed(void *context, struct MHD_Connection *connection, void 
 
     if (client != NULL) {
         client->answering = client->follows = false;
-        client->since_us = asker_now_us();
+        client->since_us = command_now_us();
     }
     if (*of_request != NULL) {
         answers_leave(*of_request);
@@ -317,7 +317,7 @@ static void on_connection(void *context, struct MHD_Connection *connection, void
             abort();
         }
         *client = (struct client){ .fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
-                                   .since_us = asker_now_us(), .next = server->clients };
+                                   .since_us = command_now_us(), .next = server->clients };
         *of_client = server->clients = client;
         return;
     }
@@ -391,7 +391,7 @@ static int go(struct server *server)
         if (MHD_run(server->daemon) != MHD_YES) {
             return -EIO;
         }
-        uint64_t now_us = asker_now_us();
+        uint64_t now_us = command_now_us();
         if (now_us > server->swept_us + SECOND_US) {
             server->swept_us = now_us;
             sweep(server, now_us);

@@ -96,7 +96,7 @@ static void flows_outlive_the_daemons_run(void **state)
     (void)balance_close(balance, false);
     assert_done(fence_close(fence, false));
     assert_true(bed_passes(peer.fd, fd)); /* nobody is there but the programs */
-    balance_recall(&earlier);
+    balance_inherit(&earlier);
     assert_done(fence_open(&fence));
     assert_done(fence_vips_replace(fence, all, 2));
     assert_done(fence_vips_here(fence, all, 2, true));

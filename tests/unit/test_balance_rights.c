@@ -18,7 +18,7 @@ static void the_programs_are_loaded(void **state)
     struct fence *fence = NULL;
     struct balance *balance = NULL;
     const char *missing = "";
-    balance_recall(&earlier);
+    balance_inherit(&earlier);
     if (privilege_drop(true, (gid_t)-1, &missing) != 0) {
         fail_msg("giving up privileges: %s", missing);
     }

@@ -12,7 +12,7 @@
 
 #include "daemon/brought.h"
 #include "daemon/routes.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 
 #define SHOWN "ip route show proto 118"
 #define VIP "10.77.1.1/16"
@@ -69,7 +69,7 @@ static bool begin(struct daemon *d)
     sh("ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up");
     assert_int_equal(uv_sem_init(&lock, 0), 0);
     assert_int_equal(uv_loop_init(&d->loop), 0);
-    assert_int_equal(hands_open(&d->hands, &d->loop, on_freed, NULL), 0);
+    assert_int_equal(requester_open(&d->requester, &d->loop, on_freed, NULL), 0);
     const struct netlink_config config = {0};
     assert_int_equal(netlink_init(&d->netlink, &d->loop, &config, &OPS, NULL), 0);
     assert_int_equal(brought_open(d), 0);
@@ -80,7 +80,7 @@ static void end(struct daemon *d)
 {
     brought_close(d, false);
     netlink_close(d->netlink, NULL, NULL);
-    hands_close(d->hands);
+    requester_close(d->requester);
     assert_int_equal(uv_run(&d->loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&d->loop), 0);
     uv_sem_destroy(&lock);
@@ -103,14 +103,14 @@ static void test_the_hosts_own_route_comes_back_while_the_kernel_is_busy(void **
     d.n_lost = 1;
 
     link.prefixes[link.n_prefixes++] = vip;
-    hands_set_patience(d.hands, 0);
-    assert_int_equal(hands_run(d.hands, wait_for_lock, on_late, NULL, NULL), HANDS_LATE);
+    requester_set_patience(d.requester, 0);
+    assert_int_equal(requester_run(d.requester, wait_for_lock, on_late, NULL, NULL), REQUESTER_LATE);
     assert_int_equal(subnets_linger(&d, &link, 1), 0);
     assert_true(says(SHOWN, "10.77.0.0/16"));
     uv_sem_post(&lock);
     assert_true(run_for(&d.loop, is_freed, NULL, NETNS_DEADLINE_MS) >= 0);
 
-    hands_set_patience(d.hands, -1);
+    requester_set_patience(d.requester, -1);
     assert_int_equal(subnets_linger(&d, &link, 1), 0); /* as whenever a request is over that took long */
     assert_false(says(SHOWN, "10.77.0.0/16"));
     end(&d);

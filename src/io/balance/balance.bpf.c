@@ -262,14 +262,14 @@ int vipd_balance_in(struct __sk_buff *skb)
     CHECKED();
     keep_ports(work);
     work->from = skb->tc_index == OWN_MARK ? LOOPBACK : skb->ifindex;
-    work->is_guest = place->ifindex && place->ifindex != skb->ifindex;
+    work->is_transit = place->ifindex && place->ifindex != skb->ifindex;
     bool running = leased(work);
     int ordered = work->is_fragment ? in_order(skb, work) : NOT_TAKEN;
     if (ordered != NOT_TAKEN) {
         return ordered;
     }
-    if (work->is_guest && place->state != PLACE_HERE) {
-        int done = from_guest(skb, work, place);
+    if (work->is_transit && place->state != PLACE_HERE) {
+        int done = from_transit(skb, work, place);
         if (done != NOT_TAKEN) {
             return done;
         }
@@ -281,7 +281,7 @@ int vipd_balance_in(struct __sk_buff *skb)
             return done;
         }
     }
-    if (place->state == PLACE_ELSEWHERE || (place->state == PLACE_ALONG && work->is_guest)) {
+    if (place->state == PLACE_ELSEWHERE || (place->state == PLACE_ALONG && work->is_transit)) {
         return TC_ACT_UNSPEC;
     }
     bool here = place->until_s || place->state == PLACE_ALONG || is_here(work); /* until_s: it has left, and its connections are ended yet */

@@ -97,7 +97,7 @@ struct balance_tables
 };
 
 /* Those of an earlier run's programs, found on the interfaces, for which it takes CAP_SYS_ADMIN: who has not got it finds none. */
-void balance_recall(struct balance_tables *ret);
+void balance_inherit(struct balance_tables *ret);
 void balance_forget(struct balance_tables *tables); /* closes them */
 
 /* Takes a tenth of a second, most of it for memory: not for the event loop. Loads the programs, which share the fence's set of VIPs and its lease: the fence must outlive it. Flows go on in the tables of an earlier

@@ -53,9 +53,9 @@ static __always_inline bool take_from_greedy(struct work *work)
  * later. */
 static __always_inline bool take_port(struct work *work)
 {
-    bool guest = work->flow.kind == FLOW_GUEST;
+    bool transit = work->flow.kind == FLOW_TRANSIT;
     __u32 port = bpf_ntohs(work->packet.source_port);
-    port = guest ? GUEST_PORT(port) : port;
+    port = transit ? TRANSIT_PORT(port) : port;
 #pragma unroll
     for (int i = 0; i < PORT_TRIES; i++) {
         work->reply.target_port = bpf_htons((__u16)port);
@@ -72,7 +72,7 @@ static __always_inline bool take_port(struct work *work)
         }
         port += i >= PORT_TRIES / 2 ? work->now_s / PORT_TURN_S : 0;
         port = PORT_FIRST + (__u32)(slot_mix(WORD(work->packet.source[0]) + WORD(work->packet.source[1]) + port) % (65536 - PORT_FIRST));
-        port = guest ? GUEST_PORT(port) : port;
+        port = transit ? TRANSIT_PORT(port) : port;
     }
     return take_from_greedy(work);
 }
@@ -123,14 +123,14 @@ static __always_inline bool is_node(struct work *work)
 static __always_inline __u16 choose_kind(struct work *work, const struct backend_value *backend)
 {
     bool own = work->from == LOOPBACK; /* IPv6 sockets that were bound to a port have the VIP itself as their address */
-    bool lends = work->is_guest || (own && work->packet.source[0] == work->packet.target[0] && work->packet.source[1] == work->packet.target[1]);
+    bool lends = work->is_transit || (own && work->packet.source[0] == work->packet.target[0] && work->packet.source[1] == work->packet.target[1]);
     if (backend->flags & BACKEND_LOCAL) {
         return own ? FLOW_NAT : FLOW_LOCAL;
     }
-    if (!(backend->flags & BACKEND_LINK) || (backend->flags & BACKEND_NODE && (own || work->is_guest || is_node(work)))) {
+    if (!(backend->flags & BACKEND_LINK) || (backend->flags & BACKEND_NODE && (own || work->is_transit || is_node(work)))) {
         return FLOW_NAT;
     }
-    return lends && !(backend->flags & BACKEND_NODE) && backend->own[0] ? FLOW_GUEST : FLOW_LINK;
+    return lends && !(backend->flags & BACKEND_NODE) && backend->own[0] ? FLOW_TRANSIT : FLOW_LINK;
 }
 
 /* The other nodes, by the daemon, if the VIP is here: its owner tells of what it sends to a backend elsewhere. What a backend here refuses is told
@@ -180,11 +180,11 @@ static __always_inline int new_flow(struct work *work, const struct backend_valu
     work->origin.vip_port = work->packet.target_port;
     work->origin.ifindex = work->from;
     work->origin.seen_s = work->now_s;
-    bool guest = work->flow.kind == FLOW_GUEST;
-    work->reply.source[0] = guest ? work->packet.target[0] : backend->addr[0];
-    work->reply.source[1] = guest ? work->packet.target[1] : backend->addr[1];
-    work->reply.target[0] = guest ? backend->own[0] : work->flow.kind == FLOW_LOCAL ? work->packet.source[0] : work->packet.target[0];
-    work->reply.target[1] = guest ? backend->own[1] : work->flow.kind == FLOW_LOCAL ? work->packet.source[1] : work->packet.target[1];
+    bool transit = work->flow.kind == FLOW_TRANSIT;
+    work->reply.source[0] = transit ? work->packet.target[0] : backend->addr[0];
+    work->reply.source[1] = transit ? work->packet.target[1] : backend->addr[1];
+    work->reply.target[0] = transit ? backend->own[0] : work->flow.kind == FLOW_LOCAL ? work->packet.source[0] : work->packet.target[0];
+    work->reply.target[1] = transit ? backend->own[1] : work->flow.kind == FLOW_LOCAL ? work->packet.source[1] : work->packet.target[1];
     work->reply.source_port = backend->port ? backend->port : work->packet.target_port;
     work->reply.protocol = work->packet.protocol;
     work->reply.family = work->packet.family;
@@ -398,7 +398,7 @@ static __always_inline int to_backend(struct __sk_buff *skb, struct work *work, 
         }
     }
     if (!backend) {
-        if (!flow && !begins && work->packet.protocol == IPPROTO_TCP && (work->is_guest ? is_arriving(work) : is_own(work))) {
+        if (!flow && !begins && work->packet.protocol == IPPROTO_TCP && (work->is_transit ? is_arriving(work) : is_own(work))) {
             return drop(COUNT_UNKNOWN);
         }
         if (service->flags & SERVICE_GONE) {
@@ -432,7 +432,7 @@ static __always_inline int to_backend(struct __sk_buff *skb, struct work *work, 
         return take_in(skb, work, backend, true);
     }
     work->next = work->packet;
-    if (work->flow.kind == FLOW_GUEST && !lend_address(skb, work, backend)) {
+    if (work->flow.kind == FLOW_TRANSIT && !lend_address(skb, work, backend)) {
         return drop(COUNT_UNREADABLE);
     }
     return send_to(skb, work, backend->ifindex, backend->addr, work->flow.backend);
@@ -490,8 +490,8 @@ static __always_inline int from_owner(struct __sk_buff *skb, struct work *work, 
 }
 
 /* A client behind this host, like a container, whose connection began when the VIP was here. It is elsewhere now, and its owner knows the connection as
- * this host's own (guests.c). NOT_TAKEN: it is no such connection, or a new one: that is sent by the kernel's rules. */
-static __always_inline int from_guest(struct __sk_buff *skb, struct work *work, const struct place *place)
+ * this host's own (transit.c). NOT_TAKEN: it is no such connection, or a new one: that is sent by the kernel's rules. */
+static __always_inline int from_transit(struct __sk_buff *skb, struct work *work, const struct place *place)
 {
     struct flow_value *flow = work->has_ports ? bpf_map_lookup_elem(&flows, &work->packet) : NULL;
     if (!flow) {

@@ -20,7 +20,7 @@ static void tell_as_own(const struct balance *balance, const struct tuple *key, 
     struct place place;
     memcpy(vip.addr, key->target, sizeof vip.addr);
     if (mirror_get(&balance->places, &vip, &place)) {
-        guest_tell(balance, key, value, &place, flow);
+        transit_tell(balance, key, value, &place, flow);
     }
 }
 
@@ -95,12 +95,12 @@ static struct tuple key_of(const struct flow_copy *flow)
     return packet_tuple(&flow->client, &flow->vip, flow->udp ? IPPROTO_UDP : IPPROTO_TCP);
 }
 
-static void learn(const struct backend_value *backend, const struct flow_copy *flow, uint32_t guest, uint32_t now_s, struct lesson *ret)
+static void learn(const struct backend_value *backend, const struct flow_copy *flow, uint32_t transit, uint32_t now_s, struct lesson *ret)
 {
     struct tuple *key = &ret->keys[ret->n];
     *key = key_of(flow);
     ret->values[ret->n++] = (struct flow_value){
-        .backend = flow->backend, .ifindex = guest, .seen_s = now_s, .port = htons(flow->port), .kind = !flow->seen ? FLOW_NAT : guest ? FLOW_GUEST : FLOW_LINK,
+        .backend = flow->backend, .ifindex = transit, .seen_s = now_s, .port = htons(flow->port), .kind = !flow->seen ? FLOW_NAT : transit ? FLOW_TRANSIT : FLOW_LINK,
         .flags = FLOW_ANSWERED | (flow->ended ? FLOW_FIN_CLIENT | FLOW_FIN_BACKEND : 0)};
     if (flow->seen) {
         return;
@@ -118,10 +118,10 @@ int balance_learn(struct balance *balance, const struct flow_copy *flows, size_t
     for (size_t i = 0; i < n && i < FLOWS_MAX; i++) {
         struct backend_value backend;
         struct flow_copy flow = flows[i];
-        uint32_t guest = guest_learn(balance, &flow);
+        uint32_t transit = transit_learn(balance, &flow);
         /* where a backend here sees the client, this host has seen the flow itself */
         if (mirror_get(&balance->backends, &flows[i].backend, &backend) && !(backend.flags & BACKEND_LOCAL && flows[i].seen)) {
-            learn(&backend, &flow, guest, (uint32_t)now.tv_sec, &lesson);
+            learn(&backend, &flow, transit, (uint32_t)now.tv_sec, &lesson);
         }
     }
     const struct balance_bpf *skeleton = balance->skeleton;

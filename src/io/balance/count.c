@@ -366,7 +366,7 @@ static void tell_one(void *ud, const struct tuple *key, const struct flow_value 
     const struct teller *teller = ud;
     struct flow_copy flow;
     copy_make(key, value, &flow);
-    guest_tell(teller->balance, key, value, &port->place, &flow);
+    transit_tell(teller->balance, key, value, &port->place, &flow);
     teller->each(teller->ud, &flow);
 }
 

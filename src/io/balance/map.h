@@ -159,11 +159,11 @@ enum flow_kind
     FLOW_NAT = 0,
     FLOW_LOCAL, /* the backend is on this host, and sees the client's address */
     FLOW_LINK,  /* it is sent on as it is */
-    FLOW_GUEST, /* ... but for the client's address, to which backends have no way: they see this host's own */
+    FLOW_TRANSIT, /* ... but for the client's address, to which backends have no way: they see this host's own */
 };
 
 /* The port of this host by which others know a connection of a client behind it: below those that the host's processes and netfilter choose. */
-#define GUEST_PORT(port) (((port) & 0x3fff) | 0x4000)
+#define TRANSIT_PORT(port) (((port) & 0x3fff) | 0x4000)
 
 /* RFC 7323, 3.2 and appendix A: two empty options, kind, length; and a TCP header with it, in words. */
 #define TCP_STAMP_OPTION 0x0101080a
@@ -223,7 +223,7 @@ struct too_big
 #define BALANCE_NEWS_SIZE (1u << 20) /* bytes of them that wait for the daemon */
 
 /* What a packet is sent on as: from the VIP to the client. Key: the tuple of the packet as it comes, a backend's answer. Likewise of a client's packets
- * that are sent on as this host's own (guests.c). */
+ * that are sent on as this host's own (transit.c). */
 struct origin
 {
     __u64 client[2];

@@ -372,7 +372,7 @@ struct work
     __u64 vips_changes;
     __u32 both_ports;
     __u8 tcp_flags;
-    bool is_guest;      /* it comes by another interface than the VIP's: from a container on this host, or another link */
+    bool is_transit;      /* it comes by another interface than the VIP's: from a container on this host, or another link */
     bool comes_anew;    /* a known flow's client, by another interface than before, or after a pause */
     bool has_transport; /* it is in this packet: not in a later fragment */
     bool has_ports;

@@ -258,7 +258,7 @@ static __always_inline int follow(struct __sk_buff *skb, struct work *work, cons
  * and keeps the packet until there is an answer. Or routers send to all nodes what only the owner answers. NOT_TAKEN: neither. */
 static __always_inline int pass_on(struct __sk_buff *skb, struct work *work, const struct place *place)
 {
-    if (work->is_guest) {
+    if (work->is_transit) {
         return NOT_TAKEN;
     }
     if (place->state == PLACE_ALONG && place->beside[0]) {

@@ -42,7 +42,7 @@ struct balance
     uint32_t changes;
     uint64_t here6; /* a sum of the IPv6 VIPs that are here */
     atomic_uint renewals; /* renew.c */
-    atomic_bool arrivals; /* guests.c */
+    atomic_bool arrivals; /* transit.c */
     uint32_t mtu; /* of the narrowest interface to a backend; 0: unknown */
     uint32_t narrow; /* balance_settings */
     uint64_t netns;
@@ -105,14 +105,14 @@ struct origin packet_shown(const struct endpoint *from, const struct endpoint *t
 /* A backend's answers to a flow; port: the client's, as the backend sees it, in network order. */
 struct tuple answer_tuple(const struct tuple *key, const struct backend_value *backend, uint16_t port);
 
-/* guests.c. Of a client behind this host: as others are to know its connection. */
-void guest_tell(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, const struct place *place, struct flow_copy *ret);
+/* transit.c. Of a client behind this host: as others are to know its connection. */
+void transit_tell(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, const struct place *place, struct flow_copy *ret);
 /* ... and back, of what others tell: the interface by which that client is reached; 0: it is no such client. */
-uint32_t guest_learn(const struct balance *balance, struct flow_copy *flow);
+uint32_t transit_learn(const struct balance *balance, struct flow_copy *flow);
 /* The interface by which a client is reached; 0: unknown, until it speaks. */
 uint32_t way_to(const struct balance *balance, const struct addr *client);
 /* A VIP is going to be here: balance_adopt() has something to do. */
-void guests_later(struct balance *balance, const struct fence_key *vip);
+void transit_later(struct balance *balance, const struct fence_key *vip);
 
 void copy_make(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret);
 

@@ -98,7 +98,7 @@ static int want_vip(struct balance *balance, const struct balance_service *servi
     addr_words(&vip->own, place.own);
     addr_words(&vip->beside, place.beside);
     if (place.state == PLACE_HERE && !(mirror_get(&balance->places, &key, &before) && before.state == PLACE_HERE)) {
-        guests_later(balance, &key);
+        transit_later(balance, &key);
     }
     int r = mirror_want(&balance->places, &key, &place);
     balance->here6 += key.family == 6 && place.state == PLACE_HERE ? slot_mix(key.addr[0] + slot_mix(key.addr[1])) : 0;
@@ -375,7 +375,7 @@ int balance_hold(struct balance *balance, const struct addr *vip, enum balance_s
         }
         place.state = state;
         if (state == BALANCE_HERE) {
-            guests_later(balance, &key);
+            transit_later(balance, &key);
         }
         if (bpf_map_update_elem(places->fd, &key, &place, BPF_ANY) != 0) {
             places->known = false;

@@ -279,7 +279,7 @@ int fence_remove_all(void)
     if (r < 0) {
         return r == -EADDRINUSE ? -EBUSY : r;
     }
-    tcx_recall();
+    tcx_inherit();
     r = fence_place_remove_everywhere();
     (void)close(lock_fd);
     return r;

@@ -175,7 +175,7 @@ int tcx_take(int ifindex, enum fence_side side, enum tcx_kind kind)
     return r == -EOPNOTSUPP ? 0 : r ? r : take_all(ifindex, side, &list, kind, 0);
 }
 
-static bool recall_side(int ifindex, enum fence_side side)
+static bool inherit_side(int ifindex, enum fence_side side)
 {
     struct tcx_list list;
     if (tcx_read(ifindex, side, &list) != 0) {
@@ -191,12 +191,12 @@ static bool recall_side(int ifindex, enum fence_side side)
     return true;
 }
 
-void tcx_recall(void)
+void tcx_inherit(void)
 {
     struct if_nameindex *links = if_nameindex();
     for (const struct if_nameindex *link = links; link && link->if_index != 0; link++) {
-        if (recall_side((int)link->if_index, FENCE_IN)) {
-            (void)recall_side((int)link->if_index, FENCE_OUT);
+        if (inherit_side((int)link->if_index, FENCE_IN)) {
+            (void)inherit_side((int)link->if_index, FENCE_OUT);
         }
     }
     if (links) {

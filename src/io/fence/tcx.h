@@ -41,7 +41,7 @@ NODISCARD int tcx_take(int ifindex, enum fence_side side, enum tcx_kind kind);
 /* A program of an earlier run; who gives it keeps the descriptor. What is none of this product is ignored. */
 void tcx_know(int fd);
 /* Finds all of them at the hooks of this network namespace, for which it takes CAP_SYS_ADMIN: who has not got it finds none. */
-void tcx_recall(void);
+void tcx_inherit(void);
 /* Those that this run has put somewhere, for who keeps them for the next one; the newest ones, and how many they are. */
 unsigned tcx_own(int *ret_fds, unsigned max);
 bool tcx_knows(uint32_t id, enum tcx_kind kind);

@@ -14,7 +14,7 @@
  *   other changes and ops.resync is called;
  * - that dump fails: `stale` is set, netlink_sync says so to whoever asks, and it is tried again every RETRY_MS;
  * - no memory for the queue: ops.resync takes the place of what is lost;
- * - a request takes long (hands.h): the loop goes on, and reads the journal again when its answer is in the mirror;
+ * - a request takes long (requester.h): the loop goes on, and reads the journal again when its answer is in the mirror;
  * - an interface goes: the kernel reports its addresses and then the link; what it did not report goes with it. */
 
 #include <errno.h>
@@ -22,7 +22,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/interfaces.h"
 #include "io/net/netlink_private.h"
 
@@ -171,7 +171,7 @@ static void on_timer(uv_timer_t *timer)
 static int read_journal(struct netlink *nl, int reads)
 {
     if (nl->late) {
-        return HANDS_BUSY;
+        return REQUESTER_BUSY;
     }
     for (int i = 0; i < reads; i++) {
         int err = netlink_read(nl);
@@ -290,7 +290,7 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
     nl->ud = ud;
     nl->n_interfaces = config->n;
     nl->worker = config->worker;
-    nl->hands = config->hands;
+    nl->requester = config->requester;
     nl->resume = resume;
     for (int i = 0; i < config->n; i++) {
         snprintf(nl->interfaces[i], DEV_SIZE, "%s", config->interfaces[i]);

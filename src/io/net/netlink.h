@@ -18,9 +18,9 @@
 /* Positive outcomes of adding. */
 #define NETLINK_FOREIGN 1 /* the host has this address without our mark: not touched; netlink_address_del would */
 #define NETLINK_NO_LINK 2 /* there is no interface of that name */
-/* Additions and removals may also have the results HANDS_LATE and HANDS_BUSY (hands.h). A late one is reported by ops.address when it is over. */
+/* Additions and removals may also have the results REQUESTER_LATE and REQUESTER_BUSY (requester.h). A late one is reported by ops.address when it is over. */
 
-struct hands;
+struct requester;
 struct netlink;
 
 struct netlink_config
@@ -28,7 +28,7 @@ struct netlink_config
     const char (*interfaces)[DEV_SIZE]; /* copied; may be NULL when n is 0 */
     int n;                              /* 0..LINKS_MAX; 0 = every interface that is not loopback */
     struct worker *worker;              /* renews; outlives the netlink. May be NULL where nothing is renewed */
-    struct hands *hands;                /* makes all other requests; outlives the netlink. NULL: the caller waits for each */
+    struct requester *requester;                /* makes all other requests; outlives the netlink. NULL: the caller waits for each */
 };
 
 /* Called from the loop only, never from within a netlink_ function. An op may call any netlink_ function. */

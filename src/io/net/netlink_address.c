@@ -1,5 +1,5 @@
 /* Additions and deletions, one at a time and in batches: netlink_submit() sends up to RTSOCK_BATCH of them. As a rule each is over when it
- * returns; where the kernel takes long, the caller hears HANDS_LATE (hands.h). */
+ * returns; where the kernel takes long, the caller hears REQUESTER_LATE (requester.h). */
 
 #include <errno.h>
 #include <stdio.h>
@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/netlink_private.h"
 
 #define DELETE_ROUNDS 3 /* attempts against something that adds an address again */
 #define SLICE_FIRST 8   /* items of a slice of time, before it is known how long they take */
 
-/* Sends all requests, in batches. -errno: some have no answer (-ETIMEDOUT, HANDS_LATE), or were not sent (HANDS_BUSY). */
+/* Sends all requests, in batches. -errno: some have no answer (-ETIMEDOUT, REQUESTER_LATE), or were not sent (REQUESTER_BUSY). */
 static int submit_all(struct netlink *nl, struct rtsock_request *requests, int n)
 {
     int err = 0;
@@ -24,7 +24,7 @@ static int submit_all(struct netlink *nl, struct rtsock_request *requests, int n
             continue;
         }
         for (int i = at; i < at + batch; i++) {
-            requests[i].result = err == HANDS_LATE || err == HANDS_BUSY ? HANDS_BUSY : -ETIMEDOUT;
+            requests[i].result = err == REQUESTER_LATE || err == REQUESTER_BUSY ? REQUESTER_BUSY : -ETIMEDOUT;
         }
     }
     netlink_arm(nl);

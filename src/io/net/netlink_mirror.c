@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/netlink_private.h"
 #include "io/net/rtnetlink.h"
 
@@ -157,7 +157,7 @@ void netlink_pause(struct netlink *nl)
 }
 
 /* ------------------------------------------------------------------ all anew
- * When the kernel's notifications do not tell everything. The thread that asks the kernel (hands.h) keeps the answers in a list; the mirror takes
+ * When the kernel's notifications do not tell everything. The thread that asks the kernel (requester.h) keeps the answers in a list; the mirror takes
  * them from there. */
 
 struct dump
@@ -264,8 +264,8 @@ int netlink_dump(struct netlink *nl)
     }
     dump->sock = nl->requests;
     discard_journal(nl);
-    int err = hands_run(nl->hands, read_all, taken_late, nl, dump);
-    if (err == HANDS_LATE) {
+    int err = requester_run(nl->requester, read_all, taken_late, nl, dump);
+    if (err == REQUESTER_LATE) {
         netlink_pause(nl);
     } else if (err != 0) {
         free(dump);

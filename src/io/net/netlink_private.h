@@ -19,7 +19,7 @@ struct change
 #define RETRY_MS 100
 #define JOURNAL_MAX 65536 /* datagrams; an end of the journal must come: if it does not, a dump is as good */
 
-/* Requests about addresses, with the hands. */
+/* Requests about addresses, with the requester. */
 struct submission
 {
     struct rtsock *sock;
@@ -37,7 +37,7 @@ struct netlink
     bool sealed; /* no additions any more */
     struct rtsock *monitor, *requests;
     struct worker *worker;
-    struct hands *hands;
+    struct requester *requester;
     bool late; /* a request or dump is under way without the loop: the journal waits, for it is newer than the answer */
     struct submission *submission; /* that request; NULL when it is a dump */
     void (*resume)(struct netlink *nl); /* it is over, and its answer is in the mirror */
@@ -72,7 +72,7 @@ void netlink_take_link(struct netlink *nl, const struct mirror_link *link, bool 
 /* One datagram of the journal, likewise: as rtsock_read(). */
 NODISCARD int netlink_read(struct netlink *nl);
 
-/* The mirror anew from the kernel; differences are queued. 0 or -errno, then it cannot be trusted (stale). HANDS_LATE: it will be later. */
+/* The mirror anew from the kernel; differences are queued. 0 or -errno, then it cannot be trusted (stale). REQUESTER_LATE: it will be later. */
 NODISCARD int netlink_dump(struct netlink *nl);
 /* The same, of which ops.resync tells. */
 NODISCARD int netlink_resync(struct netlink *nl);
@@ -80,8 +80,8 @@ NODISCARD int netlink_resync(struct netlink *nl);
 /* The journal waits until `resume`. */
 void netlink_pause(struct netlink *nl);
 
-/* rtsock_submit() and rtsock_lookup6() by the hands, and what the kernel answered into the mirror. Besides what those return: HANDS_LATE,
- * HANDS_BUSY, which are then the result of each request, too. When a late one is over ops.address tells of each of its addresses. dev: the interface
+/* rtsock_submit() and rtsock_lookup6() by the requester, and what the kernel answered into the mirror. Besides what those return: REQUESTER_LATE,
+ * REQUESTER_BUSY, which are then the result of each request, too. When a late one is over ops.address tells of each of its addresses. dev: the interface
  * whose secondary addresses are to stay (promote.h), or "". */
 NODISCARD int netlink_submit(struct netlink *nl, struct rtsock_request *requests, int n, const char *dev);
 NODISCARD int netlink_lookup6(struct netlink *nl, const struct addr *addr, struct mirror_address *ret);

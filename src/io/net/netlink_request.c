@@ -1,4 +1,4 @@
-/* Requests about addresses, made by the hands (hands.h). The answers are in the mirror before the notifications that are newer. What an answer
+/* Requests about addresses, made by the requester (requester.h). The answers are in the mirror before the notifications that are newer. What an answer
  * does not tell (a transport error), a dump does. */
 
 #include <errno.h>
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/netlink_private.h"
 #include "io/net/promote.h"
 
@@ -75,8 +75,8 @@ int netlink_submit(struct netlink *nl, struct rtsock_request *requests, int n, c
     submission->n = n;
     snprintf(submission->dev, sizeof(submission->dev), "%s", dev);
     memcpy(submission->requests, requests, size);
-    int err = hands_run(nl->hands, submit, submitted_late, nl, submission);
-    if (err == HANDS_LATE) {
+    int err = requester_run(nl->requester, submit, submitted_late, nl, submission);
+    if (err == REQUESTER_LATE) {
         nl->submission = submission;
         netlink_pause(nl);
         set_results(requests, n, err);
@@ -109,7 +109,7 @@ static int look_up(void *arg)
 int netlink_lookup6(struct netlink *nl, const struct addr *addr, struct mirror_address *ret)
 {
     struct lookup lookup = {.sock = nl->requests, .addr = *addr};
-    int err = hands_ask(nl->hands, look_up, &lookup, sizeof(lookup));
+    int err = requester_ask(nl->requester, look_up, &lookup, sizeof(lookup));
     *ret = err == 0 ? lookup.found : *ret;
     return err;
 }

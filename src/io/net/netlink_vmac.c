@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/macvlan.h"
 #include "io/net/netlink_private.h"
 #include "io/net/sysctl.h"
@@ -126,7 +126,7 @@ static int del(struct netlink *nl, const struct mirror_link *link)
     if (is_last && on != NULL && before != '\0' && before != ANNOUNCE_BEST && read_setting(on->name, "arp_announce") == ANNOUNCE_BEST) {
         memcpy(change.on, on->name, DEV_SIZE);
     }
-    return hands_ask(nl->hands, remove_it, &change, sizeof change);
+    return requester_ask(nl->requester, remove_it, &change, sizeof change);
 }
 
 /* ------------------------------------------------------------------ the interfaces */
@@ -158,7 +158,7 @@ int netlink_vmac_add(struct netlink *nl, const char *name, const char *parent, c
     if (before != ANNOUNCE_BEST) {
         memcpy(change.on, on->name, DEV_SIZE); /* `parent` can be another name of it */
     }
-    err = hands_ask(nl->hands, add_it, &change, sizeof change);
+    err = requester_ask(nl->requester, add_it, &change, sizeof change);
     return err != 0 ? err : netlink_sync(nl);
 }
 
@@ -183,7 +183,7 @@ int netlink_vmac_tidy(struct netlink *nl)
 
         if (link != NULL && mirror_is_vmac(link) && !has_address(nl->mirror, link->ifindex)) {
             int err = del(nl, link);
-            if (err != 0 && err != HANDS_LATE && err != HANDS_BUSY) {
+            if (err != 0 && err != REQUESTER_LATE && err != REQUESTER_BUSY) {
                 log_write(LOG_NETLINK, "what=\"removing a virtual MAC address\" dev=%s error=\"%s\"", link->name, strerror(-err));
             }
             first = first != 0 ? first : err;

@@ -70,9 +70,9 @@ static void sort_in(int fd, struct balance_tables *ret)
     (void)close(fd);
 }
 
-void balance_recall(struct balance_tables *ret)
+void balance_inherit(struct balance_tables *ret)
 {
-    tcx_recall();
+    tcx_inherit();
     uint32_t maps[MAPS_MAX], id = find_program();
     struct bpf_prog_info info = {.nr_map_ids = MAPS_MAX, .map_ids = (uint64_t)(uintptr_t)maps};
     uint32_t len = sizeof info;

@@ -1,4 +1,4 @@
-#include "io/net/knock.h"
+#include "io/net/tcp_probe.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -7,7 +7,7 @@
 
 #include "io/net/sockaddr.h"
 
-int knock_begin(const struct endpoint *to)
+int tcp_probe_begin(const struct endpoint *to)
 {
     const struct linger at_once = {.l_onoff = 1}; /* a connection that was accepted is reset, and forgotten on both sides */
     struct sockaddr_storage name;
@@ -26,22 +26,22 @@ int knock_begin(const struct endpoint *to)
     return fd;
 }
 
-enum knock knock_look(int fd)
+enum tcp_probe tcp_probe_look(int fd)
 {
     struct pollfd ready = {.fd = fd, .events = POLLOUT};
     int error = 0;
     socklen_t len = sizeof error;
 
     if (poll(&ready, 1, 0) != 1) {
-        return KNOCK_WAITS;
+        return TCP_PROBE_WAITS;
     }
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0) {
-        return KNOCK_FAILED;
+        return TCP_PROBE_FAILED;
     }
-    return error == 0 || error == ECONNREFUSED || error == ECONNRESET ? KNOCK_ANSWERED : KNOCK_FAILED;
+    return error == 0 || error == ECONNREFUSED || error == ECONNRESET ? TCP_PROBE_ANSWERED : TCP_PROBE_FAILED;
 }
 
-void knock_end(int fd)
+void tcp_probe_end(int fd)
 {
     close(fd);
 }

@@ -1,4 +1,4 @@
-/* io/net/hands: a request that takes long does not keep the loop. */
+/* io/net/requester: a request that takes long does not keep the loop. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,10 +8,10 @@
 
 #include <cmocka.h>
 
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 
 static uv_loop_t loop;
-static struct hands *hands;
+static struct requester *requester;
 static uv_sem_t lock; /* as the kernel's: the request waits for it */
 static int late, freed;
 
@@ -52,13 +52,13 @@ static int open_all(void **state)
     late = freed = 0;
     assert_int_equal(uv_sem_init(&lock, 0), 0);
     assert_int_equal(uv_loop_init(&loop), 0);
-    assert_int_equal(hands_open(&hands, &loop, on_freed, &loop), 0);
+    assert_int_equal(requester_open(&requester, &loop, on_freed, &loop), 0);
     return 0;
 }
 
 static int close_all(void **state)
 {
-    hands_close(hands);
+    requester_close(requester);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
     uv_sem_destroy(&lock);
@@ -68,39 +68,39 @@ static int close_all(void **state)
 static void one_that_is_answered(void **state)
 {
     int value = 7;
-    hands_set_patience(hands, 60000);
-    assert_int_equal(hands_ask(hands, ask, &value, sizeof value), 8);
+    requester_set_patience(requester, 60000);
+    assert_int_equal(requester_ask(requester, ask, &value, sizeof value), 8);
     assert_int_equal(value, 8);
-    assert_false(hands_are_late(hands));
-    assert_int_equal(hands_ask(NULL, ask, &value, sizeof value), 9); /* by the caller */
+    assert_false(requester_is_late(requester));
+    assert_int_equal(requester_ask(NULL, ask, &value, sizeof value), 9); /* by the caller */
     assert_int_equal(freed, 0);
 }
 
 static void one_that_is_late(void **state)
 {
     int value = 7, other = 1;
-    hands_set_patience(hands, 1);
-    assert_int_equal(hands_run(hands, work, on_late, &late, &value), HANDS_LATE);
-    assert_true(hands_are_late(hands));
-    assert_int_equal(hands_ask(hands, ask, &other, sizeof other), HANDS_BUSY);
+    requester_set_patience(requester, 1);
+    assert_int_equal(requester_run(requester, work, on_late, &late, &value), REQUESTER_LATE);
+    assert_true(requester_is_late(requester));
+    assert_int_equal(requester_ask(requester, ask, &other, sizeof other), REQUESTER_BUSY);
     assert_int_equal(other, 1);
     uv_sem_post(&lock);
     while (freed == 0) {
         (void)uv_run(&loop, UV_RUN_ONCE);
     }
     assert_int_equal(late, 1);
-    assert_false(hands_are_late(hands));
-    hands_set_patience(hands, -1);
-    assert_int_equal(hands_ask(hands, ask, &other, sizeof other), 2);
+    assert_false(requester_is_late(requester));
+    requester_set_patience(requester, -1);
+    assert_int_equal(requester_ask(requester, ask, &other, sizeof other), 2);
 }
 
 static void the_end_waits_for_it(void **state)
 {
     int value = 7;
-    hands_set_patience(hands, 1);
-    assert_int_equal(hands_run(hands, work, on_late, &late, &value), HANDS_LATE);
+    requester_set_patience(requester, 1);
+    assert_int_equal(requester_run(requester, work, on_late, &late, &value), REQUESTER_LATE);
     uv_sem_post(&lock);
-    hands_settle(hands);
+    requester_settle(requester);
     assert_int_equal(late, 1);
     assert_int_equal(freed, 1);
 }
@@ -108,10 +108,10 @@ static void the_end_waits_for_it(void **state)
 static void its_copy_is_its_own(void **state)
 {
     int value = 7;
-    hands_set_patience(hands, 1);
-    assert_int_equal(hands_ask(hands, wait_for_lock, &value, sizeof value), HANDS_LATE);
+    requester_set_patience(requester, 1);
+    assert_int_equal(requester_ask(requester, wait_for_lock, &value, sizeof value), REQUESTER_LATE);
     uv_sem_post(&lock);
-    hands_settle(hands);
+    requester_settle(requester);
     assert_int_equal(value, 7);
 }
 

@@ -31,7 +31,7 @@ static int replies_fd(const struct balance *balance)
 }
 
 /* Its packets come by another interface than the VIP's. */
-static bool is_guest(const struct flow_value *flow, const struct place *place)
+static bool is_transit(const struct flow_value *flow, const struct place *place)
 {
     return place->ifindex && flow->ifindex && flow->ifindex != place->ifindex && flow->ifindex != LO_IFINDEX && flow->kind != FLOW_LOCAL;
 }
@@ -56,21 +56,21 @@ static struct endpoint lend(const struct balance *balance, const struct tuple *k
     struct backend_value backend;
     struct endpoint own = endpoint_of(place->own, 0, key->family);
     int fd = replies_fd(balance);
-    if (flow->kind == FLOW_GUEST && bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.backends), &flow->backend, &backend) == 0) { /* the backend sees it already */
+    if (flow->kind == FLOW_TRANSIT && bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.backends), &flow->backend, &backend) == 0) { /* the backend sees it already */
         own = endpoint_of(backend.own, flow->port, key->family);
     }
     for (unsigned i = 0; i < PORT_TRIES && !own.port && (place->own[0] || place->own[1]); i++) {
-        own.port = (uint16_t)GUEST_PORT(client.port + i * PORT_STEP);
+        own.port = (uint16_t)TRANSIT_PORT(client.port + i * PORT_STEP);
         own.port = take(fd, &own, &vip, &client, (uint8_t)key->protocol, flow->ifindex) ? own.port : 0;
     }
     struct origin as = packet_shown(&own, &vip);
     return own.port && bpf_map_update_elem(fd, key, &as, BPF_ANY) == 0 ? own : (struct endpoint){.port = 0};
 }
 
-void guest_tell(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, const struct place *place, struct flow_copy *ret)
+void transit_tell(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, const struct place *place, struct flow_copy *ret)
 {
     struct origin as;
-    if (!is_guest(flow, place)) {
+    if (!is_transit(flow, place)) {
         return;
     }
     if (bpf_map_lookup_elem(replies_fd(balance), key, &as) == 0) {
@@ -95,7 +95,7 @@ uint32_t way_to(const struct balance *balance, const struct addr *client)
     return bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.near), &key, &ifindex) == 0 ? ifindex : 0;
 }
 
-uint32_t guest_learn(const struct balance *balance, struct flow_copy *flow)
+uint32_t transit_learn(const struct balance *balance, struct flow_copy *flow)
 {
     const struct near_key key = near_host(&flow->client.addr);
     uint32_t ifindex;
@@ -134,7 +134,7 @@ static void adopt(void *ud, const struct masquerade *one)
     }
     const struct tuple from_backend = answer_tuple(&key, &backend, flow.port);
     if (flow.kind != FLOW_NAT) {
-        flow.kind = FLOW_GUEST;
+        flow.kind = FLOW_TRANSIT;
     }
     flow.ifindex = way_to(balance, &one->client.addr);
     if (bpf_map_update_elem(replies, &answer, &back, BPF_ANY) == 0 && bpf_map_update_elem(replies, &key, &as, BPF_ANY) == 0 &&
@@ -144,7 +144,7 @@ static void adopt(void *ud, const struct masquerade *one)
     }
 }
 
-void guests_later(struct balance *balance, const struct fence_key *vip)
+void transit_later(struct balance *balance, const struct fence_key *vip)
 {
     struct timespec now;
     (void)clock_gettime(CLOCK_BOOTTIME, &now);

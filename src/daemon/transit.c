@@ -1,4 +1,4 @@
-/* Clients behind this host, like containers, go on with their connections when a VIP of services comes here (io/balance/guests.c). */
+/* Clients behind this host, like containers, go on with their connections when a VIP of services comes here (io/balance/transit.c). */
 
 #include <stdio.h>
 
@@ -20,7 +20,7 @@ static void on_adopted(void *ud)
     }
 }
 
-void guests_look(struct daemon *d)
+void transit_look(struct daemon *d)
 {
     struct services *s = d->services;
     if (!balance_has_arrivals(s->balance) || (!s->adopter && worker_start(&s->adopter, &d->loop))) {
@@ -31,7 +31,7 @@ void guests_look(struct daemon *d)
     }
 }
 
-void guests_stop(struct services *s)
+void transit_stop(struct services *s)
 {
     worker_stop(s->adopter);
     s->adopter = NULL;

@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "web/asker.h"
+#include "web/command_thread.h"
 #include "web/health.h"
 #include "web/vips.h"
 
-struct asker
+struct command_thread
 {
     pthread_mutex_t lock;
     pthread_cond_t wanted;
@@ -26,7 +26,7 @@ struct asker
     struct cli cli; /* the thread's */
 };
 
-uint64_t asker_now_us(void)
+uint64_t command_now_us(void)
 {
     struct timespec now = { .tv_sec = 0 };
 
@@ -55,7 +55,7 @@ static int run(struct cli *cli, const struct route *route)
     cli->n_args = route->n_args;
     cli->n_given = 0;
     cli->format = strcmp(route->command, "metrics") == 0 && strcmp(route->options, ROUTE_TEXT) == 0 ? FORMAT_TABLE : FORMAT_JSON;
-    cli->options = (struct vipd_options){ .timeout_ms = ASKER_TIMEOUT_MS, .dry_run = true }; /* whoever runs the page, its visitors change nothing, and see no more than readers */
+    cli->options = (struct vipd_options){ .timeout_ms = COMMAND_TIMEOUT_MS, .dry_run = true }; /* whoever runs the page, its visitors change nothing, and see no more than readers */
     cli->local = cli->quiet = false;
     cli->depth = 0;
     cli->levels[0] = (struct level){ 0 };
@@ -74,16 +74,16 @@ static int run(struct cli *cli, const struct route *route)
     return r;
 }
 
-static struct asked ask(struct asker *asker, const struct route *route)
+static struct asked ask(struct command_thread *commands, const struct route *route)
 {
-    struct asked asked = { .begun_us = asker_now_us() };
+    struct asked asked = { .begun_us = command_now_us() };
     FILE *to = open_memstream(&asked.text, &asked.len);
 
     if (to == NULL) {
         return (struct asked){ .code = VIPD_FAILED, .begun_us = asked.begun_us, .ended_us = asked.begun_us };
     }
-    asker->cli.out = to;
-    asked.code = run(&asker->cli, route);
+    commands->cli.out = to;
+    asked.code = run(&commands->cli, route);
     if (fclose(to) != 0) {
         free(asked.text);
         asked.text = NULL;
@@ -93,84 +93,84 @@ static struct asked ask(struct asker *asker, const struct route *route)
     static const char refusal[] = "{\"error\": ";
     asked.refused = asked.len == 0 || strncmp(asked.text, refusal, sizeof refusal - 1) == 0;
     if (asked.refused) { /* the next one begins with a new connection */
-        vipd_client_close(asker->cli.client);
-        asker->cli.client = NULL;
+        vipd_client_close(commands->cli.client);
+        commands->cli.client = NULL;
     }
-    asked.ended_us = asker_now_us();
+    asked.ended_us = command_now_us();
     return asked;
 }
 
 static void *go(void *context)
 {
-    struct asker *asker = context;
+    struct command_thread *commands = context;
 
-    pthread_mutex_lock(&asker->lock);
+    pthread_mutex_lock(&commands->lock);
     for (;;) {
-        while (!asker->at_work || asker->answered) {
-            pthread_cond_wait(&asker->wanted, &asker->lock);
+        while (!commands->at_work || commands->answered) {
+            pthread_cond_wait(&commands->wanted, &commands->lock);
         }
-        struct route route = asker->route;
-        pthread_mutex_unlock(&asker->lock);
-        struct asked asked = ask(asker, &route);
-        pthread_mutex_lock(&asker->lock);
-        asker->asked = asked;
-        asker->answered = true;
-        (void)!write(asker->fd, &(uint64_t){ 1 }, sizeof(uint64_t));
+        struct route route = commands->route;
+        pthread_mutex_unlock(&commands->lock);
+        struct asked asked = ask(commands, &route);
+        pthread_mutex_lock(&commands->lock);
+        commands->asked = asked;
+        commands->answered = true;
+        (void)!write(commands->fd, &(uint64_t){ 1 }, sizeof(uint64_t));
     }
     return NULL;
 }
 
-int asker_open(const char *socket, struct asker **ret)
+int command_thread_open(const char *socket, struct command_thread **ret)
 {
-    struct asker *asker = calloc(1, sizeof *asker);
+    struct command_thread *commands = calloc(1, sizeof *commands);
     FILE *nowhere = fopen("/dev/null", "we");
     pthread_t thread = 0;
 
-    if (asker == NULL || nowhere == NULL) {
-        free(asker);
+    if (commands == NULL || nowhere == NULL) {
+        free(commands);
         if (nowhere != NULL) {
             fclose(nowhere);
         }
         return -ENOMEM;
     }
-    asker->cli.socket = socket;
-    asker->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    pthread_mutex_init(&asker->lock, NULL);
-    pthread_cond_init(&asker->wanted, NULL);
+    commands->cli.socket = socket;
+    commands->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    pthread_mutex_init(&commands->lock, NULL);
+    pthread_cond_init(&commands->wanted, NULL);
     stderr = nowhere;
-    int r = asker->fd < 0 ? EMFILE : pthread_create(&thread, NULL, go, asker);
+    int r = commands->fd < 0 ? EMFILE : pthread_create(&thread, NULL, go, commands);
     if (r == 0) {
         pthread_detach(thread);
-        *ret = asker;
+        *ret = commands;
     }
     return -r;
 }
 
-int asker_fd(const struct asker *asker)
+int command_thread_fd(const struct command_thread *commands)
 {
-    return asker->fd;
+    return commands->fd;
 }
 
-void asker_ask(struct asker *asker, const struct route *route)
+void command_thread_ask(struct command_thread *commands, const struct route *route)
 {
-    pthread_mutex_lock(&asker->lock);
-    asker->route = *route;
-    asker->at_work = true;
-    pthread_cond_signal(&asker->wanted);
-    pthread_mutex_unlock(&asker->lock);
+    pthread_mutex_lock(&commands->lock);
+    commands->route = *route;
+    commands->at_work = true;
+    pthread_cond_signal(&commands->wanted);
+    pthread_mutex_unlock(&commands->lock);
 }
 
-bool asker_take(struct asker *asker, struct asked *ret)
+bool command_thread_take(struct command_thread *commands, struct asked *ret)
 {
     uint64_t n;
 
-    (void)!read(asker->fd, &n, sizeof n);
-    pthread_mutex_lock(&asker->lock);
-    bool answered = asker->answered;
+    (void)!read(commands->fd, &n, sizeof n);
+    pthread_mutex_lock(&commands->lock);
+    bool answered = commands->answered;
     if (answered) {
-        *ret = asker->asked;
-        asker->at_work = asker->answered = false;
+        *ret = commands->asked;
+        commands->at_work = commands->answered = false;
     }
-    pthread_mutex_unlock(&asker->lock);
+    pthread_mutex_unlock(&commands->lock);
     return answered;
 }

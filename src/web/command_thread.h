@@ -1,5 +1,5 @@
-#ifndef VIPD_WEB_ASKER_H
-#define VIPD_WEB_ASKER_H
+#ifndef VIPD_WEB_COMMAND_THREAD_H
+#define VIPD_WEB_COMMAND_THREAD_H
 
 /* A thread that runs commands of vipctl within this process, one after the other: what they print is the answer. It alone speaks to the
  * daemon, over one connection, and may wait for it. */
@@ -10,9 +10,9 @@
 
 #include "web/route.h"
 
-#define ASKER_TIMEOUT_MS 3000 /* of one request to the daemon */
+#define COMMAND_TIMEOUT_MS 3000 /* of one request to the daemon */
 
-struct asker;
+struct command_thread;
 
 struct asked
 {
@@ -24,13 +24,13 @@ struct asked
 };
 
 /* 0 or -errno. `socket` lives as long. */
-int asker_open(const char *socket, struct asker **ret);
+int command_thread_open(const char *socket, struct command_thread **ret);
 /* Readable when there is an answer. */
-int asker_fd(const struct asker *asker);
+int command_thread_fd(const struct command_thread *commands);
 /* When the last answer was taken. */
-void asker_ask(struct asker *asker, const struct route *route);
-bool asker_take(struct asker *asker, struct asked *ret);
+void command_thread_ask(struct command_thread *commands, const struct route *route);
+bool command_thread_take(struct command_thread *commands, struct asked *ret);
 
-uint64_t asker_now_us(void);
+uint64_t command_now_us(void);
 
 #endif

@@ -1,11 +1,11 @@
-/* Happy path: patrol_begin() goes round once in the loop. After that a worker does, each second and whenever there may be a new
+/* Happy path: attachment_begin() goes round once in the loop. After that a worker does, each second and whenever there may be a new
  * interface, because the kernel may be slow to say what stands at one: whoever makes and deletes interfaces keeps it busy.
  * A new interface carries VIPs when the worker has been there.
  *
  * Failure modes: programs that were taken away by hand are put back, and doctor tells; an interface on which none can stand
  * carries no VIPs; asked for while a round is under way: another one follows. */
 
-#include "daemon/patrol.h"
+#include "daemon/attachment.h"
 
 #include <errno.h>
 #include <net/if.h>
@@ -32,7 +32,7 @@ struct place
     char why[160]; /* "": all was well */
 };
 
-struct patrol
+struct attachment
 {
     void (*changed)(struct daemon *d);
     bool again, anew;
@@ -62,10 +62,10 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static bool is_wanted(const struct patrol *patrol, unsigned ifindex)
+static bool is_wanted(const struct attachment *attachment, unsigned ifindex)
 {
-    for (unsigned i = 0; i < patrol->n_wanted; i++) {
-        if (patrol->wanted[i] == ifindex) {
+    for (unsigned i = 0; i < attachment->n_wanted; i++) {
+        if (attachment->wanted[i] == ifindex) {
             return true;
         }
     }
@@ -77,47 +77,47 @@ static bool is_in_force(int outcome)
     return outcome == 0 || outcome == FENCE_FILTER;
 }
 
-static const struct place *find_before(const struct patrol *patrol, unsigned ifindex)
+static const struct place *find_before(const struct attachment *attachment, unsigned ifindex)
 {
-    for (unsigned i = 0; i < patrol->n_links; i++) {
-        if (patrol->links[i].ifindex == ifindex) {
-            return &patrol->links[i];
+    for (unsigned i = 0; i < attachment->n_links; i++) {
+        if (attachment->links[i].ifindex == ifindex) {
+            return &attachment->links[i];
         }
     }
     return NULL;
 }
 
 /* Between two rounds, a program that comes before the fence can let packets pass by it. Once is an installation. */
-static unsigned count_overtaken(const struct patrol *patrol, unsigned ifindex, bool again)
+static unsigned count_overtaken(const struct attachment *attachment, unsigned ifindex, bool again)
 {
-    const struct place *before = find_before(patrol, ifindex);
+    const struct place *before = find_before(attachment, ifindex);
     unsigned n = before ? before->overtaken : 0;
     return again ? (n + 1 < OVERTAKEN_MAX ? n + 1 : CALM_ROUNDS + OVERTAKEN_MAX) : n > 0 ? n - 1 : 0;
 }
 
-static struct place visit(const struct patrol *patrol, const struct if_nameindex *at, bool known, bool wanted)
+static struct place visit(const struct attachment *attachment, const struct if_nameindex *at, bool known, bool wanted)
 {
     struct place place = {0};
     snprintf(place.dev, sizeof place.dev, "%s", at->if_name);
-    int r = known ? fence_check(patrol->fence, place.dev) : FENCE_ABSENT;
+    int r = known ? fence_check(attachment->fence, place.dev) : FENCE_ABSENT;
     bool is_behind = r == FENCE_BEHIND;
     if (known && !is_in_force(r) && r != -ENODEV) {
         snprintf(place.why, sizeof place.why, "%s", fence_error());
     }
     if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted)) {
-        r = wanted && !patrol->begins ? fence_attach(patrol->fence, place.dev) : fence_attach_lightly(patrol->fence, place.dev);
+        r = wanted && !attachment->begins ? fence_attach(attachment->fence, place.dev) : fence_attach_lightly(attachment->fence, place.dev);
         if (!is_in_force(r) && r != -ENODEV && !place.why[0]) {
             snprintf(place.why, sizeof place.why, "%s", fence_error());
         }
     }
-    if (r >= 0 && patrol->balance && balance_check(patrol->balance, place.dev) != 0) {
-        if (balance_attach(patrol->balance, place.dev) < 0 && !place.why[0]) {
+    if (r >= 0 && attachment->balance && balance_check(attachment->balance, place.dev) != 0) {
+        if (balance_attach(attachment->balance, place.dev) < 0 && !place.why[0]) {
             snprintf(place.why, sizeof place.why, "%s", balance_error());
         }
-        r = fence_check(patrol->fence, place.dev) == FENCE_BEHIND ? fence_attach_lightly(patrol->fence, place.dev) : r;
+        r = fence_check(attachment->fence, place.dev) == FENCE_BEHIND ? fence_attach_lightly(attachment->fence, place.dev) : r;
     }
     place.ifindex = r == -ENODEV ? 0 : at->if_index;
-    place.overtaken = is_in_force(r) ? count_overtaken(patrol, at->if_index, is_behind) : 0;
+    place.overtaken = is_in_force(r) ? count_overtaken(attachment, at->if_index, is_behind) : 0;
     place.in_force = is_in_force(r) && place.overtaken < OVERTAKEN_MAX;
     if (is_in_force(r) && !place.in_force) {
         snprintf(place.why, sizeof place.why, "%s: another program puts itself before the kernel fence again and again", place.dev);
@@ -126,60 +126,60 @@ static struct place visit(const struct patrol *patrol, const struct if_nameindex
 }
 
 /* While an interface gets another name, the kernel finds it by neither. What was true of it before still is. */
-static struct place visit_by_name(const struct patrol *patrol, const struct if_nameindex *at, bool known, bool wanted)
+static struct place visit_by_name(const struct attachment *attachment, const struct if_nameindex *at, bool known, bool wanted)
 {
-    struct place place = visit(patrol, at, known, wanted);
+    struct place place = visit(attachment, at, known, wanted);
     char name[IF_NAMESIZE];
     bool renamed = !place.in_force && if_indextoname(at->if_index, name) && (!place.ifindex || strcmp(name, place.dev) != 0);
-    const struct place *before = renamed ? find_before(patrol, at->if_index) : NULL;
+    const struct place *before = renamed ? find_before(attachment, at->if_index) : NULL;
     return before ? *before : place;
 }
 
 /* No VIP is there, but what this host's own processes send to one. */
-static void visit_lo(struct patrol *patrol, bool known)
+static void visit_lo(struct attachment *attachment, bool known)
 {
-    if (patrol->balance) {
-        balance_renew(patrol->balance);
+    if (attachment->balance) {
+        balance_renew(attachment->balance);
     }
-    if (patrol->balance && balance_check(patrol->balance, "lo") != 0 && balance_attach(patrol->balance, "lo") != 0 && !known &&
-        patrol->n_others < OTHERS_PER_ROUND) {
-        struct place *place = &patrol->others[patrol->n_others++]; /* told once */
+    if (attachment->balance && balance_check(attachment->balance, "lo") != 0 && balance_attach(attachment->balance, "lo") != 0 && !known &&
+        attachment->n_others < OTHERS_PER_ROUND) {
+        struct place *place = &attachment->others[attachment->n_others++]; /* told once */
         *place = (struct place){.dev = "lo"};
         snprintf(place->why, sizeof place->why, "%s", balance_error());
     }
 }
 
-static bool is_visited(const struct patrol *patrol, unsigned ifindex)
+static bool is_visited(const struct attachment *attachment, unsigned ifindex)
 {
-    return patrol->n_visited > 0 && bsearch(&ifindex, patrol->visited, patrol->n_visited, sizeof ifindex, compare) != NULL;
+    return attachment->n_visited > 0 && bsearch(&ifindex, attachment->visited, attachment->n_visited, sizeof ifindex, compare) != NULL;
 }
 
-static void visit_all(struct patrol *patrol, const struct if_nameindex *all, unsigned n, unsigned *visited)
+static void visit_all(struct attachment *attachment, const struct if_nameindex *all, unsigned n, unsigned *visited)
 {
-    patrol->n_seen = 0;
+    attachment->n_seen = 0;
     for (unsigned i = 0; i < n; i++) {
-        bool known = is_visited(patrol, all[i].if_index), wanted = is_wanted(patrol, all[i].if_index);
-        bool its_turn = patrol->look && (i + n - patrol->turn % n) % n < OTHERS_PER_ROUND;
+        bool known = is_visited(attachment, all[i].if_index), wanted = is_wanted(attachment, all[i].if_index);
+        bool its_turn = attachment->look && (i + n - attachment->turn % n) % n < OTHERS_PER_ROUND;
         visited[i] = all[i].if_index;
         if (!strcmp(all[i].if_name, "lo")) {
-            visit_lo(patrol, known);
+            visit_lo(attachment, known);
             continue;
         }
         if (known && !wanted && !its_turn) {
             continue;
         }
-        struct place place = visit_by_name(patrol, &all[i], known, wanted);
+        struct place place = visit_by_name(attachment, &all[i], known, wanted);
         visited[i] = place.ifindex; /* 0: it has gone, or is not quite there yet */
-        if (wanted && patrol->n_seen < LINKS_MAX) {
-            patrol->seen[patrol->n_seen++] = place;
-        } else if (place.why[0] && (place.in_force || !known) && patrol->n_others < OTHERS_PER_ROUND) {
-            patrol->others[patrol->n_others++] = place; /* where none can stand it is told once */
+        if (wanted && attachment->n_seen < LINKS_MAX) {
+            attachment->seen[attachment->n_seen++] = place;
+        } else if (place.why[0] && (place.in_force || !known) && attachment->n_others < OTHERS_PER_ROUND) {
+            attachment->others[attachment->n_others++] = place; /* where none can stand it is told once */
         }
     }
-    patrol->turn += patrol->look ? OTHERS_PER_ROUND : 0;
+    attachment->turn += attachment->look ? OTHERS_PER_ROUND : 0;
 }
 
-static void go_round(struct patrol *patrol)
+static void go_round(struct attachment *attachment)
 {
     struct if_nameindex *all = if_nameindex();
     unsigned n = 0;
@@ -187,13 +187,13 @@ static void go_round(struct patrol *patrol)
         n++;
     }
     unsigned *visited = all ? calloc(n + 1, sizeof *visited) : NULL;
-    patrol->n_others = 0;
+    attachment->n_others = 0;
     if (visited) { /* else what was seen last is as good as anything */
-        visit_all(patrol, all, n, visited);
+        visit_all(attachment, all, n, visited);
         qsort(visited, n, sizeof *visited, compare);
-        free(patrol->visited);
-        patrol->visited = visited;
-        patrol->n_visited = n;
+        free(attachment->visited);
+        attachment->visited = visited;
+        attachment->n_visited = n;
     }
     if (all) {
         if_freenameindex(all);
@@ -204,15 +204,15 @@ static void go_round(struct patrol *patrol)
 
 static void prepare(struct daemon *d)
 {
-    struct patrol *patrol = d->patrol;
+    struct attachment *attachment = d->attachment;
     struct link links[LINKS_MAX];
-    patrol->fence = d->fence;
-    patrol->balance = services_balance(d);
-    patrol->n_visited = patrol->anew ? 0 : patrol->n_visited;
-    patrol->anew = false;
-    patrol->n_wanted = (unsigned)netlink_links(d->netlink, links, LINKS_MAX);
-    for (unsigned i = 0; i < patrol->n_wanted; i++) {
-        patrol->wanted[i] = netlink_index(d->netlink, links[i].name);
+    attachment->fence = d->fence;
+    attachment->balance = services_balance(d);
+    attachment->n_visited = attachment->anew ? 0 : attachment->n_visited;
+    attachment->anew = false;
+    attachment->n_wanted = (unsigned)netlink_links(d->netlink, links, LINKS_MAX);
+    for (unsigned i = 0; i < attachment->n_wanted; i++) {
+        attachment->wanted[i] = netlink_index(d->netlink, links[i].name);
     }
 }
 
@@ -223,21 +223,21 @@ static const char *kept_name(unsigned i, char ret[16])
 }
 
 /* Who has a descriptor of a program at the tcx hook can replace it in one step, and nobody else can take it away. */
-static void keep_programs(struct patrol *patrol)
+static void keep_programs(struct attachment *attachment)
 {
     int fds[PROGRAMS_KEPT];
     char name[16];
     unsigned n = tcx_own(fds, PROGRAMS_KEPT);
-    for (unsigned i = 0; n != patrol->n_kept && i < PROGRAMS_KEPT; i++) {
+    for (unsigned i = 0; n != attachment->n_kept && i < PROGRAMS_KEPT; i++) {
         notify_forget(kept_name(i, name));
         if (i < n) {
             notify_keep(name, fds[i]);
         }
     }
-    patrol->n_kept = n;
+    attachment->n_kept = n;
 }
 
-void patrol_recall(void)
+void attachment_inherit(void)
 {
     for (unsigned i = 0; i < PROGRAMS_KEPT; i++) {
         char name[16];
@@ -251,113 +251,113 @@ void patrol_recall(void)
 /* Takes over what the worker saw; whether it covers other links than before. */
 static bool take(struct daemon *d)
 {
-    struct patrol *patrol = d->patrol;
-    bool changed = patrol->n_links != patrol->n_seen;
+    struct attachment *attachment = d->attachment;
+    bool changed = attachment->n_links != attachment->n_seen;
     d->fence_trouble[0] = 0;
-    patrol->serves = patrol->balance && !patrol->anew;
-    for (unsigned i = 0; i < patrol->n_others; i++) {
-        log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", patrol->others[i].dev, patrol->others[i].why);
+    attachment->serves = attachment->balance && !attachment->anew;
+    for (unsigned i = 0; i < attachment->n_others; i++) {
+        log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", attachment->others[i].dev, attachment->others[i].why);
     }
-    for (unsigned i = 0; i < patrol->n_seen; i++) {
-        const struct place *seen = &patrol->seen[i], *before = &patrol->links[i];
+    for (unsigned i = 0; i < attachment->n_seen; i++) {
+        const struct place *seen = &attachment->seen[i], *before = &attachment->links[i];
         changed = changed || seen->ifindex != before->ifindex || seen->in_force != before->in_force;
         if (seen->why[0]) {
             log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", seen->dev, seen->why);
             snprintf(d->fence_trouble, sizeof d->fence_trouble, "%s%s", seen->why, seen->in_force ? "" : ": no VIP is placed there");
         }
     }
-    memcpy(patrol->links, patrol->seen, sizeof patrol->links);
-    patrol->n_links = patrol->n_seen;
-    keep_programs(patrol);
+    memcpy(attachment->links, attachment->seen, sizeof attachment->links);
+    attachment->n_links = attachment->n_seen;
+    keep_programs(attachment);
     return changed;
 }
 
 static void on_round(void *ud)
 {
     struct daemon *d = ud;
-    bool changed = take(d), again = d->patrol->again;
-    d->patrol->again = false;
+    bool changed = take(d), again = d->attachment->again;
+    d->attachment->again = false;
     if (changed) {
-        d->patrol->changed(d);
+        d->attachment->changed(d);
     }
     if (again) {
-        patrol_round(d, false);
+        attachment_round(d, false);
     }
 }
 
 static void work(void *ud)
 {
     const struct daemon *d = ud;
-    go_round(d->patrol);
+    go_round(d->attachment);
 }
 
-void patrol_round(struct daemon *d, bool look)
+void attachment_round(struct daemon *d, bool look)
 {
     if (!d->fence || !d->replica.caught_up || d->stopping) {
         return;
     }
     if (!worker_is_free(d->watchman)) {
-        d->patrol->again = true;
+        d->attachment->again = true;
         return;
     }
     prepare(d);
-    d->patrol->look = look;
+    d->attachment->look = look;
     worker_run(d->watchman, work, on_round, d);
 }
 
-void patrol_anew(struct daemon *d)
+void attachment_anew(struct daemon *d)
 {
-    if (d->patrol) {
-        d->patrol->anew = true;
-        d->patrol->serves = false;
-        patrol_round(d, false);
+    if (d->attachment) {
+        d->attachment->anew = true;
+        d->attachment->serves = false;
+        attachment_round(d, false);
     }
 }
 
-void patrol_begin(struct daemon *d)
+void attachment_begin(struct daemon *d)
 {
     if (d->fence) {
         prepare(d);
-        d->patrol->begins = true;
-        go_round(d->patrol);
-        d->patrol->begins = false;
+        d->attachment->begins = true;
+        go_round(d->attachment);
+        d->attachment->begins = false;
         (void)take(d);
-        patrol_round(d, false);
+        attachment_round(d, false);
     }
 }
 
-bool patrol_covers(const struct daemon *d, const char *dev)
+bool attachment_covers(const struct daemon *d, const char *dev)
 {
     unsigned ifindex = d->fence ? netlink_index(d->netlink, dev) : 0;
-    for (unsigned i = 0; d->fence && i < d->patrol->n_links; i++) {
-        if (d->patrol->links[i].ifindex == ifindex) {
-            return d->patrol->links[i].in_force;
+    for (unsigned i = 0; d->fence && i < d->attachment->n_links; i++) {
+        if (d->attachment->links[i].ifindex == ifindex) {
+            return d->attachment->links[i].in_force;
         }
     }
     return !d->fence;
 }
 
-bool patrol_serves(const struct daemon *d)
+bool attachment_serves(const struct daemon *d)
 {
-    return d->patrol && d->patrol->serves;
+    return d->attachment && d->attachment->serves;
 }
 
-int patrol_open(struct daemon *d, void (*changed)(struct daemon *d))
+int attachment_open(struct daemon *d, void (*changed)(struct daemon *d))
 {
-    d->patrol = calloc(1, sizeof *d->patrol);
-    if (!d->patrol) {
+    d->attachment = calloc(1, sizeof *d->attachment);
+    if (!d->attachment) {
         return -ENOMEM;
     }
-    d->patrol->changed = changed;
+    d->attachment->changed = changed;
     return 0;
 }
 
-void patrol_close(struct daemon *d)
+void attachment_close(struct daemon *d)
 {
     worker_stop(d->watchman);
-    if (d->patrol) {
-        free(d->patrol->visited);
-        free(d->patrol);
-        d->patrol = NULL;
+    if (d->attachment) {
+        free(d->attachment->visited);
+        free(d->attachment);
+        d->attachment = NULL;
     }
 }

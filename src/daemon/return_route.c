@@ -1,16 +1,16 @@
-#include "daemon/way.h"
+#include "daemon/return_route.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "io/net/hands.h"
+#include "io/net/requester.h"
 #include "io/net/sockaddr.h"
 #include "io/net/sysctl.h"
 #include "table/lookup.h"
 
-bool way_exists(const struct addr *vip, const struct addr *to)
+bool return_route_exists(const struct addr *vip, const struct addr *to)
 {
     struct endpoint from = {.addr = *vip}, at = {.addr = *to, .port = 9};
     struct sockaddr_storage name;
@@ -24,12 +24,12 @@ bool way_exists(const struct addr *vip, const struct addr *to)
 
 static const struct addr FAR[] = {{.family = 4, .bytes = {192, 0, 2, 1}}, {.family = 6, .bytes = {0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
 
-bool way_leads_far(const struct addr *from)
+bool return_route_leads_far(const struct addr *from)
 {
-    return way_exists(from, &FAR[from->family == 6]);
+    return return_route_exists(from, &FAR[from->family == 6]);
 }
 
-int way_far(const struct addr *from, struct next_hop *ret)
+int return_route_far(const struct addr *from, struct next_hop *ret)
 {
     return route_next_hop(from, &FAR[from->family == 6], ret);
 }
@@ -50,7 +50,7 @@ static int find(void *arg)
 static bool leaves_elsewhere(const struct daemon *d, const struct node *self, const struct addr *vip, const struct addr *to)
 {
     struct search search = {.from = *vip, .to = *to};
-    if (hands_ask(d->hands, find, &search, sizeof search) != 0 || search.hop.via.family != 0) {
+    if (requester_ask(d->requester, find, &search, sizeof search) != 0 || search.hop.via.family != 0) {
         return false;
     }
     for (int i = 0; i < self->n_links; i++) {
@@ -61,7 +61,7 @@ static bool leaves_elsewhere(const struct daemon *d, const struct node *self, co
     return true;
 }
 
-bool way_strays(const struct daemon *d, const struct node *self, const struct addr *vip, const struct addr *to)
+bool return_route_strays(const struct daemon *d, const struct node *self, const struct addr *vip, const struct addr *to)
 {
     struct addr beside = *to;
     uint8_t *last = &beside.bytes[to->family == 6 ? 15 : 3];
@@ -84,7 +84,7 @@ static char greater_of(const char *name, const char *dev)
     return greater;
 }
 
-bool way_answers_arp(const struct daemon *d, const char *dev, const struct addr *vip, bool is_beside)
+bool host_answers_arp(const struct daemon *d, const char *dev, const struct addr *vip, bool is_beside)
 {
     char ignores = vip->family == 4 ? greater_of("arp_ignore", dev) : '0';
     return netlink_has_arp(d->netlink, dev) && ignores != '3' && ignores != '8' && (ignores != '2' || is_beside);
@@ -102,12 +102,12 @@ static int ask(void *arg)
     return route_takes(&passage->from, &passage->vip, passage->ifindex);
 }
 
-bool way_is_open(const struct daemon *d, const char *dev, const struct addr *from, const struct addr *vip, bool if_unknown)
+bool host_accepts_packet(const struct daemon *d, const char *dev, const struct addr *from, const struct addr *vip, bool if_unknown)
 {
     struct passage passage = {.from = *from, .vip = *vip, .ifindex = (int)netlink_index(d->netlink, dev)};
     if (vip->family != 4 || greater_of("rp_filter", dev) != '1') {
         return true;
     }
-    int err = hands_ask(d->hands, ask, &passage, sizeof passage);
-    return err == HANDS_LATE || err == HANDS_BUSY ? if_unknown : err == 0;
+    int err = requester_ask(d->requester, ask, &passage, sizeof passage);
+    return err == REQUESTER_LATE || err == REQUESTER_BUSY ? if_unknown : err == 0;
 }
