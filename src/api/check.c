@@ -4,7 +4,7 @@
 
 /* ------------------------------------------------------------------------------------------------------------ rows */
 
-const char *api_check_result(const struct api_call *call, int check, int node)
+static const char *api_check_result(const struct api_call *call, int check, int node)
 {
     const struct check *at = &call->table->checks[check];
     bool member = call->table->nodes[node].status == NODE_ADMITTED; /* of others the last word is old */

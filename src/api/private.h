@@ -150,8 +150,6 @@ int64_t api_vip_since(const struct api_call *call, int vip, enum vip_state state
 
 /* reached.c: whether the VIP, in that state, is reached where it is; only REACHED_NO fills in why, a clause that begins with "not reached" */
 enum reached api_reached(const struct api_call *call, int vip, enum vip_state state, char ret_why[192]);
-/* Nodes that do not reach a VIP that is held and that others reach; 0: none. */
-uint64_t api_reached_but_by(const struct api_call *call, int vip);
 void api_put_reached(const struct api_call *call, struct value *row, enum reached reached);
 const char *api_dead_link(const struct api_call *call, int node, const struct link *link); /* nobody answers its node there, and since when */
 api_rows api_explain_reached; /* a sentence */
@@ -206,7 +204,7 @@ void api_loads(const struct table *table, uint32_t ret[NODES_MAX]);
 
 /* Each answers one operation. */
 api_answer api_vip_list, api_vip_show, api_node_show, api_node_list, api_status;
-api_puts api_put_survey; /* api_survey.c: `survives`, `losses` */
+api_puts api_put_survey; /* survey.c: `survives`, `losses` */
 api_answer api_leader, api_settings, api_own, api_bgp, api_metrics, api_version;
 /* "1.0 on a, b; 1.1 on c"; NULL: all nodes that have said it run the same. */
 const char *api_mixed_versions(const struct api_call *call);
@@ -223,7 +221,7 @@ void api_copy_for_plan(struct table *to, const struct table *from);
 void api_put_effects(struct value_arena *arena, struct value *result, const struct api_effects *effects);
 api_answer api_history, api_events;
 
-/* api_history.c: the newest rows of one VIP or node, oldest first. */
+/* history.c: the newest rows of one VIP or node, oldest first. */
 struct value *api_history_of(const struct api_call *call, const char *subject, uint32_t max);
 
 /* command.c: the items of a change's `vips`, or NULL after the refusal. */
@@ -237,7 +235,7 @@ api_translate api_vip_add, api_vip_set, api_vip_del, api_vip_move, api_vip_able,
 api_translate api_mark;
 #endif
 
-/* api_document.c: the change "apply", and "rollback"; what its answer has. */
+/* document.c: the change "apply", and "rollback"; what its answer has. */
 api_translate api_apply;
 void api_applied(const struct api_call *call, const struct outcome *outcome, struct value *result);
 /* document_changes.c: moves what the note has of what changed into the result; it is there once. */
@@ -270,13 +268,12 @@ api_puts api_warn_of_links;
 /* A node that may own VIPs, or SLOT_NONE after the refusal. */
 int api_find_owner(const struct api_call *call, const char *name);
 
-/* api_member.c, for api_command.c and api_wait.c. */
+/* member.c, for command.c and wait.c. */
 api_translate api_node_add, api_node_set, api_node_remove;
 bool api_member_is_so(const struct table *table, const struct command *command); /* it needs no entry */
 bool api_member_settled(const struct api_view *view, const struct value *args, int node, char *why, size_t size);
-/* api_check.c. "passes", "fails" or "unknown"; names of a set of checks; those of
+/* check.c. "passes", "fails" or "unknown"; names of a set of checks; those of
  * the VIP's checks that fail on a node. */
-const char *api_check_result(const struct api_call *call, int check, int node);
 struct value *api_check_names(const struct api_call *call, uint64_t checks);
 uint64_t api_failing(const struct table *table, const struct vip *vip, int node);
 api_rows api_check_row;
@@ -319,7 +316,7 @@ api_translate api_notify_test;
 bool api_notify_is_so(const struct table *table, const struct command *command);
 void api_put_test(const struct api_call *call, const struct outcome *outcome, struct value *result); /* the number of its event */
 
-/* api_maintenance.c. What is now, and in short for `status` (NULL: nothing is under way); whether nothing that was begun is under
+/* maintenance.c. What is now, and in short for `status` (NULL: nothing is under way); whether nothing that was begun is under
  * way any more. */
 api_answer api_maintenance_row, api_maintenance_line;
 bool api_maintenance_settled(const struct api_view *view, char *why, size_t size);
@@ -327,7 +324,7 @@ api_answer api_maintenance_plan;
 api_translate api_maintenance_begin, api_maintenance_change;
 /* A move as a row; `table` says who owns the VIP before it. */
 struct value *api_move_row(const struct api_call *call, const struct table *table, const struct move *move);
-/* api_hook.c: what became of a VIP's hooks here; what `doctor` says of hooks (it adds rows with `find`). */
+/* hook.c: what became of a VIP's hooks here; what `doctor` says of hooks (it adds rows with `find`). */
 api_answer api_hook_own;
 /* finding.c: something that was looked at. What it is about, since when, what follows from it (a clause), and a line to copy; NULL and 0: not told. */
 struct finding

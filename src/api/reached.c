@@ -36,8 +36,8 @@ enum reached api_reached(const struct api_call *call, int slot, enum vip_state s
     return reached;
 }
 
-/* Of a dead node's VIPs the last answers are still known. */
-uint64_t api_reached_but_by(const struct api_call *call, int slot)
+/* Nodes that do not reach a VIP that is held and that others reach; 0: none. Of a dead node's VIPs the last answers are still known. */
+static uint64_t api_reached_but_by(const struct api_call *call, int slot)
 {
     uint64_t nodes = core_reached_but_by(call->core, slot);
     char why[192];

@@ -11,9 +11,10 @@
 #include <string.h>
 #include <sys/types.h>
 
+#include "base/buffer.h"
+#include "base/loop.h"
 #include "vipd/client.h"
 
-#define LENGTH(array) (sizeof(array) / sizeof((array)[0]))
 #define FOR_EACH(item, container) for (const struct vipd_value *item = vipd_first(container); item != NULL; item = vipd_next(item))
 
 static inline bool streq(const char *a, const char *b)

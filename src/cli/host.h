@@ -66,7 +66,7 @@ int host_can_write(struct cli *cli, const struct host *host);
 /* 0; or the complaint that there is a key: one that joins gets the cluster's. */
 int host_lacks_key(struct cli *cli, const struct host *host);
 
-/* host_start.c: starts vipd and waits until it answers. 0; an exit code after the complaint; HOST_LEFT: by hand, and that was said. */
+/* Starts vipd and waits until it answers. 0; an exit code after the complaint; HOST_LEFT: by hand, and that was said. */
 #define HOST_LEFT (-1)
 int host_start(struct cli *cli, struct host *host);
 /* Why it does not run any more, as a complaint; 0: it runs. */

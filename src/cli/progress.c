@@ -257,14 +257,7 @@ static void erase(struct progress *p)
 
 static void note(struct progress *p, const char *node, const char *what)
 {
-    time_t now = (time_t)(wall_ms() / 1000);
-    struct tm tm;
-    char clock[16] = "";
-
-    if (localtime_r(&now, &tm) != NULL) {
-        (void)strftime(clock, sizeof clock, "%T", &tm);
-    }
-    fprintf(p->to, "%s  %s: %s\n", clock, node, what);
+    fprintf(p->to, "%s  %s: %s\n", CLOCK_TEXT(wall_ms(), "%T"), node, what);
 }
 
 /* Output that came before it was told that its command begins. */

@@ -308,7 +308,7 @@ static void show_changes(struct cli *cli, const struct vipd_value *result)
     }
     if (add + change + gone > vips) {
         uint64_t more = add + change + gone - vips;
-        say(cli, "and %" PRIu64 " more VIP%s\n", more, more == 1 ? "" : "s");
+        say(cli, "and %" PRIu64 " more VIP%s\n", more, plural(more));
     }
     say(cli, "VIPs: %" PRIu64 " to add, %" PRIu64 " to change, %" PRIu64 " to delete\n", add, change, gone);
 }

@@ -186,7 +186,7 @@ static int write_products(struct cli *cli, const struct import *import, const ch
         r = r != 0 ? r : write_new(cli, path, products[i].text, products[i].is_program ? 0755 : 0644, NULL);
     }
     if (r == 0 && n > 0) {
-        fprintf(stderr, "%s: %zu file%s for the nodes\n", directory, n, n == 1 ? "" : "s");
+        fprintf(stderr, "%s: %zu file%s for the nodes\n", directory, n, plural(n));
     }
     return r;
 }

@@ -226,7 +226,7 @@ static void show(struct cli *cli, const struct host *host, const struct answer *
         print_close(cli);
         return;
     }
-    say(cli, "It is up, a %s: %u node%s, of which %u vote%s.\n", arguments_option(cli, "witness") != NULL ? "witness" : cluster->role, cluster->nodes, cluster->nodes == 1 ? "" : "s", cluster->voters,
+    say(cli, "It is up, a %s: %u node%s, of which %u vote%s.\n", arguments_option(cli, "witness") != NULL ? "witness" : cluster->role, cluster->nodes, plural(cluster->nodes), cluster->voters,
            cluster->voters == 1 ? "s" : "");
     if (cluster->nodes == 2) {
         say(cli, "With two nodes, VIPs still depend on one of them: neither is a majority without the other. Join a third host; one that\n"

@@ -203,14 +203,14 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
 
     say(cli, "%s: %s to %s\n", get_text(row, "name"), get_text(row, "way"), get_text(row, "to"));
     say(cli, "told of: %s and worse, of %s\n", get_text(row, "severity"), only_of(row, buf));
-    say(cli, "delivered: %" PRIu64 " message%s%s%s\n", sent, sent == 1 ? "" : "s", sent > 0 ? ", the last one " : "",
+    say(cli, "delivered: %" PRIu64 " message%s%s%s\n", sent, plural(sent), sent > 0 ? ", the last one " : "",
            sent > 0 ? AGO(get_int(row, "sent_ms")) : "");
     if (lost > 0) {
         say(cli, "lost: %" PRIu64 ", the last one %s: ", lost, AGO(get_int(row, "lost_ms")));
         say(cli, "%s\n", COLOURED(text_clean(get_text(row, "lost_why"), buf, sizeof buf), COLOUR_WARN));
     }
     if (tries > 0) {
-        say(cli, "now: tried %" PRIu64 " time%s in vain, again soon: ", tries, tries == 1 ? "" : "s");
+        say(cli, "now: tried %" PRIu64 " time%s in vain, again soon: ", tries, plural(tries));
         say(cli, "%s\n", COLOURED(text_clean(get_text(row, "why"), buf, sizeof buf), COLOUR_BAD));
     }
 }

@@ -38,7 +38,7 @@ static void show_head(struct cli *cli, const struct vipd_value *status, const st
     uint64_t total = get_uint(vips, "total");
     uint64_t unknown = get_uint(vips, "unknown");
     say(cli, "%" PRIu64 " VIP%s%s: %" PRIu64 " held, %" PRIu64 " moving, %" PRIu64 " unheld, %" PRIu64 " disabled", total,
-           total == 1 ? "" : "s", quorum ? "" : ", as far as this node knows", get_uint(vips, "held"), get_uint(vips, "moving"),
+           plural(total), quorum ? "" : ", as far as this node knows", get_uint(vips, "held"), get_uint(vips, "moving"),
            get_uint(vips, "unheld"), get_uint(vips, "disabled"));
     if (unknown > 0) {
         say(cli, ", %" PRIu64 " unknown", unknown);
@@ -129,7 +129,7 @@ static unsigned show_services(struct cli *cli, const struct vipd_value *services
     if (total == 0) {
         return 0;
     }
-    say(cli, "%" PRIu64 " service%s: %" PRIu64 " of %" PRIu64 " backends up", total, total == 1 ? "" : "s", get_uint(services, "up"),
+    say(cli, "%" PRIu64 " service%s: %" PRIu64 " of %" PRIu64 " backends up", total, plural(total), get_uint(services, "up"),
            get_uint(services, "backends"));
     if (draining > 0) {
         say(cli, ", %" PRIu64 " draining", draining);

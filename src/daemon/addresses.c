@@ -1,19 +1,20 @@
 /* The addresses of the VIPs that this node holds: added and removed as the core asks, and renewed, so that they go away by themselves if this
  * process never comes back. */
 
+#include "daemon/addresses.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/log.h"
-#include "daemon/addresses.h"
 #include "daemon/brought.h"
 #include "daemon/carrier.h"
 #include "daemon/guard.h"
-#include "daemon/renewal.h"
 #include "daemon/services.h"
 #include "io/net/requester.h"
 
+#define RENEW_TICK_MS 20 /* from one portion of a round to the next */
 #define BATCH_MAX NETLINK_RENEW_MAX
 #define BUDGET_MS 8 /* away from the loop with addresses, at a time */
 #define RENEW_PER_S 80  /* VIPs of the table for each second that addresses live longer, beyond three */
@@ -144,14 +145,13 @@ void kernel_interfaces_changed(struct daemon *d)
 
 void addresses_open(struct daemon *d)
 {
-    uv_timer_init(&d->loop, &d->renew_timer);
-    d->renew_timer.data = d;
+    timer_open(d, &d->renew_timer, d);
     uv_timer_start(&d->renew_timer, on_renew, RENEW_TICK_MS, 0);
 }
 
 static int add_batch(struct daemon *d, const struct action *list, int n)
 {
-    int refused[BATCH_MAX];
+    int refused[BATCH_MAX] = {0};
     for (int i = 0; i < n; i++) {
         const struct link *link = core_link_for(d->core, list[i].vip);
         memset(&items[i], 0, sizeof items[i]);
@@ -183,8 +183,7 @@ static bool is_answer(const struct daemon *d, const struct netlink_item *item)
 
 static void log_failure(const char *what, const struct netlink_item *item)
 {
-    char text[PREFIX_TEXT_MAX];
-    log_write(LOG_ADDR_FAILED, "what=%s address=%s dev=%s error=\"%s\"", what, prefix_format(&item->address, text), item->dev,
+    log_write(LOG_ADDR_FAILED, "what=%s address=%s dev=%s error=\"%s\"", what, PREFIX_TEXT(&item->address), item->dev,
               item->result < 0 ? strerror(-item->result) : "no such interface");
 }
 
@@ -240,4 +239,77 @@ unsigned kernel_addresses(struct daemon *d, const struct action *list, unsigned 
     }
     report_results(d, type == ACT_ADDR_ADD ? "add" : "remove", type == ACT_ADDR_ADD, done);
     return (unsigned)n; /* the core asks again for what there was no time for */
+}
+
+void renewal_soon(struct daemon *d)
+{
+    d->renew_again = true;
+    if (d->renew_at == 0 && uv_is_active((uv_handle_t *)&d->renew_timer)) {
+        uv_timer_set_repeat(&d->renew_timer, RENEW_TICK_MS); /* it is due then, once */
+        (void)!uv_timer_again(&d->renew_timer);
+        uv_timer_set_repeat(&d->renew_timer, 0);
+    }
+}
+
+/* ----------------------------------------------------------------
+ * VIPs are announced on the wire, for as long as this node may hold them. */
+
+static bool may_announce(void *ud, uint16_t vip)
+{
+    struct daemon *d = ud;
+    const struct link *link = core_link_for(d->core, vip);
+    return !d->stopping && link && link->up && core_may_hold(d->core, vip, daemon_now());
+}
+
+static int users(void *ud, uint16_t vip, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+{
+    return foreign_users(ud, vip, at, ret);
+}
+
+static void doubt(void *ud, uint16_t vip)
+{
+    foreign_doubt(ud, vip);
+}
+
+void kernel_announce(struct daemon *d, uint16_t vip)
+{
+    const struct settings *settings = &d->table->settings;
+    const struct link *link = core_link_for(d->core, vip);
+    if (!link || !vip_is_announced(&d->table->vips[vip])) {
+        return; /* its routers or its provider know where it is */
+    }
+    struct announce_burst burst = {
+        .count = settings->announce_count,
+        .interval_ms = settings->announce_interval_ms,
+        .refresh_ms = settings->announce_refresh_ms,
+        .per_s = settings->announce_rate,
+    };
+    char dev[DEV_SIZE];
+    int rv = announce_start(d->announce, vip, carrier_name(d, vip, link, dev), &d->table->vips[vip].address.addr, &burst);
+    if (rv < 0) {
+        log_write(LOG_NETLINK, "what=announce vip=%s error=\"%s\"", d->table->vips[vip].name, strerror(-rv));
+    }
+}
+
+void kernel_silence(struct daemon *d, uint16_t vip)
+{
+    announce_stop(d->announce, vip);
+}
+
+void announcements_again(struct daemon *d, const char *name)
+{
+    for (int slot = 0; slot < d->table->vips_end; slot++) {
+        const struct vip *vip = &d->table->vips[slot];
+        const struct link *link = vip->used && vip->settings.vmac != 0 ? core_link_for(d->core, slot) : NULL;
+
+        if (link && strcmp(link->name, name) == 0 && netlink_has(d->netlink, &vip->address.addr)) {
+            kernel_announce(d, (uint16_t)slot);
+        }
+    }
+}
+
+int announcements_open(struct daemon *d)
+{
+    static const struct announce_ops OPS = {.may = may_announce, .doubt = doubt, .users = users};
+    return announce_init(&d->announce, &d->loop, &OPS, d);
 }

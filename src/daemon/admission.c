@@ -3,12 +3,61 @@
  * A stranger, a node of another cluster or with another data directory is refused and told why; this node itself is the stranger (its
  * disk was wiped, restored from a backup, or it was removed): it ends. */
 
+#include "daemon/admission.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/log.h"
-#include "daemon/admission.h"
+#include "base/loop.h"
+#include "daemon/daemon.h"
+
+/* ----------------------------------------------------------------
+ * What other nodes say of this one that would end it for good: that it was removed, that its data directory is another or an older
+ * one, that its version is too old. One of them may be mistaken, or broken into, so a member goes on until a majority of the other
+ * voters have said the same. It takes no harm from that: whoever says so refuses it anyway.
+ *
+ * A node that has no table yet has nothing to lose, and must not found a second cluster: there one word is enough. So it is where the
+ * cluster was recovered without this node (vipd --recover): the old voters could outvote the recovered ones. Where members have
+ * credentials, each of these words is one of a member: the cluster's key alone ends nobody. */
+
+static const char *text_of(enum verdict verdict)
+{
+    static const char *const texts[VERDICTS_N] = {
+        [VERDICT_REMOVED] = "it was removed",
+        [VERDICT_WIPED] = "it had another data directory",
+        [VERDICT_RESTORED] = "its data directory is older than it was",
+        [VERDICT_OLD] = "its version does not read the cluster's format",
+    };
+
+    return texts[verdict];
+}
+
+bool verdict_stands(struct daemon *d, enum verdict verdict, const struct hello *hello)
+{
+    const struct table *table = d->table;
+    int judge = table_node_by_id(table, hello->from), self = table_node_by_id(table, d->self);
+    uint64_t others = table->voters;
+
+    if (!credentials_trust(d, hello)) {
+        return false;
+    }
+    if (!table->cluster_id || (hello->cluster_id && hello->cluster_id != table->cluster_id) || self == SLOT_NONE) {
+        return true;
+    }
+    others &= ~(1ull << self);
+    if (judge == SLOT_NONE || !has_bit(others, judge)) {
+        return false;
+    }
+    if (!has_bit(d->judges[verdict], judge)) {
+        d->judges[verdict] |= 1ull << judge;
+        log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, text_of(verdict));
+    }
+    return __builtin_popcountll(d->judges[verdict] & others) > __builtin_popcountll(others) / 2;
+}
+
+/* ---------------------------------------------------------------- who may speak with this node */
 
 void admission_greet(void *ud, uint64_t to, struct hello *hello)
 {
@@ -113,7 +162,7 @@ static bool was_renamed(const struct daemon *d, const struct hello *hello)
 
 bool admission_is_patient(const struct daemon *d)
 {
-    return (int64_t)(daemon_now() / MS) - d->joined_ms < PATIENCE_MS;
+    return (int64_t)daemon_now_ms() - d->joined_ms < PATIENCE_MS;
 }
 
 /* Who is not known here, though members are: by a table that is up to date, or, before there is one, by who told this node its id. */
@@ -246,9 +295,8 @@ int admission_judge(void *ud, const struct hello *hello, const struct addr *from
     }
     struct endpoint at;
     if (!credentials_at_home(d, hello, from, &at)) {
-        char text[ADDR_TEXT_MAX];
         snprintf(reason, HELLO_REASON_SIZE, "node %.30s is new, and heard from its address %s alone", hello->name,
-                 addr_format(&at.addr, text));
+                 ADDR_TEXT(&at.addr));
         return -EACCES;
     }
     if (!known && store_pin(d->store, hello->from, hello->identity)) {
@@ -271,7 +319,7 @@ void admission_table_changed(struct daemon *d)
     if (!d->peers || !d->table->cluster_id) {
         return;
     }
-    int slot = table_node_by_id(d->table, d->self);
+    int slot = own_slot(d);
     if (slot == SLOT_NONE && d->was_member && !d->stopping) {
         gone(d, "");
     }
@@ -279,9 +327,8 @@ void admission_table_changed(struct daemon *d)
     const struct endpoint *at = slot == SLOT_NONE ? NULL : &d->table->nodes[slot].at;
     bool there = !at || (at->port == d->config->listen.port && addr_equal(&at->addr, &d->config->listen.addr));
     if (!there && d->replica.caught_up && !d->told_address) {
-        char here[ENDPOINT_TEXT_MAX], text[ENDPOINT_TEXT_MAX];
         log_write(LOG_ELSEWHERE, "node=%s listens=%s cluster=%s", d->config->node,
-                  endpoint_format(&d->config->listen, here), endpoint_format(at, text));
+                  ENDPOINT_TEXT(&d->config->listen), ENDPOINT_TEXT(at));
     }
     d->told_address = !there && d->replica.caught_up;
 }

@@ -98,8 +98,7 @@ static void on_adopt_timer(uv_timer_t *timer)
 int adopt_open(struct daemon *d)
 {
     struct survey survey = {.d = d};
-    uv_timer_init(&d->loop, &d->adopt_timer);
-    d->adopt_timer.data = d;
+    timer_open(d, &d->adopt_timer, d);
     d->earlier = d->fence && d->founded ? calloc(VIPS_MAX, sizeof *d->earlier) : NULL;
     if (d->earlier) {
         netlink_each(d->netlink, look, &survey);
@@ -153,6 +152,6 @@ void adopt_close(struct daemon *d)
 {
     forget(d);
     if (d->adopt_timer.data) {
-        uv_close((uv_handle_t *)&d->adopt_timer, NULL);
+        timer_close(&d->adopt_timer);
     }
 }

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/loop.h"
 #include "io/check/check.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
@@ -92,7 +93,7 @@ void backends_take(struct watched *watched, bool passed, const char *detail)
     }
     rise = damping->verdict == DAMPING_UNKNOWN ? 1 : rise;
     watched->failing = !passed;
-    int64_t now_ms = (int64_t)(daemon_now() / MS);
+    int64_t now_ms = (int64_t)daemon_now_ms();
     const bool news = damping_result(damping, passed, check->fall, rise, now_ms), waits = passed && damping->verdict == DAMPING_FAILS;
     if (!waits) {
         snprintf(watched->why, sizeof watched->why, "%.*s", (int)sizeof watched->why - 1, detail);
@@ -139,23 +140,22 @@ static struct check_spec spec_for(const struct watched *watched)
     const struct service_check *check = &service->check;
     struct endpoint at = {.addr = watched->at.addr, .port = check->port};
     struct check_spec spec = {.timeout_ms = check->timeout_ms};
-    char text[ENDPOINT_TEXT_MAX];
     if (!at.port) {
         at.port = watched->at.port ? watched->at.port : service->ports[0];
     }
     snprintf(spec.name, sizeof spec.name, "%s", service->name);
     if (check->kind == SERVICE_CHECK_HTTP) {
         spec.kind = CHECK_HTTP;
-        snprintf(spec.target, sizeof spec.target, "http://%s%s", endpoint_format(&at, text), check->target);
+        snprintf(spec.target, sizeof spec.target, "http://%s%s", ENDPOINT_TEXT(&at), check->target);
     } else if (check->kind == SERVICE_CHECK_EXEC) {
         spec.kind = CHECK_EXEC;
         snprintf(spec.target, sizeof spec.target, "%s", check->target);
     } else if (check->kind == SERVICE_CHECK_PORT && service->protocol == SERVICE_UDP) {
         spec.kind = CHECK_PING;
-        snprintf(spec.target, sizeof spec.target, "%s", addr_format(&at.addr, text));
+        snprintf(spec.target, sizeof spec.target, "%s", ADDR_TEXT(&at.addr));
     } else {
         spec.kind = CHECK_TCP;
-        snprintf(spec.target, sizeof spec.target, "%s", endpoint_format(&at, text));
+        snprintf(spec.target, sizeof spec.target, "%s", ENDPOINT_TEXT(&at));
     }
     return spec;
 }
@@ -189,9 +189,9 @@ static void on_due(uv_timer_t *timer)
     const struct service *service = service_of(watched);
     struct check_spec spec = spec_for(watched);
     struct endpoint at = {.addr = watched->at.addr, .port = watched->at.port ? watched->at.port : service->ports[0]};
-    char detail[CHECK_DETAIL_SIZE], text[ENDPOINT_TEXT_MAX];
+    char detail[CHECK_DETAIL_SIZE];
     struct check_job job = {.spec = &spec, .dir = d->config->checks_dir, .node = d->config->node,
-                            .backend = endpoint_format(&at, text),
+                            .backend = ENDPOINT_TEXT(&at),
                             .udp_port = service->check.port ? service->check.port : at.port, .launcher = d->launcher};
     job.own = spec.kind == CHECK_TCP || spec.kind == CHECK_HTTP ? direct_asks(d, service, &watched->at.addr) : NULL;
     watched->as_vip = job.own != NULL;
@@ -236,8 +236,7 @@ static struct watched *start(struct daemon *d, int service, const struct endpoin
     watched->d = d;
     watched->service = service;
     watched->at = *at;
-    uv_timer_init(&d->loop, &watched->timer);
-    watched->timer.data = watched;
+    timer_open(d, &watched->timer, watched);
     return watched;
 }
 
@@ -318,10 +317,10 @@ static void follow(struct daemon *d, int slot, const struct service *service)
 /* Whether this node may hold one of its VIPs. */
 static bool is_wanted(const struct daemon *d, const struct service *service)
 {
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     for (int i = 0; i < service->n_vips && self != SLOT_NONE && !d->table->nodes[self].witness; i++) {
         uint64_t nodes = d->table->vips[service->vips[i]].settings.nodes;
-        if (!nodes || (nodes >> self & 1) != 0) {
+        if (!nodes || has_bit(nodes, self)) {
             return true;
         }
     }
@@ -407,7 +406,7 @@ void backends_counted(struct daemon *d, int service, const struct endpoint *at, 
                       const struct api_traffic *traffic)
 {
     struct watched_service *of = &d->backends->services[service];
-    uint64_t now_ms = daemon_now() / MS;
+    uint64_t now_ms = daemon_now_ms();
     of->counted = of->changed <= index ? of->changed : index; /* what was counted before a drain says nothing of it */
     for (int i = 0; i < of->n; i++) {
         struct watched *watched = of->backends[i];
@@ -433,8 +432,7 @@ int backends_open(struct daemon *d)
         return -ENOMEM;
     }
     d->backends->seen = UINT64_MAX;
-    uv_timer_init(&d->loop, &d->backends->timer);
-    d->backends->timer.data = d;
+    timer_open(d, &d->backends->timer, d);
     uv_idle_init(&d->loop, &d->backends->telling);
     d->backends->telling.data = d;
     return 0;
@@ -448,7 +446,7 @@ void backends_close(struct daemon *d)
     for (int i = 0; i < SERVICES_MAX; i++) {
         follow(d, i, NULL);
     }
-    uv_close((uv_handle_t *)&d->backends->timer, NULL);
+    timer_close(&d->backends->timer);
     uv_close((uv_handle_t *)&d->backends->telling, NULL);
 }
 

@@ -61,7 +61,7 @@ void backends_tick(uv_timer_t *timer)
 {
     struct daemon *d = timer->data;
     struct backends *b = d->backends;
-    uint64_t leader = core_leader(d->core), now_ms = daemon_now() / MS;
+    uint64_t leader = core_leader(d->core), now_ms = daemon_now_ms();
     if (!leader || leader == d->self || !peers_is_connected(d->peers, leader)) {
         return;
     }
@@ -98,7 +98,7 @@ void backends_reported(struct daemon *d, uint64_t from, const struct control_req
     }
     b->heard[node] = b->heard[node] ? b->heard[node] : calloc(SERVICES_MAX, sizeof *b->heard[node]);
     if (b->heard[node]) {
-        b->heard[node][service] = (struct heard){.at_ms = daemon_now() / MS, .said = said};
+        b->heard[node][service] = (struct heard){.at_ms = daemon_now_ms(), .said = said};
     }
 }
 
@@ -115,7 +115,7 @@ static const struct api_service *said_of(const void *ud, int node, int service)
         return NULL;
     }
     const struct heard *heard = b->heard[node] ? &b->heard[node][service] : NULL;
-    return heard && heard->said.created == created && daemon_now() / MS < heard->at_ms + SILENT_MS ? &heard->said : NULL;
+    return heard && heard->said.created == created && daemon_now_ms() < heard->at_ms + SILENT_MS ? &heard->said : NULL;
 }
 
 /* NULL: this node does not look at it. */

@@ -216,7 +216,7 @@ static void on_time(uv_timer_t *timer)
 /* A daemon that was restarted keeps its VIPs: until BIRD has said something, its sessions are as the run before left them. */
 static void fill_as_before(const struct daemon *d, struct report *report)
 {
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     const struct node *node = self == SLOT_NONE ? NULL : &d->table->nodes[self];
 
     for (unsigned i = 0; node && i < report->n_links; i++) {
@@ -292,8 +292,7 @@ int bgp_open(struct daemon *d, void (*changed)(struct daemon *d))
     snprintf(bgp->file.path, sizeof bgp->file.path, "%.1023s/bgp/bird.conf", d->config->data);
     snprintf(socket, sizeof socket, "%.1023s/bgp/bird.ctl", d->config->data);
     int err = bird_open(&bgp->bird, &d->loop, socket, on_told, d);
-    (void)uv_timer_init(&d->loop, &bgp->timer); /* cannot fail */
-    bgp->timer.data = d;
+    timer_open(d, &bgp->timer, d);
     return err;
 }
 

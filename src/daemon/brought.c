@@ -20,8 +20,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "daemon/backoff.h"
-#include "daemon/renewal.h"
+#include "daemon/addresses.h"
 #include "io/net/gateway.h"
 #include "io/net/requester.h"
 #include "io/net/route.h"
@@ -29,6 +28,43 @@
 #include "table/bgp.h"
 #include "table/lookup.h"
 #include "table/vip_texts.h"
+
+/* ---------------------------------------------------------------- when what somebody removes is put back: at once, and later each time */
+
+struct backoff
+{
+    uint64_t at_ms;    /* not before */
+    uint32_t pause_ms; /* the last one */
+};
+
+#define FIRST_MS 10
+#define MOST_MS 10000
+#define TOLD_MS 1000     /* a pause from which on it is no chance */
+#define FORGOTTEN 10     /* pauses without a removal */
+
+/* Whether it may be set now; else *ret_wait_ms is at most the time until then. */
+static bool backoff_is_due(const struct backoff *backoff, uint64_t *ret_wait_ms)
+{
+    uint64_t now = daemon_now_ms(), left = backoff->at_ms > now ? backoff->at_ms - now : 0;
+    if (left > 0 && left < *ret_wait_ms) {
+        *ret_wait_ms = left;
+    }
+    return left == 0;
+}
+
+/* It was gone, and has been put back. `what` is for the log, which tells once of each that is removed all the time. */
+static void backoff_note(struct backoff *backoff, const char *what)
+{
+    uint64_t now = daemon_now_ms();
+    uint32_t before = now > backoff->at_ms + (uint64_t)FORGOTTEN * backoff->pause_ms ? 0 : backoff->pause_ms;
+    backoff->pause_ms = before == 0 ? FIRST_MS : 2 * before < MOST_MS ? 2 * before : MOST_MS;
+    backoff->at_ms = now + backoff->pause_ms;
+    if (before < TOLD_MS && backoff->pause_ms >= TOLD_MS) {
+        log_write(LOG_NETLINK, "what=\"something removes a route or rule of a VIP again and again; it is put back less and less often\" %s", what);
+    }
+}
+
+/* ---------------------------------------------------------------- the list */
 
 #define PATHS_MAX 768 /* routes and rules of VIPs on one node */
 #define TABLE_MAIN 254
@@ -225,7 +261,7 @@ static void announced(struct daemon *d, const struct vip *vip, const struct link
 /* Whether this node announces it with or without its address; one that is disabled, while the ends of its connections are told. */
 static bool is_announced(const struct daemon *d, const struct vip *vip)
 {
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     bool announces = self != SLOT_NONE && bgp_announcers(d->table, vip) >> self & 1;
     return vip->used && vip_is_everywhere(vip) && core_is_leased(d->core, daemon_now()) &&
            (announces || netlink_has(d->netlink, &vip->address.addr));
@@ -534,7 +570,6 @@ static bool is_followed(const struct host_rules *host, const struct addr *own)
 const char *brought_lack(const struct daemon *d, char ret[BROUGHT_TEXT_SIZE])
 {
     const struct host_rules *host = &d->brought->host;
-    char own[ADDR_TEXT_MAX];
     for (int i = 0; i < d->table->vips_end && host->n_left > 0; i++) {
         const struct vip *vip = &d->table->vips[i];
         const struct link *link = vip->used && !text_of(d, vip, VIP_SET_RULE)[0] && netlink_has(d->netlink, &vip->address.addr) ? core_link_for(d->core, i) : NULL;
@@ -542,7 +577,7 @@ const char *brought_lack(const struct daemon *d, char ret[BROUGHT_TEXT_SIZE])
             const struct vip_rule *rule = &host->left[k].rule;
             if (concerns(d, &host->left[k], vip, link) && !is_followed(host, &rule->from.addr)) {
                 snprintf(ret, BROUGHT_TEXT_SIZE, "rule %u of this host, for %s, is not followed by VIP %s: its answers to clients beyond the subnet may leave by another way",
-                         rule->priority, addr_format(&rule->from.addr, own), vip->name);
+                         rule->priority, ADDR_TEXT(&rule->from.addr), vip->name);
                 return ret;
             }
         }

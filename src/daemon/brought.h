@@ -24,7 +24,7 @@ void brought_let_go(struct daemon *d);
 void brought_choose_anew(struct daemon *d);
 /* As brought_tidy() with the host's interfaces, if there is a route to a subnet. */
 void brought_spare(struct daemon *d);
-/* Something removed routes or rules: those of VIPs are put back. In how many ms to come again for those that have to wait (backoff.h), or
+/* Something removed routes or rules: those of VIPs are put back. In how many ms to come again for those that have to wait, or
  * UINT64_MAX. */
 uint64_t brought_again(struct daemon *d);
 /* The host's rules for its own addresses, as they are now: VIPs beside those follow them. */

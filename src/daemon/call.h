@@ -2,20 +2,16 @@
 #define VIPD_DAEMON_CALL_H
 
 /* Shared by the files that answer clients' requests. A call is one request, of a local client or of a client of another node, from its arrival to
- * its answer. Each file calls only those above it in this list:
+ * its answer.
  *
- * calls.c            the list of calls
- * call_forward.c     sends a call to another node, and the answer back
- * call_view.c        collects the data from which answers are made
- * reports.c          what nodes say of themselves, to the leader
- * invite_answer.c    answers hosts that have an invitation
- * call.c             answers and ends a call
- * call_read.c        asks a majority whether this node still leads, so that no answer is older than its question
- * call_document.c    has documents parsed by another thread
- * call_events.c      clients that follow the events
- * call_lead.c        answers as the leader; call_key.c, call_announce.c, invite.c: requests that are for one node
  * requests.c         decides which node answers each call, and continues calls that wait
- * request_events.c   answers of other nodes, applied entries, a new leader; invite_guest.c: requests of hosts that have an invitation */
+ * request_events.c   answers of other nodes, applied entries, a new leader
+ * call.c             the list of calls; sends one to another node; answers and ends it
+ * call_lead.c        answers as the leader: proposes changes, and asks a majority whether this node still leads
+ * call_node.c        requests that are for one node; invite.c: invitations, and hosts that come with one
+ * call_view.c        collects the data from which answers are made; reports.c: what nodes say of themselves, to the leader
+ * call_document.c    has documents parsed by another thread
+ * call_events.c      clients that follow the events */
 
 #include "daemon/access.h"
 #include "api/api.h"
@@ -124,10 +120,8 @@ struct requests
     const struct value *(*report_of)(const void *ud, int node);
 };
 
-/* ---------------------------------------------------------------- calls.c */
+/* ---------------------------------------------------------------- call.c: the list */
 
-/* The loop's time, ms. */
-uint64_t call_now_ms(void);
 /* The call with that number, or NULL. */
 struct call *call_find(struct daemon *d, uint64_t token);
 /* A call with a copy of the request; NULL: too many, or no memory. `favoured`: it has the places that are kept for such. */
@@ -136,14 +130,12 @@ struct call *call_new(struct daemon *d, bool favoured, const void *bytes, size_t
 bool call_open(struct daemon *d, struct call *call, const char **ret_why);
 /* The same for a call that was judged, when its request is needed again. */
 void call_reopen(struct daemon *d, struct call *call);
-/* Frees the decoded request: while the call waits for another node, the bytes are enough. */
-void call_shut(struct call *call);
 /* Has the call tried again after that time. */
 void call_again(struct call *call, uint64_t after_ms);
 /* The same as soon as the documents of other requests have been parsed. */
 void call_let_others(struct call *call);
 
-/* ---------------------------------------------------------------- call_forward.c */
+/* ---------------------------------------------------------------- call.c: to another node */
 
 #define CALL_FORWARD_HEAD 12 /* u64 number of the call, u32 uid, big endian */
 #define CALL_FAVOURED (1ull << 63) /* in the number: an administrator's. It comes back with the answer */
@@ -153,8 +145,6 @@ void call_let_others(struct call *call);
 bool call_forward(struct daemon *d, struct call *call, uint64_t to);
 /* The same with another request than the call's own. */
 bool call_forward_bytes(struct daemon *d, struct call *call, uint64_t to, const void *bytes, size_t len);
-/* The answer to another node's call. */
-void call_send_back(struct daemon *d, struct call *call, const void *frame, size_t len);
 
 /* ---------------------------------------------------------------- call_view.c */
 
@@ -174,15 +164,10 @@ void reports_free(struct requests *requests);
 void reports_tell(struct daemon *d); /* the leader, if there is something new */
 void reports_take(struct daemon *d, const struct call *call); /* another node's */
 
-/* ---------------------------------------------------------------- invite_answer.c */
+/* ---------------------------------------------------------------- invite.c */
 
-void invite_answer(struct daemon *d, uint64_t guest, const struct control_reply *reply);
-/* The guest has become a node: tells it what its configuration file needs. */
-void invite_welcome(struct daemon *d, uint64_t guest);
 /* Makes the answer to a guest from the reply to its call. */
 void invite_answered(struct daemon *d, const struct call *call, const void *frame, size_t len);
-/* Whom a host with the invitation can ask: this node first, then voters. */
-void invite_name_members(const struct daemon *d, struct invitation *invitation);
 
 /* ---------------------------------------------------------------- call.c: each answers, and with it ends the call */
 
@@ -199,7 +184,7 @@ void call_outcome(struct daemon *d, struct call *call, const struct outcome *out
 /* There is no leader. A change that was proposed may still be committed, and is not called undone. */
 void call_no_quorum(struct daemon *d, struct call *call);
 
-/* ---------------------------------------------------------------- call_read.c */
+/* ---------------------------------------------------------------- call_lead.c */
 
 /* Whether this node has shown that it led when the call came; else that is under way, and the call looked after anew. */
 bool call_confirm(struct daemon *d, struct call *call);

@@ -9,7 +9,7 @@
 /* Whether this node first finds out how far it has to have applied the log, so that no event of before the question is missing. */
 static bool catch_up(struct daemon *d, struct call *call)
 {
-    if (call->confirmed || !call_is_patient(call, call_now_ms())) {
+    if (call->confirmed || !call_is_patient(call, daemon_now_ms())) {
         return false;
     }
     if (core_is_leader(d->core)) {

@@ -1,12 +1,110 @@
 /* The leader's part of a call: a change becomes a command, is proposed, and is answered when its entry has been applied. */
 
-#include "daemon/call.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "daemon/call.h"
 #include "wire/command.h"
+
+/* ----------------------------------------------------------------
+ * Answers that change nothing: lists, refusals, what is so already. They rest on this node's table, which is an old one when
+ * somebody else leads by now, as after this node stood still.
+ *
+ * Happy path: on the leader a call is put off until a majority of the voters has confirmed that it leads, asked after the call came
+ * (io/raft/consensus_read.c); all calls that wait in one turn of the loop share one question. A node that answers of itself, for those
+ * who follow its events, asks the leader how far it has to have applied the log. Failure modes: no majority answers, or the
+ * leadership goes: the call looks for the new leader, and in the end says that it is this node's own view (`local`). */
+
+bool call_confirm(struct daemon *d, struct call *call)
+{
+    if (call->confirmed) {
+        return true;
+    }
+    (void)d;
+    call->state = CALL_CONFIRMING;
+    call->round = 0; /* begun with all others of this turn */
+    return false;
+}
+
+void call_no_change(struct daemon *d, struct call *call, const struct control_reply *reply)
+{
+    if (call_confirm(d, call)) {
+        call_finish(d, call, reply);
+    }
+}
+
+static bool wants_round(const struct requests *r)
+{
+    for (const struct call *call = r->calls; call; call = call->next) {
+        if (call->state == CALL_CONFIRMING && !call->round) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool call_begin_rounds(struct daemon *d)
+{
+    uint64_t round = 0, index = 0;
+    if (!d->consensus || !wants_round(d->requests)) {
+        return false;
+    }
+    int rv = consensus_read(d->consensus, daemon_now_ms(), &round, &index);
+    for (struct call *call = d->requests->calls; call; call = call->next) {
+        if (call->state != CALL_CONFIRMING || call->round) {
+            continue;
+        }
+        if (rv) {
+            call_again(call, CALL_RETRY_MS); /* it leads no more, or not yet */
+        } else {
+            call->round = round;
+            call->index = index;
+        }
+    }
+    return !rv && d->requests->confirmed >= round; /* it is the only voter */
+}
+
+void call_look_at_round(struct daemon *d, struct call *call)
+{
+    if (call->round && call->round <= d->requests->confirmed && d->table->applied >= call->index) {
+        call->confirmed = true;
+        call->index = 0;
+        call_again(call, 0);
+    }
+}
+
+/* ---------------------------------------------------------------- how far the leader is */
+
+bool call_ask_index(struct daemon *d, struct call *call)
+{
+    struct control_request question = {.op = "leader", .timeout_ms = CALL_READ_PATIENCE_MS};
+    void *frame;
+    size_t len;
+    if (control_request_encode(&question, &frame, &len)) {
+        return false;
+    }
+    bool sent = call_forward_bytes(d, call, core_leader(d->core), (uint8_t *)frame + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE);
+    free(frame);
+    return sent;
+}
+
+void call_take_index(struct call *call, const void *frame, size_t len)
+{
+    struct value_arena arena;
+    struct control_reply reply;
+    value_arena_init(&arena, 1 << 16);
+    if (len > CONTROL_FRAME_SIZE &&
+        !control_reply_decode(&arena, (const uint8_t *)frame + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE, &reply) &&
+        reply.code == CONTROL_DONE && !reply.local) {
+        call->confirmed = true;
+        call->needed = reply.index;
+    }
+    value_arena_close(&arena);
+    call_again(call, call->confirmed ? 0 : CALL_RETRY_MS);
+}
+
+/* ---------------------------------------------------------------- changes */
 
 /* What api_command() says, with new notes for the answer. */
 static int command_of(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct command *ret,
@@ -125,7 +223,7 @@ static void change(struct daemon *d, struct call *call)
         return;
     }
     value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    uint64_t now = call_now_ms(), patient = call->begun_ms + CALL_CHANGE_PATIENCE_MS;
+    uint64_t now = daemon_now_ms(), patient = call->begun_ms + CALL_CHANGE_PATIENCE_MS;
     if (command_of(d, call, &view, &arena, &command, &reply)) {
         call->stalled = reply.retry && !tried && now < patient;
         if (call->stalled) {
@@ -163,7 +261,7 @@ static void transfer(struct daemon *d, struct call *call)
         struct outcome nothing = {.code = OUTCOME_DONE};
         call_outcome(d, call, &nothing);
     } else {
-        int rv = consensus_transfer(d->consensus, to, call_now_ms());
+        int rv = consensus_transfer(d->consensus, to, daemon_now_ms());
         if (rv < 0) {
             daemon_fatal(d, "transfer");
         } else if (rv) {
@@ -184,7 +282,7 @@ static bool survey(struct daemon *d, const struct call *call)
 {
     struct api_view view = requests_view(d, false);
     time_ns until = view.now + SURVEY_BUDGET_MS * MS;
-    if (!api_has_survey(call->request.op) || call_now_ms() >= call->begun_ms + SURVEY_PATIENCE_MS) {
+    if (!api_has_survey(call->request.op) || daemon_now_ms() >= call->begun_ms + SURVEY_PATIENCE_MS) {
         return false;
     }
     while (!api_survey_step(&view, &d->requests->survey)) {
@@ -202,7 +300,7 @@ void call_lead(struct daemon *d, struct call *call)
         call->state = CALL_WAITING;
         if (!call->wait_until_ms) { /* sooner than the node that passed it on gives up: the reason is here */
             uint32_t wait_ms = api_wait_ms(&call->request);
-            call->wait_until_ms = call_now_ms() + (call->local ? wait_ms : wait_ms - wait_ms / 4);
+            call->wait_until_ms = daemon_now_ms() + (call->local ? wait_ms : wait_ms - wait_ms / 4);
         }
         call->retry_at_ms = 0;
         break;

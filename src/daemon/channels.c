@@ -1,7 +1,7 @@
 /* The connections with other members: what comes over them goes to the part that it is for.
  *
  * Happy path: a node that may speak (admission.c) has a connection; Raft's messages, forwarded requests and reports come over it, heartbeats
- * and answers beside it, as datagrams (receive.c). */
+ * and answers beside it, as datagrams (datagrams.c). */
 
 #include <errno.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static void on_connected(void *ud, uint64_t id, const struct hello *hello)
 {
     struct daemon *d = ud;
     log_write(LOG_PEER_UP, "node=%s version=%s", hello->name, hello->version);
-    if (d->consensus && consensus_connected(d->consensus, id, daemon_now() / MS) < 0) {
+    if (d->consensus && consensus_connected(d->consensus, id, daemon_now_ms()) < 0) {
         daemon_fatal(d, "raft");
         return;
     }
@@ -58,7 +58,7 @@ static void on_message(void *ud, uint64_t id, enum channel channel, const void *
     switch (channel) {
     case CHANNEL_RAFT:
         founding_heard(d, id);
-        if (d->consensus && consensus_receive(d->consensus, id, data, len, daemon_now() / MS) < 0) {
+        if (d->consensus && consensus_receive(d->consensus, id, data, len, daemon_now_ms()) < 0) {
             d->counters.malformed++;
         }
         raft_arm(d);

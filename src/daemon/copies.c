@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "daemon/services_private.h"
+#include "base/loop.h"
 
 #define TURN_MS 20 /* while there is something to send */
 #define COPY_MS 4  /* ... and that is all of it */
@@ -20,11 +21,6 @@
 #define AGAIN_MS 1000  /* between two copies, at least */
 #define ALL_PER_TURN 48 /* datagrams of a complete copy at a time ... */
 #define WAITING_MAX 256 /* ... while fewer than this wait at the slowest node, for heartbeats wait behind them */
-
-static uint64_t now_ms(void)
-{
-    return daemon_now() / MS;
-}
 
 static bool holds_any(const struct services *s)
 {
@@ -120,14 +116,14 @@ static void ask(struct daemon *d, int node)
 {
     struct flows_copied *copy = &d->services->copies[node];
     const struct flows_mark mark = {.copy = copy->copy, .sent = copy->sent};
-    copy->asked_ms = now_ms();
+    copy->asked_ms = daemon_now_ms();
     members_mark_flows(d, node, &mark);
 }
 
 static void begin(struct flows_copied *copy)
 {
     const struct flows_copied from = *copy;
-    *copy = (struct flows_copied){.copy = (uint32_t)daemon_random() | 1, .began_ms = now_ms(), .heard = from.heard, .got = from.got, .since_s = from.since_s};
+    *copy = (struct flows_copied){.copy = (uint32_t)daemon_random() | 1, .began_ms = daemon_now_ms(), .heard = from.heard, .got = from.got, .since_s = from.since_s};
 }
 
 static bool is_there(const struct daemon *d, int node)
@@ -167,7 +163,7 @@ static bool follow(struct daemon *d, int node)
         begin(copy);
     }
     bool waits = !copy->ready || (copy->told && !copy->known) || (d->services->all_to >> node & 1);
-    if (waits || (copy->known && now_ms() >= copy->asked_ms + ASK_MS)) {
+    if (waits || (copy->known && daemon_now_ms() >= copy->asked_ms + ASK_MS)) {
         ask(d, node);
     }
     return waits;
@@ -201,7 +197,7 @@ static void let_go(struct daemon *d)
     struct services *s = d->services;
     for (int i = 0; i < s->n_leaving;) {
         const struct leaving leaving = s->leaving[i];
-        if (has_all(s, &leaving) || now_ms() >= leaving.by_ms) {
+        if (has_all(s, &leaving) || daemon_now_ms() >= leaving.by_ms) {
             s->leaving[i] = s->leaving[--s->n_leaving];
             release(d, &leaving);
         } else {
@@ -218,12 +214,12 @@ bool copies_hold(struct daemon *d, const struct action *action)
         return false;
     }
     struct leaving leaving = {.vip = action->hook.vip, .to = vip->owner, .moved = action->hook.moved, .within_ms = action->hook.within_ms};
-    bool heir = s && (vip->owner == SLOT_NONE ? !vip->settings.enabled : (s->heirs >> vip->owner & 1) != 0);
+    bool heir = s && (vip->owner == SLOT_NONE ? !vip->settings.enabled : has_bit(s->heirs, vip->owner));
     if (!heir || !s->balance || s->n_leaving == SERVICES_MAX * SERVICE_VIPS_MAX) {
         release(d, &leaving);
         return true;
     }
-    leaving.since_ms = now_ms();
+    leaving.since_ms = daemon_now_ms();
     leaving.by_ms = leaving.since_ms + (table_hook(d->table, vip, HOOK_BEFORE_RELEASE) ? leaving.within_ms / 2 : leaving.within_ms);
     if (vip->owner != SLOT_NONE) {
         (void)flows_tell(d, FLOWS_LEAVE_US);
@@ -249,7 +245,7 @@ static void answer(struct daemon *d, int node, const struct flows_mark *mark)
     if (copy->heard != mark->copy) {
         copy->heard = mark->copy;
         copy->got = 0;
-        copy->since_s = (uint32_t)(now_ms() / 1000);
+        copy->since_s = (uint32_t)(daemon_now_ms() / 1000);
     }
     const struct flows_mark back = {.answer = true, .copy = mark->copy, .sent = mark->sent,
                                     .got = s->refused ? mark->sent : copy->got}; /* services do not work here: that is all it will have */
@@ -279,7 +275,7 @@ void copies_heard(struct daemon *d, int node, const struct flows_mark *mark)
     copy->answered = newer ? mark->sent : copy->answered;
     if (mark->got < mark->sent) {
         bool under_way = s->all_to >> node & 1; /* another number for its rest would make that look complete */
-        if (!under_way && (s->n_leaving > 0 || now_ms() >= copy->began_ms + AGAIN_MS)) {
+        if (!under_way && (s->n_leaving > 0 || daemon_now_ms() >= copy->began_ms + AGAIN_MS)) {
             begin(copy);
         }
     } else if (copy->told) {

@@ -18,7 +18,7 @@ NODISCARD int credential_file_introduce(const char *dir, const struct member_cre
 NODISCARD int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len, struct member_credential ret_voters[VOTERS_MAX]);
 void credential_file_remove(const char *dir);
 
-/* credential_show.c: the public half, in hexadecimal digits. */
+/* The public half, in hexadecimal digits. */
 void credential_text(const struct credential *credential, char ret[CREDENTIAL_TEXT_SIZE]);
 /* vipd --credential; its exit status. */
 NODISCARD int credential_show(const struct config *config);

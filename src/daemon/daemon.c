@@ -120,7 +120,7 @@ static void on_restart(uv_signal_t *handle, int number)
     d->handing = true;
     log_write(LOG_HANDING, "node=%s", d->config->node);
     notify_stopping();
-    if (d->consensus && core_is_leader(d->core) && consensus_transfer(d->consensus, 0, daemon_now() / MS) < 0) {
+    if (d->consensus && core_is_leader(d->core) && consensus_transfer(d->consensus, 0, daemon_now_ms()) < 0) {
         daemon_fatal(d, "transfer");
         return;
     }
@@ -173,8 +173,7 @@ static void listen_to(struct daemon *d, uv_signal_t *handle, int number, uv_sign
 static void open_loop(struct daemon *d)
 {
     uv_loop_init(&d->loop);
-    uv_timer_init(&d->loop, &d->close_timer);
-    d->close_timer.data = d;
+    timer_open(d, &d->close_timer, d);
     listen_to(d, &d->term, SIGTERM, on_signal);
     listen_to(d, &d->intr, SIGINT, on_signal);
     listen_to(d, &d->again, SIGUSR2, on_restart);
@@ -341,7 +340,7 @@ int daemon_run(struct config *config)
     d->founders = config_founding_digest(config);
     d->replica.target = UINT64_MAX;
     d->started_ms = daemon_wall_ms();
-    d->joined_ms = (int64_t)(daemon_now() / MS);
+    d->joined_ms = (int64_t)daemon_now_ms();
     log_write(LOG_START, "node=%s cluster=%s version=%s", config->node, config->cluster, VIPD_VERSION);
     open_loop(d);
     int rv = open_parts(d);

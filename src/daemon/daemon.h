@@ -61,7 +61,7 @@ struct kept_member
     struct endpoint at;
 };
 
-/* A subnet that an interface has just lost, and may soon have again (subnets.c). */
+/* A subnet that an interface has just lost, and may soon have again (links.c). */
 struct lost_subnet
 {
     char dev[DEV_SIZE];
@@ -77,7 +77,7 @@ struct event_queue
     unsigned head, n;
 };
 
-/* verdict.c: why other nodes refuse this one. Each reason would end it for good. */
+/* admission.c: why other nodes refuse this one. Each reason would end it for good. */
 enum verdict
 {
     VERDICT_REMOVED = 0,
@@ -87,7 +87,7 @@ enum verdict
 };
 #define VERDICTS_N 4
 
-/* Functions of higher files that lower ones call through events.c. */
+/* Who sees to events and to the end of the node: daemon.c, or a test. */
 struct daemon_ops
 {
     void (*pump)(struct daemon *d); /* there are events */
@@ -125,12 +125,12 @@ struct daemon
 
     /* fsm.c */
     void *scratch; /* COMMAND_SCRATCH_BYTES */
-    uv_timer_t room_timer; /* fsm_room.c: scratch is made ready from `room` to `room_end` */
+    uv_timer_t room_timer; /* scratch is made ready from `room` to `room_end` */
     size_t room, room_end;
     struct replica replica;
     bool halted; /* an entry was met that this version does not read: no later one may be applied */
 
-    /* format.c */
+    /* storage.c */
     uint32_t format; /* of the data directory: the table's, as last kept; 0 = unknown */
 
     /* founding.c */
@@ -139,7 +139,7 @@ struct daemon
     bool found_soon; /* they are a majority, but not every other founder was asked yet */
 
     /* kernel.c */
-    struct worker *finder; /* thread that asks for the hardware addresses of members that send nothing (neighbours.c): of these */
+    struct worker *finder; /* thread that asks for the hardware addresses of members that send nothing: of these */
     struct addr silent[NODES_MAX];
     unsigned n_silent;
     uint64_t asked_ms;
@@ -178,7 +178,7 @@ struct daemon
         uint8_t family;
         int64_t at_ms; /* Unix; 0 = never */
     } intruder; /* the last address of another node's VIP that something else has put here */
-    struct lost_subnet lost[LOST_SUBNETS_MAX]; /* subnets.c: reported to the leader a little longer */
+    struct lost_subnet lost[LOST_SUBNETS_MAX]; /* links.c: reported to the leader a little longer */
     int n_lost;
     char fence_trouble[192]; /* "" = in force on every link */
     uint32_t renew_at; /* addresses are renewed in portions: the VIP slot with which the next one begins */
@@ -239,8 +239,27 @@ struct daemon
     struct throttle unsound; /* of messages about entries of a leader that cannot be applied, likewise */
 };
 
+/* This node's slot in the table, or SLOT_NONE. */
+static inline int own_slot(const struct daemon *d)
+{
+    return table_node_by_id(d->table, d->self);
+}
+
+/* Its callback finds `data` in timer->data. */
+static inline void timer_open(struct daemon *d, uv_timer_t *timer, void *data)
+{
+    (void)uv_timer_init(&d->loop, timer); /* cannot fail */
+    timer->data = data;
+}
+
+static inline void timer_close(uv_timer_t *timer)
+{
+    uv_close((uv_handle_t *)timer, NULL);
+}
+
 /* now.c */
 time_ns daemon_now(void);      /* CLOCK_BOOTTIME */
+uint64_t daemon_now_ms(void);
 time_ns daemon_worked(void);   /* processor time of this thread */
 int64_t daemon_wall_ms(void);  /* Unix */
 uint64_t daemon_random(void);  /* not 0 */
@@ -252,7 +271,29 @@ int daemon_run(struct config *config);
 #define DAEMON_UNFIT 5 /* this host lacks what vipd needs, however often it is started */
 #define DAEMON_UNWANTED 4 /* the cluster cannot have this node as it is, however often it is started (vipd.service.in) */
 
-/* format.c */
+/* pump.c */
+void daemon_event(struct daemon *d, struct event *event);   /* now, or queued behind what is being executed */
+void daemon_result(struct daemon *d, struct event *event);  /* of an action: before everything else */
+void daemon_stop(struct daemon *d, int status); /* the node ends, its VIPs first; `status` is the exit status */
+void daemon_fatal(struct daemon *d, const char *what);
+void pump_open(struct daemon *d);
+void pump_close(struct daemon *d);
+void pump_run(struct daemon *d); /* takes the events that there are */
+/* The index of the entry that it becomes; 0: it was not taken. */
+uint64_t raft_propose(struct daemon *d, const struct command *command);
+void raft_arm(struct daemon *d); /* whenever Raft may want to be called at another time */
+
+/* fsm.c */
+extern const struct consensus_ops FSM_OPS;
+int fsm_start(struct daemon *d, const struct consensus_state *state);
+void fsm_configure(struct daemon *d, uint64_t id, enum configure_role role); /* ACT_CONFIGURE */
+void fsm_progress(struct daemon *d); /* has V2's target been reached? */
+/* A command of so many bytes will be decoded soon: its memory is taken in portions until then. */
+void fsm_expect(struct daemon *d, size_t len);
+/* Into memory that the next command that is decoded takes, too. */
+NODISCARD int fsm_decode(struct daemon *d, const void *bytes, size_t len, struct command *ret);
+
+/* storage.c */
 void format_stop(struct daemon *d, uint32_t format);  /* the node ends: this format is needed */
 bool format_on_disk(struct daemon *d);                /* whether the data directory is in one that is read; else it ends */
 void format_table_changed(struct daemon *d);
@@ -260,45 +301,16 @@ void format_table_changed(struct daemon *d);
 bool format_fits(struct daemon *d, const struct hello *hello, char reason[HELLO_REASON_SIZE]);
 /* The peer's cluster is this node's, and is beyond what it reads: it ends. */
 bool format_outgrown(struct daemon *d, const struct hello *hello);
-
-/* events.c */
-void daemon_event(struct daemon *d, struct event *event);   /* now, or queued behind what is being executed */
-void daemon_result(struct daemon *d, struct event *event);  /* of an action: before everything else */
-void daemon_stop(struct daemon *d, int status); /* the node ends, its VIPs first; `status` is the exit status */
-void daemon_fatal(struct daemon *d, const char *what);
-
-/* pump.c */
-void pump_open(struct daemon *d);
-void pump_close(struct daemon *d);
-void pump_run(struct daemon *d); /* takes the events that there are */
-
-/* raft.c: the index of the entry that it becomes; 0: it was not taken. */
-uint64_t raft_propose(struct daemon *d, const struct command *command);
-void raft_arm(struct daemon *d); /* whenever Raft may want to be called at another time */
-void raft_ride(struct daemon *d); /* in the turn of a heartbeat */
-
-/* fsm.c */
-extern const struct consensus_ops FSM_OPS;
-int fsm_start(struct daemon *d, const struct consensus_state *state);
-void fsm_configure(struct daemon *d, uint64_t id, enum configure_role role); /* ACT_CONFIGURE */
-void fsm_progress(struct daemon *d); /* has V2's target been reached? */
-
-/* fsm_room.c */
-/* A command of so many bytes will be decoded soon: its memory is taken in portions until then. */
-void fsm_expect(struct daemon *d, size_t len);
-/* Into memory that the next command that is decoded takes, too. */
-NODISCARD int fsm_decode(struct daemon *d, const void *bytes, size_t len, struct command *ret);
-void fsm_take_room(const struct daemon *d, struct table *table, size_t len); /* for the VIPs of an entry or snapshot of so many bytes */
-void fsm_take_room_for_earlier(const struct daemon *d, const struct consensus_state *state);
-
-/* storage.c */
 int storage_open(struct daemon *d, const struct consensus_state **ret, char error[STORE_TEXT_SIZE]);
 void storage_write(struct daemon *d, struct consensus_job *job);
 void storage_look(struct daemon *d); /* at the disk, and leaves a trace there while there is a majority */
 void storage_close(struct daemon *d);
 uint64_t storage_pinned(const struct daemon *d, uint64_t id); /* identity on record in the data directory, 0 = none */
 
-/* member_record.c */
+/* channels.c */
+int channels_open(struct daemon *d);
+
+/* members.c */
 const char *members_name(const struct daemon *d, uint64_t id);
 /* Whether it is no fault: the node comes again in a moment. */
 bool members_refusal_passes(const char *reason);
@@ -306,15 +318,10 @@ bool members_refusal_passes(const char *reason);
 const char *members_refusal(const struct daemon *d, uint64_t id);
 uint64_t members_identity(const struct daemon *d, uint64_t id); /* on record for a node, 0 = none */
 void members_hello(const struct daemon *d, struct hello *ret);
-
-/* channels.c */
-int channels_open(struct daemon *d);
-
-/* members.c */
 void members_begin(struct daemon *d); /* calls those that are known at the start */
 struct peers_config members_config(const struct daemon *d, uint64_t self);
 bool members_cut_off(const struct daemon *d); /* its own link is down, and nobody was heard since */
-void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests); /* neighbours.c: a heartbeat */
+void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests); /* a heartbeat */
 void members_table_changed(struct daemon *d);
 /* The nodes (a set of slots) whose connections with this one carry something all the time: the leader's, and those between voters. The others
  * are for when somebody asks: keys, announcements, flows of services, and the next leader. */
@@ -342,7 +349,7 @@ void adopt_taken(struct daemon *d);
 #define JOIN_NOT_YET "it is not in this node's table yet" /* which has it in a moment, and then dials it */
 int join_begin(struct daemon *d);
 
-/* invite_guest.c: peers_ops.guest */
+/* invite.c: peers_ops.guest */
 void invite_guest(struct daemon *d, uint64_t guest, const struct addr *from, uint64_t until_s, const void *data, size_t len);
 
 /* founding.c */
@@ -352,13 +359,13 @@ void founding_heard(struct daemon *d, uint64_t id); /* a message of Raft: that f
 void founding_poll(struct daemon *d); /* in each turn of the loop */
 void founding_propose(struct daemon *d); /* a leader without a founded table */
 
-/* verdict.c: the peer refuses this node for that reason. Whether the node must end: a majority of the other voters have given the same reason,
- * or it has no table yet. */
-bool verdict_stands(struct daemon *d, enum verdict verdict, const struct hello *hello);
-
-/* unfounded.c. What a node without a table waits for, one sentence for a person; returns ret. */
+/* What a node without a table waits for, one sentence for a person; returns ret. */
 const char *founding_waits(const struct daemon *d, char *ret, size_t size);
 int founding_voters(const struct config *config); /* how many founders vote */
+
+/* admission.c: the peer refuses this node for that reason. Whether the node must end: a majority of the other voters have given the same reason,
+ * or it has no table yet. */
+bool verdict_stands(struct daemon *d, enum verdict verdict, const struct hello *hello);
 
 /* credentials.c: which member speaks. -errno of the data directory, -EIO of the library. */
 NODISCARD int credentials_open(struct daemon *d);
@@ -406,7 +413,7 @@ void kernel_links_changed(struct daemon *d);
 void kernel_lease(struct daemon *d, time_ns end); /* ACT_LEASE */
 bool kernel_has_own_address(const struct daemon *d); /* the one at which the node listens */
 
-/* tracked.c: the interfaces that VIPs need besides their own. Fills in their state; whether they are others than before after the command, or,
+/* links.c: the interfaces that VIPs need besides their own. Fills in their state; whether they are others than before after the command, or,
  * with NULL, in another table. */
 void tracked_fill(const struct daemon *d, struct report *report);
 bool tracked_differ(const struct daemon *d, const struct command *command);
@@ -415,8 +422,6 @@ bool tracked_differ(const struct daemon *d, const struct command *command);
 void kernel_interfaces_changed(struct daemon *d); /* VIPs may belong on other interfaces now: moves them with a round of renewals */
 /* ACT_ADDR_ADD and ACT_ADDR_DEL: carries out the first ones of the list together; returns how many. */
 unsigned kernel_addresses(struct daemon *d, const struct action *list, unsigned n);
-
-/* announcements.c */
 int announcements_open(struct daemon *d);
 void kernel_announce(struct daemon *d, uint16_t vip);
 void kernel_link_heard(struct daemon *d, const char *dev, bool answered, bool alone); /* somebody in its subnets answers this node there, or nobody */

@@ -1,9 +1,11 @@
 /* Flows of services as they begin and end, which the nodes that may hold their VIPs are told; and their number. */
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "base/log.h"
 #include "daemon/backends.h"
 #include "daemon/services_private.h"
 #include "table/service_pool.h"
@@ -156,7 +158,7 @@ static void on_counted(void *ud)
         take_stats(&d->metrics, s);
         end_flows(d, s->silent.flows, s->silent.n);
     }
-    uint64_t now_ms = daemon_now() / MS;
+    uint64_t now_ms = daemon_now_ms();
     bool ends = balance_ends(s->balance);
     uint64_t rest_ms = s->count_took_ms * (ends ? ENDS_SHARE : COUNT_SHARE);
     s->count_after_ms = now_ms + (ends && rest_ms < s->ends_rest_ms ? s->ends_rest_ms : rest_ms);
@@ -181,7 +183,7 @@ void flows_end(struct daemon *d)
 void flows_count(struct daemon *d)
 {
     struct services *s = d->services;
-    uint64_t now_ms = daemon_now() / MS;
+    uint64_t now_ms = daemon_now_ms();
     if (!worker_is_free(s->counter) || now_ms < s->count_after_ms) {
         return;
     }
@@ -201,4 +203,39 @@ void flows_count(struct daemon *d)
         s->count_began_ms = now_ms;
         worker_run(s->counter, count, on_counted, d);
     }
+}
+
+/* ----------------------------------------------------------------
+ * Clients behind this host, like containers, go on with their connections when a VIP of services comes here (io/balance/transit.c). */
+
+static void adopt(void *ud)
+{
+    struct services *s = ud;
+    int r = balance_adopt(s->balance);
+    snprintf(s->adopted, sizeof s->adopted, "%s", r ? balance_error() : "");
+}
+
+static void on_adopted(void *ud)
+{
+    const struct services *s = ud;
+    if (s->adopted[0]) {
+        log_write(LOG_SERVICES, "why=\"%s\"", s->adopted);
+    }
+}
+
+void transit_look(struct daemon *d)
+{
+    struct services *s = d->services;
+    if (!balance_has_arrivals(s->balance) || (!s->adopter && worker_start(&s->adopter, &d->loop))) {
+        return; /* without a thread: the next turn */
+    }
+    if (worker_is_free(s->adopter)) {
+        worker_run(s->adopter, adopt, on_adopted, s);
+    }
+}
+
+void transit_stop(struct services *s)
+{
+    worker_stop(s->adopter);
+    s->adopter = NULL;
 }

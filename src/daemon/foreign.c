@@ -111,7 +111,7 @@ static void look_at(void *ud, const struct addr *addr, const char *dev, bool mar
 static struct addr asks_from(const struct daemon *d, const struct addr *vip, const char *dev)
 {
     struct own_search search = {.dev = dev};
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     if (vip->family == 6 && netlink_has(d->netlink, vip) && (self == SLOT_NONE || !node_address_beside(&d->table->nodes[self], vip, &search.found))) {
         netlink_each(d->netlink, look_at, &search);
     }
@@ -179,7 +179,7 @@ static void judge(struct daemon *d, int vip, const uint8_t mac[MAC_SIZE])
     const struct addr nobody = {0};
     memset(&d->others->judged, 0, sizeof d->others->judged);
     memcpy(d->others->judged.mac, mac, MAC_SIZE);
-    d->others->judged.at_ms = daemon_now() / MS;
+    d->others->judged.at_ms = daemon_now_ms();
     for (int i = 0; link && i < NOBODYS; i++) {
         struct addr *addr = &d->others->judged.nobodys[i];
         *addr = nobodys(d, &d->table->vips[vip], link);
@@ -206,7 +206,7 @@ static bool has_all(const struct daemon *d, const uint8_t mac[MAC_SIZE])
 /* A host has answered the probe of a VIP: whether that waits until it is known what that means. The next answer tells it, or the probe's end. */
 static bool waits(struct daemon *d, int vip, const uint8_t mac[MAC_SIZE])
 {
-    uint64_t age_ms = daemon_now() / MS - d->others->judged.at_ms;
+    uint64_t age_ms = daemon_now_ms() - d->others->judged.at_ms;
     bool same = memcmp(d->others->judged.mac, mac, MAC_SIZE) == 0;
     if (age_ms >= JUDGED_MS) {
         judge(d, vip, mac);

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "daemon/credential_file.h"
 #include "daemon/daemon.h"
 #include "wire/command.h"
 
@@ -57,7 +58,7 @@ static void write_founding(struct daemon *d)
     }
     log_write(LOG_FOUNDED, "cluster=%s node=%s", d->config->cluster, d->config->node);
     for (uint64_t id = 1; id <= (uint64_t)d->config->n_peers; id++) {
-        if (peers_is_connected(d->peers, id) && consensus_connected(d->consensus, id, daemon_now() / MS) < 0) {
+        if (peers_is_connected(d->peers, id) && consensus_connected(d->consensus, id, daemon_now_ms()) < 0) {
             daemon_fatal(d, "raft");
         }
     }
@@ -154,7 +155,59 @@ void founding_propose(struct daemon *d)
     command.found.nodes = nodes;
     d->found_proposed = true;
     if (command_encode(&command, d->command_bytes, COMMAND_BYTES_MAX, &len) ||
-        consensus_submit(d->consensus, d->command_bytes, len, daemon_now() / MS, &index)) {
+        consensus_submit(d->consensus, d->command_bytes, len, daemon_now_ms(), &index)) {
         d->found_proposed = false; /* tried again by the next turn of the pump */
     }
+}
+
+/* ----------------------------------------------------------------
+ * What a node without a table waits for. */
+
+int founding_voters(const struct config *config)
+{
+    return config->n_peers < VOTERS_MAX ? config->n_peers : VOTERS_MAX;
+}
+
+static void say_whom(const struct daemon *d, char *ret, size_t size)
+{
+    if (d->config->n_join > 0 && !d->founded) {
+        char at[ENDPOINT_TEXT_MAX], credential[CREDENTIAL_TEXT_SIZE];
+        credential_text(d->credential, credential);
+        snprintf(ret, size, "this node has not joined yet: it asks the members that its file names; on one of them, vipctl node add %s %s --credential %s makes it one",
+                 d->config->node, endpoint_format(&d->config->listen, at), credential);
+        return;
+    }
+    if (d->config->n_join > 0) {
+        char at[ENDPOINT_TEXT_MAX];
+        snprintf(ret, size, "this node has joined, and waits for the members to call it at %s: vipctl node list, on one of them, "
+                 "tells whether they have that address", endpoint_format(&d->config->listen, at));
+        return;
+    }
+    if (d->founded) {
+        snprintf(ret, size, "this node reaches no majority of the voters yet, and knows nothing of the VIPs until it does: others may hold them");
+        return;
+    }
+    size_t n = (size_t)snprintf(ret, size, "the cluster is not founded yet: %d of its %d voters must have met, and this node waits for",
+                                founding_voters(d->config) / 2 + 1, founding_voters(d->config));
+    const char *comma = "";
+    for (int i = 0; i < founding_voters(d->config) && n < size; i++) {
+        if ((uint64_t)i + 1 != d->self && !(d->fresh >> i & 1)) {
+            n += (size_t)snprintf(ret + n, size - n, "%s %s", comma, d->config->peers[i].name);
+            comma = ",";
+        }
+    }
+}
+
+const char *founding_waits(const struct daemon *d, char *ret, size_t size)
+{
+    say_whom(d, ret, size);
+    size_t n = strlen(ret);
+    for (size_t i = 0; i < d->n_recalled; i++) {
+        const char *why = members_refusal(d, d->recalled[i]);
+        if (why) { /* one is enough: most often it is the same with all */
+            snprintf(ret + n, size - n, "; %s is not connected: %s", members_name(d, d->recalled[i]), why);
+            break;
+        }
+    }
+    return ret;
 }

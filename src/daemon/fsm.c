@@ -14,6 +14,99 @@
 #include "table/history.h"
 #include "wire/command.h"
 
+/* ----------------------------------------------------------------
+ * Memory for what the log brings, taken at once instead of page by page. */
+
+#define MANY (64u << 10)   /* bytes of a command or snapshot that may bring many VIPs */
+#define VIP_BYTES_LEAST 64 /* about, of each */
+#define PORTION (2u << 20) /* bytes that are taken in one turn of the loop */
+#define KEEP_MS 5000       /* for an entry that is expected */
+
+/* While the log of before this run is applied, nothing is held that a delay could cost, and each page less makes the start shorter. */
+static void take_pages(const struct daemon *d, void *memory, size_t size)
+{
+    d->replica.caught_up ? pages_take(memory, size) : pages_take_large(memory, size);
+}
+
+/* VIPs that come into memory that nobody has touched yet: what they need is taken at once. */
+static void fsm_take_room(const struct daemon *d, struct table *table, size_t len)
+{
+    size_t n = len / VIP_BYTES_LEAST, room = VIPS_MAX - (size_t)table->vips_end;
+    if (len > MANY) {
+        take_pages(d, &table->vips[table->vips_end], (n < room ? n : room) * sizeof table->vips[0]);
+    }
+}
+
+#define MANY_HELD 1024
+
+/* An earlier run held many VIPs: the log brings at least those, in entries of any size. */
+static void fsm_take_room_for_earlier(const struct daemon *d, const struct consensus_state *state)
+{
+    if (d->n_earlier < MANY_HELD) {
+        return;
+    }
+    pages_take_large(d->core, core_size());
+    if (!state->snapshot) { /* else the table is replaced: on_restore() */
+        pages_take_large(d->table->vips, d->n_earlier * sizeof d->table->vips[0]);
+    }
+}
+
+/* What the items of a command of so many bytes take at most, but for a few of them. */
+static size_t items_bytes(size_t len)
+{
+    size_t need = len / VIP_BYTES_LEAST * sizeof(struct vip_item);
+    return need < COMMAND_SCRATCH_BYTES ? need : COMMAND_SCRATCH_BYTES;
+}
+
+/* A virtual machine may have pages of its own to find, with the first use. */
+static void take_and_touch(void *memory, size_t size)
+{
+    pages_take(memory, size);
+    memset(memory, 0, size);
+}
+
+/* The places in the table for what the entry may add: they are zeros, as no VIP has them. */
+static void take_places(struct daemon *d)
+{
+    size_t n = d->room_end / sizeof(struct vip_item), room = VIPS_MAX - (size_t)d->table->vips_end;
+    take_and_touch(&d->table->vips[d->table->vips_end], (n < room ? n : room) * sizeof d->table->vips[0]);
+}
+
+static void on_room(uv_timer_t *timer)
+{
+    struct daemon *d = timer->data;
+    size_t left = d->room_end - d->room, n = left < PORTION ? left : PORTION;
+    if (d->room == 0) {
+        take_places(d);
+    }
+    if (n == 0) { /* no such entry was committed */
+        pages_give_back(d->scratch, COMMAND_SCRATCH_BYTES);
+        return;
+    }
+    take_and_touch((char *)d->scratch + d->room, n);
+    d->room += n;
+    uv_timer_start(timer, on_room, n < left ? 1 : KEEP_MS, 0);
+}
+
+void fsm_expect(struct daemon *d, size_t len)
+{
+    if (len > MANY && d->replica.caught_up) {
+        d->room = 0;
+        d->room_end = items_bytes(len);
+        uv_timer_start(&d->room_timer, on_room, 0, 0);
+    }
+}
+
+int fsm_decode(struct daemon *d, const void *bytes, size_t len, struct command *ret)
+{
+    if (len > MANY) {
+        take_pages(d, d->scratch, items_bytes(len));
+    }
+    return command_decode(bytes, len, d->scratch, COMMAND_SCRATCH_BYTES, ret);
+}
+
+/* ---------------------------------------------------------------- entries and snapshots */
+
 #define UNSOUND_TOLD_EVERY_MS 60000
 
 static void follow_timing(struct daemon *d)
@@ -93,7 +186,7 @@ static bool is_of_vips(const struct command *command)
 /* The cluster calls this node otherwise than its file: from here on it does so itself, and its data directory belongs to that name. */
 static void rename_self(struct daemon *d)
 {
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     const char *name = self == SLOT_NONE ? d->config->node : d->table->nodes[self].name;
     if (strcmp(name, d->config->node) == 0) {
         return;
@@ -171,7 +264,7 @@ static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, 
     uint64_t before = history_end(d->table);
     apply_command(d, index, &command, &outcome);
     if (d->replica.caught_up) { /* else it happened before this run */
-        api_metrics_history(&d->metrics, d->table, before, table_node_by_id(d->table, d->self), term == d->led_term);
+        api_metrics_history(&d->metrics, d->table, before, own_slot(d), term == d->led_term);
     }
     if (outcome.code == OUTCOME_DONE) {
         follow_command(d, &command);
@@ -211,7 +304,7 @@ void fsm_configure(struct daemon *d, uint64_t id, enum configure_role role)
     struct consensus_server servers[CONSENSUS_SERVERS_MAX];
     struct event event = {.type = EV_PROPOSED};
     unsigned n = replica_servers(d->consensus, id, members_name(d, id), role, servers);
-    if (consensus_configure(d->consensus, servers, n, daemon_now() / MS, &event.proposed.index)) {
+    if (consensus_configure(d->consensus, servers, n, daemon_now_ms(), &event.proposed.index)) {
         event.proposed.index = 0; /* busy, behind, or no leader any more: the core asks again */
     }
     daemon_result(d, &event);
@@ -249,7 +342,7 @@ static int on_restore(void *ud, uint64_t index, const void *data, size_t len)
 /* A leader sent what no vipd that it may have would write. It is lost, and the leader sends it again. */
 static bool unsound(struct daemon *d, uint64_t index)
 {
-    if (throttle_pass(&d->unsound, (int64_t)(daemon_now() / MS), 1, UNSOUND_TOLD_EVERY_MS)) {
+    if (throttle_pass(&d->unsound, (int64_t)daemon_now_ms(), 1, UNSOUND_TOLD_EVERY_MS)) {
         log_write(LOG_UNSOUND, "by=%s index=%llu", members_name(d, consensus_leader(d->consensus)), (unsigned long long)index);
     }
     return false;
@@ -387,7 +480,7 @@ int fsm_start(struct daemon *d, const struct consensus_state *state)
     if (rv) {
         return rv;
     }
-    rv = consensus_start(d->consensus, state, daemon_now() / MS);
+    rv = consensus_start(d->consensus, state, daemon_now_ms());
     raft_arm(d);
     return rv;
 }

@@ -80,7 +80,7 @@ static enum fence_here may_speak(const struct daemon *d, int self, int slot, boo
 
 void guard_update_here(struct daemon *d)
 {
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     bool any_down = any_link_is_down(&d->report);
     struct addr *changed = NULL;
     int rv = 0;
@@ -258,9 +258,8 @@ void guard_filter_gone(struct daemon *d)
 
 int guard_open(struct daemon *d)
 {
-    uv_timer_init(&d->loop, &d->fence_timer);
-    uv_timer_init(&d->loop, &d->known_timer);
-    d->fence_timer.data = d->known_timer.data = d;
+    timer_open(d, &d->fence_timer, d);
+    timer_open(d, &d->known_timer, d);
     uv_timer_start(&d->fence_timer, on_check, CHECK_MS, CHECK_MS);
     if (d->config->fence == CONFIG_FENCE_ADDRESSES) {
         int locked = fence_lock(&d->fence_lock);
@@ -303,7 +302,7 @@ void guard_close(struct daemon *d)
     }
     d->fence = NULL;
     if (d->fence_timer.data) {
-        uv_close((uv_handle_t *)&d->fence_timer, NULL);
-        uv_close((uv_handle_t *)&d->known_timer, NULL);
+        timer_close(&d->fence_timer);
+        timer_close(&d->known_timer);
     }
 }

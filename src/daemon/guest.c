@@ -18,6 +18,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/loop.h"
 #include "daemon/credential_file.h"
 #include "daemon/daemon.h"
 #include "document/config.h"
@@ -85,7 +86,7 @@ static bool wait_for(int fd, short events, uint64_t until_ms)
 {
     struct pollfd poll_fd = {.fd = fd, .events = events};
     for (;;) {
-        uint64_t now = daemon_now() / MS;
+        uint64_t now = daemon_now_ms();
         int rv = now < until_ms ? poll(&poll_fd, 1, (int)(until_ms - now)) : 0;
         if (rv >= 0 || errno != EINTR) {
             return rv > 0;
@@ -110,7 +111,7 @@ static int dial(const struct endpoint *to)
     }
     if (connect(fd, (struct sockaddr *)&address, len) < 0 && errno != EINPROGRESS) {
         error = errno;
-    } else if (!wait_for(fd, POLLOUT, daemon_now() / MS + CONNECT_MS)) {
+    } else if (!wait_for(fd, POLLOUT, daemon_now_ms() + CONNECT_MS)) {
         error = ETIMEDOUT;
     } else {
         (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size); /* it cannot fail */
@@ -144,7 +145,7 @@ static int flush(int fd, struct tls_session *session, uint64_t until_ms)
 static int exchange(int fd, struct tls_session *session, const void *question, size_t len, struct frame_decoder *decoder,
                     struct frame *ret)
 {
-    uint64_t until_ms = daemon_now() / MS + ANSWER_MS;
+    uint64_t until_ms = daemon_now_ms() + ANSWER_MS;
     static uint8_t bytes[TLS_RECORD_MAX], plain[TLS_RECORD_MAX];
     bool asked = false;
     for (;;) {
@@ -186,14 +187,13 @@ static int exchange(int fd, struct tls_session *session, const void *question, s
 
 static int show(const struct guest *guest, const struct control_reply *reply)
 {
-    char text[ENDPOINT_TEXT_MAX];
     if (reply->code != CONTROL_DONE) {
         return refuse(reply->code, reply->hint, reply->error ? reply->error : "refused");
     }
-    printf("cluster %s\n", value_as_string(value_get(reply->result, "cluster"), "?"));
-    printf("by %s\n", value_as_string(value_get(reply->result, "node"), "?"));
-    printf("at %lld\n", (long long)value_as_int(value_get(reply->result, "at_ms"), 0));
-    printf("listen %s\n", endpoint_format(&guest->listen, text));
+    printf("cluster %s\n", value_get_string(reply->result, "cluster", "?"));
+    printf("by %s\n", value_get_string(reply->result, "node", "?"));
+    printf("at %jd\n", value_get_int(reply->result, "at_ms", 0));
+    printf("listen %s\n", ENDPOINT_TEXT(&guest->listen));
     printf("members ");
     const char *sep = "";
     for (const struct value *item = value_first(value_get(reply->result, "members")); item; item = item->next) {
@@ -210,12 +210,11 @@ static int show(const struct guest *guest, const struct control_reply *reply)
 static int question(const struct guest *guest, void **ret, size_t *ret_len)
 {
     struct value_arena arena;
-    char text[ENDPOINT_TEXT_MAX];
     value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
     struct value *args = value_map(&arena);
     struct control_request request = {.id = guest->id, .op = "join", .args = args, .timeout_ms = ANSWER_MS - 2000};
     value_put_string(&arena, args, "node", guest->name);
-    value_put_string(&arena, args, "address", endpoint_format(&guest->listen, text));
+    value_put_string(&arena, args, "address", ENDPOINT_TEXT(&guest->listen));
     if (guest->invitation.by) {
         value_put_uint(&arena, args, "by", guest->invitation.by);
         value_put_bytes(&arena, args, "proof", guest->invitation.proof, guest->invitation.proof_len);
@@ -275,7 +274,7 @@ static int ask(const struct guest *guest, const uint8_t *print, int fd, struct t
 static int try_port(const struct endpoint *at)
 {
     static const int TYPES[] = {SOCK_STREAM, SOCK_DGRAM};
-    for (size_t i = 0; i < sizeof TYPES / sizeof TYPES[0]; i++) {
+    for (size_t i = 0; i < LENGTH(TYPES); i++) {
         int fd = sockaddr_bound(at, TYPES[i]);
         int rv = fd < 0 ? fd : TYPES[i] == SOCK_STREAM && listen(fd, 1) < 0 ? -errno : 0;
         if (fd >= 0) {
@@ -303,18 +302,17 @@ static int refuse_port(const struct endpoint *at, int error)
 /* A loopback address, where the members have others. */
 static int refuse_lonely(const struct endpoint *at)
 {
-    char text[ENDPOINT_TEXT_MAX], why[128];
-    snprintf(why, sizeof why, "the nodes of the cluster do not reach this host at %s", endpoint_format(at, text));
+    char why[128];
+    snprintf(why, sizeof why, "the nodes of the cluster do not reach this host at %s", ENDPOINT_TEXT(at));
     return refuse(CONTROL_USAGE, "--address ADDRESS names another one; without, it is found out", why);
 }
 
 static void note_failure(struct guest *guest, const struct endpoint *at, int error)
 {
-    char text[ENDPOINT_TEXT_MAX];
     size_t len = strlen(guest->tried);
     guest->silent |= error == -ETIMEDOUT || error == -EHOSTUNREACH;
     guest->no_route |= error == -ENETUNREACH;
-    snprintf(guest->tried + len, sizeof guest->tried - len, "%s%s: %s", len ? "; " : "", endpoint_format(at, text),
+    snprintf(guest->tried + len, sizeof guest->tried - len, "%s%s: %s", len ? "; " : "", ENDPOINT_TEXT(at),
              error == -ECONNREFUSED   ? "no vipd listens there"
              : error == -EKEYREJECTED ? "it does not know this invitation"
              : error == -EACCES       ? "it is not that member, and not to be trusted: another host has its address"

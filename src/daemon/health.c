@@ -135,8 +135,7 @@ int health_open(struct daemon *d)
     for (int i = 0; i < CHECKS_MAX; i++) {
         struct watched *watched = &d->health->watched[i];
         watched->d = d;
-        uv_timer_init(&d->loop, &watched->timer);
-        watched->timer.data = watched;
+        timer_open(d, &watched->timer, watched);
     }
     return 0;
 }

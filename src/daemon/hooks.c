@@ -303,7 +303,7 @@ static void finish(struct hooks *h)
 {
     if (!uv_is_closing((uv_handle_t *)&h->next)) {
         uv_close((uv_handle_t *)&h->next, NULL);
-        uv_close((uv_handle_t *)&h->end_timer, NULL);
+        timer_close(&h->end_timer);
     }
 }
 

@@ -1,7 +1,7 @@
-/* The node's hands in the kernel: interfaces and addresses as netlink tells them, the lease's end, and that all is released at the end.
+/* The node's state in the kernel: interfaces and addresses as netlink tells them, the lease's end, and that all is released at the end.
  *
- * Happy path: ACT_LEASE stores the lease's end for the fence; addresses.c puts addresses on their links and renews them, announcements.c tells
- * the wire. Failure modes: an address vanishes or appears (reported by netlink); an interface comes back or is new (the fence is attached
+ * Happy path: ACT_LEASE stores the lease's end for the fence; addresses.c puts addresses on their links, renews and announces
+ * them. Failure modes: an address vanishes or appears (reported by netlink); an interface comes back or is new (the fence is attached
  * before the link is reported, and the announcements are sent again). */
 
 #include <errno.h>
@@ -18,7 +18,6 @@
 #include "daemon/guard.h"
 #include "daemon/attachment.h"
 #include "daemon/link_local.h"
-#include "daemon/renewal.h"
 #include "daemon/services.h"
 #include "daemon/routes.h"
 #include "io/net/requester.h"
@@ -161,7 +160,7 @@ void kernel_links_changed(struct daemon *d)
         guard_update_here(d);
     }
     bool cut = own_link_is_down(d);
-    d->cut_ms = !cut ? 0 : d->cut_ms ? d->cut_ms : daemon_now() / MS;
+    d->cut_ms = !cut ? 0 : d->cut_ms ? d->cut_ms : daemon_now_ms();
     struct event event = {.type = EV_LINKS, .report = &d->report};
     daemon_event(d, &event);
     if (changed) {
@@ -404,10 +403,8 @@ int kernel_open(struct daemon *d)
         log_write(LOG_FATAL, "what=\"packet sockets\" error=\"%s\"", strerror(-rv));
         return rv;
     }
-    uv_timer_init(&d->loop, &d->linger_timer);
-    d->linger_timer.data = d;
-    uv_timer_init(&d->loop, &d->back_timer);
-    d->back_timer.data = d;
+    timer_open(d, &d->linger_timer, d);
+    timer_open(d, &d->back_timer, d);
     addresses_open(d);
     d->fenced_changed = UINT64_MAX;
     return 0;
@@ -477,10 +474,10 @@ void kernel_close(struct daemon *d)
     services_close(d);
     guard_close(d);
     if (d->linger_timer.data) {
-        uv_close((uv_handle_t *)&d->linger_timer, NULL);
+        timer_close(&d->linger_timer);
     }
     if (d->renew_timer.data) {
-        uv_close((uv_handle_t *)&d->back_timer, NULL);
-        uv_close((uv_handle_t *)&d->renew_timer, NULL);
+        timer_close(&d->back_timer);
+        timer_close(&d->renew_timer);
     }
 }

@@ -4,10 +4,61 @@
  * disk, because after a start a node has to call somebody before it has a table. */
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/log.h"
 #include "daemon/daemon.h"
+#include "io/net/neighbours.h"
+
+/* ----------------------------------------------------------------
+ * What is on record of the members, and what this node tells them of itself. */
+
+const char *members_name(const struct daemon *d, uint64_t id)
+{
+    int slot = table_node_by_id(d->table, id);
+    if (slot != SLOT_NONE) {
+        return d->table->nodes[slot].name;
+    }
+    return id >= 1 && id <= (uint64_t)d->config->n_peers ? d->config->peers[id - 1].name : "?";
+}
+
+/* The identity on record for a node, 0 = none. */
+uint64_t members_identity(const struct daemon *d, uint64_t id)
+{
+    int slot = table_node_by_id(d->table, id);
+    if (slot != SLOT_NONE && d->table->nodes[slot].identity) {
+        return d->table->nodes[slot].identity;
+    }
+    return storage_pinned(d, id);
+}
+
+void members_hello(const struct daemon *d, struct hello *hello)
+{
+    memset(hello, 0, sizeof *hello);
+    hello->cluster_id = d->table->cluster_id ? d->table->cluster_id : d->cluster_id;
+    hello->identity = d->identity;
+    hello->run = d->run;
+    hello->host = d->host;
+    hello->founded = d->founded;
+    hello->founders = d->founders;
+    hello->last_index = d->replica.last_index;
+    snprintf(hello->version, sizeof hello->version, "%s", VIPD_VERSION);
+    hello->format = d->table->cluster_id ? d->table->format : d->format;
+}
+
+bool members_refusal_passes(const char *reason)
+{
+    return strstr(reason, JOIN_WELCOME) || strstr(reason, JOIN_NOT_YET);
+}
+
+const char *members_refusal(const struct daemon *d, uint64_t id)
+{
+    const char *reason = peers_refusal(d->peers, id);
+    return reason[0] && !members_refusal_passes(reason) ? reason : NULL;
+}
+
+/* ---------------------------------------------------------------- which there are */
 
 /* ---------------------------------------------------------------- connections */
 
@@ -79,7 +130,7 @@ static void forget_recalled(struct daemon *d)
 uint64_t members_close(const struct daemon *d)
 {
     uint64_t leader = d->consensus ? consensus_leader(d->consensus) : 0;
-    int self = table_node_by_id(d->table, d->self), lead = table_node_by_id(d->table, leader);
+    int self = own_slot(d), lead = table_node_by_id(d->table, leader);
     bool votes = self != SLOT_NONE && (d->table->voters >> self & 1);
     return leader == d->self ? UINT64_MAX : (votes ? d->table->voters : 0) | (lead == SLOT_NONE ? 0 : 1ull << lead);
 }
@@ -136,7 +187,7 @@ struct peers_config members_config(const struct daemon *d, uint64_t self)
 
 bool members_cut_off(const struct daemon *d)
 {
-    uint64_t now = daemon_now() / MS, voters = d->table->voters;
+    uint64_t now = daemon_now_ms(), voters = d->table->voters;
     bool others = false, heard = false;
     for (int slot = 0; slot < NODES_MAX; slot++) {
         uint64_t id = d->table->nodes[slot].id;
@@ -160,4 +211,43 @@ void members_begin(struct daemon *d)
         keep_connected(d, (uint64_t)i + 1, &d->config->peers[i].at);
         d->recalled[d->n_recalled++] = (uint64_t)i + 1;
     }
+}
+
+/* ----------------------------------------------------------------
+ * Members that are silent may only not be found: the kernel has lost their hardware addresses with the link, and asks for them once a second,
+ * longer than a lease. So it is made to ask at once, by a worker, beside the heartbeats: first with each, and the longer a member is
+ * silent the more seldom, until after eight seconds it is no more often than the kernel does by itself. After a minute it is left to the kernel. */
+
+#define SILENT_INTERVALS 2u
+#define SELDOM 8 /* of the time that a member has been silent */
+#define GIVEN_UP_MS 60000
+
+static void ask(void *ud)
+{
+    const struct daemon *d = ud;
+    (void)!neighbours_ask_again(d->silent, d->n_silent); /* the kernel goes on asking by itself */
+}
+
+static void asked(void *ud)
+{
+    (void)ud;
+}
+
+void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests)
+{
+    uint64_t now = daemon_now_ms(), least = SILENT_INTERVALS * (rests ? REST_INTERVALS : 1u) * d->table->timing.interval_ms;
+    uint64_t silent = peers_silent_ms(d->peers, id);
+    if (silent < least || silent > GIVEN_UP_MS || now - d->asked_ms < silent / SELDOM || !worker_is_free(d->finder)) {
+        return;
+    }
+    d->asked_ms = now;
+    d->n_silent = 0;
+    for (int slot = 0; slot < NODES_MAX; slot++) {
+        const struct node *node = &d->table->nodes[slot];
+        uint64_t for_ms = peers_silent_ms(d->peers, node->id);
+        if (node->used && node->id != d->self && for_ms >= least && for_ms <= GIVEN_UP_MS) {
+            d->silent[d->n_silent++] = node->at.addr;
+        }
+    }
+    worker_run(d->finder, ask, asked, d);
 }

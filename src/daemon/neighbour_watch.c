@@ -135,7 +135,7 @@ static void on_looked(void *ud)
         return;
     }
     seen->seen = seen->next;
-    seen->looked_ms = daemon_now() / MS;
+    seen->looked_ms = daemon_now_ms();
     note_answers(seen);
     for (unsigned i = 0; i < seen->n; i++) {
         seen->lonely[i] = hears(&seen->seen, seen->ifindex[i], HEARD_MS) ? 0 : seen->lonely[i] + 1;
@@ -147,8 +147,8 @@ static void on_looked(void *ud)
 
 void neighbour_watch_look(struct neighbour_watch *seen, struct daemon *d, const struct addr *silent, unsigned n, void (*say)(void *ud, const struct addr *to), void *ud)
 {
-    uint64_t now = daemon_now() / MS;
-    int self = table_node_by_id(d->table, d->self);
+    uint64_t now = daemon_now_ms();
+    int self = own_slot(d);
     if (self == SLOT_NONE || now - seen->looked_ms < LOOK_MS || !worker_is_free(d->finder)) {
         return;
     }
@@ -208,7 +208,7 @@ bool neighbour_watch_is_member(const struct daemon *d, int vip, const uint8_t ma
 
 bool neighbour_watch_others(const struct neighbour_watch *seen, const struct daemon *d, int link, int node, const struct addr *but)
 {
-    if (daemon_now() / MS - seen->looked_ms > OLD_MS || (unsigned)link >= seen->n) {
+    if (daemon_now_ms() - seen->looked_ms > OLD_MS || (unsigned)link >= seen->n) {
         return false;
     }
     for (unsigned i = 0; i < seen->seen.n; i++) {
@@ -223,7 +223,7 @@ bool neighbour_watch_others(const struct neighbour_watch *seen, const struct dae
 
 enum neighbour_state neighbour_watch_of(const struct neighbour_watch *seen, const struct addr *addr)
 {
-    for (unsigned i = 0; i < seen->n_asked && daemon_now() / MS - seen->looked_ms <= OLD_MS; i++) {
+    for (unsigned i = 0; i < seen->n_asked && daemon_now_ms() - seen->looked_ms <= OLD_MS; i++) {
         if (addr_equal(&seen->asked[i], addr)) {
             return seen->answered[i] ? HOST_THERE : HOST_GONE;
         }
@@ -235,7 +235,7 @@ bool neighbour_watch_other_mac(const struct neighbour_watch *seen, const struct 
 {
     static const uint8_t NONE[MAC_SIZE];
     bool other = false;
-    if (daemon_now() / MS - seen->looked_ms > OLD_MS || (unsigned)link >= seen->n) {
+    if (daemon_now_ms() - seen->looked_ms > OLD_MS || (unsigned)link >= seen->n) {
         return false;
     }
     for (unsigned i = 0; i < seen->seen.n; i++) {
@@ -248,7 +248,7 @@ bool neighbour_watch_other_mac(const struct neighbour_watch *seen, const struct 
 
 enum neighbour_state neighbour_watch_on(const struct neighbour_watch *seen, int link, uint64_t within_ms)
 {
-    uint64_t ago_ms = daemon_now() / MS - seen->looked_ms;
+    uint64_t ago_ms = daemon_now_ms() - seen->looked_ms;
     if ((unsigned)link >= seen->n || ago_ms > OLD_MS || ago_ms > within_ms) {
         return HOST_UNKNOWN;
     }

@@ -202,7 +202,7 @@ static void hand_over(struct notices *n, uint64_t now)
 void notices_poll(struct daemon *d)
 {
     struct notices *n = d->notices;
-    uint64_t now = notices_now();
+    uint64_t now = daemon_now_ms();
     if (!n || !d->requests || now < n->next_ms || d->shutting || d->table->format < 2) {
         return;
     }
@@ -228,7 +228,7 @@ static bool state(const void *ud, int slot, struct api_notice_state *ret)
 {
     const struct notices *n = ud;
     const struct sending *s = &n->sending[slot];
-    uint64_t now = notices_now();
+    uint64_t now = daemon_now_ms();
     if (!core_is_leader(n->d->core)) {
         return false;
     }

@@ -44,7 +44,6 @@ struct notices
     struct sending sending[RECEIVERS_MAX];
 };
 
-uint64_t notices_now(void); /* of the loop, in ms */
 /* What is to be said of the message that the receiver has. */
 void notices_item(const struct receiver *receiver, enum delivery what, struct delivery_item *ret);
 void notices_transmit(struct sending *s, const struct receiver *receiver);

@@ -21,11 +21,6 @@
 #define EXIT_REFUSED 2        /* of that program: the other side will not take it, however often it is asked */
 #define EXIT_PARTLY 3         /* ... some addresses have it, and the others wait */
 
-uint64_t notices_now(void)
-{
-    return daemon_now() / MS;
-}
-
 /* ---------------------------------------------------------------- what came of it */
 
 void notices_item(const struct receiver *receiver, enum delivery what, struct delivery_item *ret)
@@ -42,11 +37,11 @@ static void failed(struct sending *s, const struct receiver *receiver, bool refu
     struct notices *n = s->notices;
     char quoted[LOG_QUOTED_SIZE];
     uint64_t wait = (uint64_t)AGAIN_MS << (s->tries < 8 ? s->tries : 8);
-    s->failing_ms = s->tries == 0 ? notices_now() : s->failing_ms;
+    s->failing_ms = s->tries == 0 ? daemon_now_ms() : s->failing_ms;
     s->tries++;
-    s->next_ms = notices_now() + (wait < AGAIN_MAX_MS ? wait : AGAIN_MAX_MS);
+    s->next_ms = daemon_now_ms() + (wait < AGAIN_MAX_MS ? wait : AGAIN_MAX_MS);
     snprintf(s->why, sizeof s->why, "%s", why[0] ? why : "it did not say why");
-    bool lost = (refused && s->tries >= REFUSED_TRIES) || notices_now() - s->failing_ms > PATIENCE_MS;
+    bool lost = (refused && s->tries >= REFUSED_TRIES) || daemon_now_ms() - s->failing_ms > PATIENCE_MS;
     log_write(lost ? LOG_NOTIFY_LOST : LOG_NOTIFY_FAILED, "notification=%s tries=%u why=\"%s\"", receiver->name, s->tries,
               log_quoted(s->why, quoted));
     if (lost) {
@@ -141,16 +136,16 @@ static void on_gone(void *ud)
 
 void notices_reported(struct daemon *d, uint64_t from, const struct control_request *request)
 {
-    const char *name = value_as_string(value_get(request->args, "name"), "");
+    const char *name = value_get_string(request->args, "name", "");
     int slot = table_receiver_by_name(d->table, name);
     const struct receiver *receiver = slot == SLOT_NONE ? NULL : &d->table->receivers[slot];
-    if (!receiver || receiver->sender != from || receiver->created != value_as_uint(value_get(request->args, "created"), 0) ||
-        !receiver->end || receiver->end != value_as_uint(value_get(request->args, "end"), 0)) {
+    if (!receiver || receiver->sender != from || receiver->created != value_get_uint(request->args, "created", 0) ||
+        !receiver->end || receiver->end != value_get_uint(request->args, "end", 0)) {
         return;
     }
     struct sending *s = &d->notices->sending[slot];
     notices_item(receiver, DELIVERY_DONE, &s->item);
-    uint64_t unheld = value_as_uint(value_get(request->args, "unheld"), 0);
+    uint64_t unheld = value_get_uint(request->args, "unheld", 0);
     s->item.unheld = unheld < VIPS_MAX ? (uint32_t)unheld : VIPS_MAX;
     d->notices->next_ms = 0;
 }

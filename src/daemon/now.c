@@ -18,6 +18,11 @@ time_ns daemon_now(void)
     return clock_of(CLOCK_BOOTTIME);
 }
 
+uint64_t daemon_now_ms(void)
+{
+    return daemon_now() / MS;
+}
+
 time_ns daemon_worked(void)
 {
     return clock_of(CLOCK_THREAD_CPUTIME_ID);

@@ -10,10 +10,112 @@
 #include "base/log.h"
 #include "daemon/backends.h"
 #include "daemon/core_log.h"
-#include "daemon/services.h"
 #include "daemon/daemon.h"
+#include "daemon/services.h"
 #include "io/net/requester.h"
 #include "io/process/priority.h"
+#include "wire/command.h"
+
+/* ----------------------------------------------------------------
+ * What every part of the daemon can cause: events for the core, and the end of the node. The main file (daemon.c) says who sees to them. */
+
+static void put(struct event_queue *queue, const struct event *event)
+{
+    if (queue->n == EVENTS_MAX) {
+        abort(); /* bounded by what one step's actions can cause */
+    }
+    queue->ring[(queue->head + queue->n++) % EVENTS_MAX] = *event;
+}
+
+static void take_in(struct daemon *d, struct event_queue *queue, const struct event *event)
+{
+    if (d->closed) {
+        return;
+    }
+    put(queue, event);
+    if (!d->pumping) {
+        d->ops->pump(d);
+    }
+}
+
+void daemon_event(struct daemon *d, struct event *event)
+{
+    take_in(d, &d->queue, event);
+}
+
+void daemon_result(struct daemon *d, struct event *event)
+{
+    take_in(d, &d->urgent, event);
+}
+
+void daemon_stop(struct daemon *d, int status)
+{
+    d->exit_status = status > d->exit_status ? status : d->exit_status;
+    if (!d->stopping) {
+        d->stopping = true;
+        d->ops->stop(d);
+    }
+}
+
+void daemon_fatal(struct daemon *d, const char *what)
+{
+    if (!d->stopping) {
+        log_write(LOG_FATAL, "what=\"%s\"", what);
+    }
+    daemon_stop(d, 1);
+}
+
+/* ----------------------------------------------------------------
+ * What the daemon asks of Raft besides its duties (fsm.c): to take an entry, and to be called when its time has come. */
+
+uint64_t raft_propose(struct daemon *d, const struct command *command)
+{
+    size_t len = 0;
+    uint64_t index = 0;
+    struct command written = *command;
+    written.format = d->table->format; /* never one that some node does not read */
+    bool taken = d->consensus && !command_encode(&written, d->command_bytes, COMMAND_BYTES_MAX, &len) &&
+                 !consensus_submit(d->consensus, d->command_bytes, len, daemon_now_ms(), &index);
+    return taken ? index : 0;
+}
+
+static void tick(struct daemon *d, uint64_t now_ms)
+{
+    if (d->consensus && consensus_tick(d->consensus, now_ms) < 0) {
+        daemon_fatal(d, "raft");
+        return;
+    }
+    raft_arm(d);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    tick(timer->data, daemon_now_ms());
+}
+
+/* A leader's heartbeats may be late, and go with those of the core: raft_ride(). */
+void raft_arm(struct daemon *d)
+{
+    if (!d->consensus || d->closed) {
+        return;
+    }
+    uint64_t now = daemon_now_ms(), at = consensus_timeout_ms(d->consensus);
+    uint64_t wait = (at > now ? at - now : 0) + (consensus_is_leader(d->consensus) ? d->table->timing.interval_ms / 2 : 0);
+    uv_timer_start(&d->raft_timer, on_timer, wait < 60000 ? wait : 60000, 0);
+}
+
+#define EARLY_MS 2 /* as much as two timers of the same interval differ */
+
+/* In the turn of a heartbeat. */
+static void raft_ride(struct daemon *d)
+{
+    uint64_t now = daemon_now_ms(), at = d->consensus ? consensus_timeout_ms(d->consensus) : UINT64_MAX;
+    if (at <= now + EARLY_MS) {
+        tick(d, at > now ? at : now);
+    }
+}
+
+/* ---------------------------------------------------------------- the pump */
 
 /* ---------------------------------------------------------------- actions */
 
@@ -38,7 +140,7 @@ static void barrier(struct daemon *d)
 static void elect(struct daemon *d)
 {
     /* a refusal is fine: Raft's own timers are the fall-back */
-    if (consensus_elect(d->consensus, daemon_now() / MS) < 0) {
+    if (consensus_elect(d->consensus, daemon_now_ms()) < 0) {
         daemon_fatal(d, "election");
     }
 }
@@ -114,7 +216,7 @@ static unsigned execute(struct daemon *d, const struct action *action, unsigned 
         elect(d);
         break;
     case ACT_TRANSFER:
-        if (consensus_transfer(d->consensus, action->to, daemon_now() / MS) < 0) {
+        if (consensus_transfer(d->consensus, action->to, daemon_now_ms()) < 0) {
             daemon_fatal(d, "transfer");
         }
         break;
@@ -196,8 +298,8 @@ static void step(struct daemon *d, struct event *event)
     event->phase = interval_ms ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
     time_ns late = event->now > d->actions.deadline ? event->now - d->actions.deadline : 0;
     if (late > interval_ms * MS && interval_ms) {
-        log_write(LOG_TIMING, "late_ms=%llu busy_ms=%llu interval_ms=%u realtime=%s", (unsigned long long)(late / MS),
-                  (unsigned long long)((daemon_worked() - d->ran) / MS), d->table->timing.interval_ms,
+        log_write(LOG_TIMING, "late_ms=%llu busy_ms=%llu interval_ms=%u realtime=%s", late / MS,
+                  (daemon_worked() - d->ran) / MS, d->table->timing.interval_ms,
                   priority_is_realtime() ? "yes" : "no");
     }
     if (event->type == EV_APPLIED) {
@@ -264,7 +366,7 @@ static void note_work(struct daemon *d)
         d->metrics.work_longest_us = worked / 1000;
     }
     if (worked > interval_ms * MS / 4) {
-        log_write(LOG_WORKED, "worked_ms=%llu interval_ms=%u", (unsigned long long)(worked / MS), interval_ms);
+        log_write(LOG_WORKED, "worked_ms=%llu interval_ms=%u", worked / MS, interval_ms);
     }
 }
 
@@ -315,7 +417,7 @@ void pump_open(struct daemon *d)
 
 void pump_close(struct daemon *d)
 {
-    uv_close((uv_handle_t *)&d->core_timer, NULL);
+    timer_close(&d->core_timer);
     uv_close((uv_handle_t *)&d->core_now, NULL);
-    uv_close((uv_handle_t *)&d->raft_timer, NULL);
+    timer_close(&d->raft_timer);
 }

@@ -31,7 +31,7 @@ static void put_soon(struct reach_round *round, int vip, bool on)
 /* Whether this node could answer clients beyond the subnet in place of the VIP's. */
 static enum reach answered(const struct reach_round *round, const struct question *question)
 {
-    int self = table_node_by_id(round->d->table, round->d->self);
+    int self = own_slot(round->d);
     struct addr own;
     return self != SLOT_NONE && node_address_beside(&round->d->table->nodes[self], &question->to, &own) && return_route_leads_far(&own) ? REACH_ANSWERED_FAR : REACH_ANSWERED;
 }
@@ -152,12 +152,12 @@ static bool tcp_probe(struct reach_round *round, const struct question *question
 {
     struct endpoint to = {.addr = question->to, .port = round->d->table->nodes[question->node].at.port};
     for (int i = 0; i < TCP_PROBES_MAX; i++) {
-        if (!round->tcp_only[i].open) {
+        if (!round->tcp_probes[i].open) {
             round->tcp_probe_fds[i] = tcp_probe_begin(&to);
-            round->tcp_only[i] = *question;
-            round->tcp_only[i].at = round->tick;
-            round->tcp_only[i].open = round->tcp_probe_fds[i] >= 0;
-            return round->tcp_only[i].open;
+            round->tcp_probes[i] = *question;
+            round->tcp_probes[i].at = round->tick;
+            round->tcp_probes[i].open = round->tcp_probe_fds[i] >= 0;
+            return round->tcp_probes[i].open;
         }
     }
     return false;
@@ -166,7 +166,7 @@ static bool tcp_probe(struct reach_round *round, const struct question *question
 static void look_at_tcp_probes(struct reach_round *round)
 {
     for (int i = 0; i < TCP_PROBES_MAX; i++) {
-        struct question *question = &round->tcp_only[i];
+        struct question *question = &round->tcp_probes[i];
         enum tcp_probe is = question->open ? tcp_probe_look(round->tcp_probe_fds[i]) : TCP_PROBE_WAITS;
         if (!question->open || (is == TCP_PROBE_WAITS && round->tick - question->at < AGAIN)) {
             continue;
@@ -449,7 +449,7 @@ static void on_tick(uv_timer_t *timer)
 {
     struct reach_round *round = timer->data;
     struct daemon *d = round->d;
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     round->tick++;
     round->n_told = 0;
     if (!d->replica.caught_up || d->stopping || self == SLOT_NONE) {
@@ -497,8 +497,7 @@ int reach_open(struct daemon *d)
     }
     round->d = d;
     d->reach = round;
-    uv_timer_init(&d->loop, &round->timer);
-    round->timer.data = round;
+    timer_open(d, &round->timer, round);
     uv_timer_start(&round->timer, on_tick, TICK_MS, TICK_MS);
     return 0;
 }
@@ -507,7 +506,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct reach_round *round = handle->data;
     for (int i = 0; i < TCP_PROBES_MAX; i++) {
-        if (round->tcp_only[i].open) {
+        if (round->tcp_probes[i].open) {
             tcp_probe_end(round->tcp_probe_fds[i]);
         }
     }

@@ -116,10 +116,7 @@ bool reach_counts(struct reach_round *round, const struct question *question);
 /* Such an address is silent: others are asked, too. */
 void reach_doubt(struct reach_round *round, const struct addr *silent);
 
-/* reach_gateway.c: what speaks against answers of this node's VIP to clients beyond its subnet, where there is a route. */
-enum reach reach_look_at_gateway(struct reach_round *round, const struct addr *vip);
-
-/* reach_own.c: of a VIP that this node holds itself; whether there was something to say. */
+/* Of a VIP that this node holds itself; whether there was something to say. */
 bool reach_look_at_own(struct reach_round *round, int vip, int self);
 
 #endif

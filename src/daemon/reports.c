@@ -28,7 +28,7 @@ struct reports
 void reports_tell(struct daemon *d)
 {
     struct reports *r = d->requests->reports;
-    uint64_t leader = core_leader(d->core), now = call_now_ms();
+    uint64_t leader = core_leader(d->core), now = daemon_now_ms();
     struct value_arena arena;
     void *bytes = NULL;
     size_t len = 0;
@@ -98,8 +98,7 @@ int reports_open(struct daemon *d)
     }
     r->d = d;
     d->requests->report_of = report_of;
-    uv_timer_init(&d->loop, &r->timer);
-    r->timer.data = r;
+    timer_open(d, &r->timer, r);
     uv_timer_start(&r->timer, on_look, LOOK_MS, LOOK_MS);
     return 0;
 }
@@ -107,7 +106,7 @@ int reports_open(struct daemon *d)
 void reports_close(struct requests *requests)
 {
     if (requests->reports) {
-        uv_close((uv_handle_t *)&requests->reports->timer, NULL);
+        timer_close(&requests->reports->timer);
     }
 }
 

@@ -120,7 +120,7 @@ void requests_outcome(struct daemon *d, uint64_t token, const struct outcome *ou
     if (!call) {
         return;
     }
-    bool late = call_now_ms() >= call->begun_ms + CALL_CHANGE_PATIENCE_MS;
+    bool late = daemon_now_ms() >= call->begun_ms + CALL_CHANGE_PATIENCE_MS;
     if (outcome->code == OUTCOME_NO_QUORUM && late) {
         call_no_quorum(d, call);
     } else if (outcome->code == OUTCOME_STALE || outcome->code == OUTCOME_NO_QUORUM) {

@@ -86,7 +86,7 @@ static void dispatch(struct daemon *d, struct call *call)
     if (call_forward(d, call, core_leader(d->core))) {
         return;
     }
-    uint64_t now = call_now_ms();
+    uint64_t now = daemon_now_ms();
     if (call->kind == API_READ && !call_is_patient(call, now)) {
         call_answer_alone(d, call);
         return;
@@ -244,13 +244,13 @@ static uint64_t next_poll_ms(const struct requests *r, uint64_t now)
  * ask for takes up to some milliseconds each, and the loop has heartbeats to send. */
 static bool poll_some(struct daemon *d, uint64_t now, bool favoured, uint64_t *next)
 {
-    uint64_t end = call_now_ms() + TURN_MS / 2, from = *next;
+    uint64_t end = daemon_now_ms() + TURN_MS / 2, from = *next;
     for (int round = 0; round < 2; round++) {
         for (struct call *call = d->requests->calls; call; call = call->next) {
             if (call->state == CALL_DONE || call->favoured != favoured || (call->token <= from) != (round == 0)) {
                 continue; /* calls stand with the newest first: what is left is older */
             }
-            if (call_now_ms() >= end) {
+            if (daemon_now_ms() >= end) {
                 *next = call->token;
                 return false;
             }
@@ -285,7 +285,7 @@ static void on_turn(uv_idle_t *idle)
 {
     struct daemon *d = idle->data;
     struct requests *r = d->requests;
-    uint64_t now = call_now_ms();
+    uint64_t now = daemon_now_ms();
     uv_idle_stop(idle);
     excuse_stall(r, now);
     bool in_time = poll_calls(d, now), can_go_on = call_begin_rounds(d);
@@ -340,12 +340,12 @@ static void judge(struct daemon *d, struct call *call)
     if (!call_open(d, call, &why)) {
         if (why) {
             call_refuse(d, call, call->arena.starved ? CONTROL_FAILED : CONTROL_USAGE, why, NULL);
-        } else if (call->judged && call_now_ms() >= call->until_ms) {
+        } else if (call->judged && daemon_now_ms() >= call->until_ms) {
             call_no_quorum(d, call); /* it was passed on before */
-        } else if (call_now_ms() >= call->until_ms) {
+        } else if (daemon_now_ms() >= call->until_ms) {
             call_refuse(d, call, CONTROL_TIMEOUT, "other large requests take the room of this one; nothing was changed", "try again");
         } else {
-            call->retry_at_ms = call_now_ms() + CALL_RETRY_MS; /* 0: the timer would run without a pause */
+            call->retry_at_ms = daemon_now_ms() + CALL_RETRY_MS; /* 0: the timer would run without a pause */
         }
         return;
     }
@@ -370,7 +370,7 @@ void call_begin(struct daemon *d, struct call *call)
 {
     struct requests *r = d->requests;
     call->token = ++r->tokens;
-    call->begun_ms = call_now_ms();
+    call->begun_ms = daemon_now_ms();
     call->next = r->calls;
     r->calls = call;
     r->n++;
@@ -440,7 +440,7 @@ void requests_close(struct daemon *d)
     aside_abandon(r->answering[0].aside);
     aside_abandon(r->answering[1].aside);
     r->answering[0].aside = r->answering[1].aside = NULL;
-    uv_close((uv_handle_t *)&r->timer, NULL);
+    timer_close(&r->timer);
     uv_close((uv_handle_t *)&r->rest, NULL);
     uv_close((uv_handle_t *)&r->turn, NULL);
 }

@@ -11,7 +11,7 @@ void routes_close(struct daemon *d);
 /* Subnets that interfaces have lost since the last report, with VIPs in them, stay in `links` for a while: in how many ms to look again, or 0. */
 uint64_t subnets_linger(struct daemon *d, struct link *links, int n);
 
-/* shared_subnet.c: of interfaces that are in one subnet, the one comes first by which the kernel takes packets. In how many ms to look again, as its
+/* Of interfaces that are in one subnet, the one comes first by which the kernel takes packets. In how many ms to look again, as its
  * routes and rp_filter may change, or 0. */
 uint64_t shared_subnets_order(const struct daemon *d, struct link *links, int n);
 

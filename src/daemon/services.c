@@ -14,10 +14,11 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/loop.h"
+#include "daemon/attachment.h"
 #include "daemon/backends.h"
 #include "daemon/direct.h"
 #include "daemon/notify.h"
-#include "daemon/attachment.h"
 #include "daemon/services_private.h"
 #include "table/bgp.h"
 #include "table/service_pool.h"
@@ -32,7 +33,7 @@ _Static_assert(BALANCE_SERVICES_MAX == SERVICES_MAX && BALANCE_BACKENDS_MAX == B
 static enum balance_state state_of(const struct daemon *d, int slot, const struct addr *addr)
 {
     const struct vip *vip = &d->table->vips[slot];
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     bool same = vip->used && addr_equal(&vip->address.addr, addr);
     if (same && !d->stopping && (core_may_hold(d->core, slot, daemon_now()) || core_still_has(d->core, slot, daemon_now()))) {
         return BALANCE_HERE;
@@ -48,7 +49,7 @@ static enum balance_state state_of(const struct daemon *d, int slot, const struc
 static uint32_t ends_s(const struct daemon *d, int slot)
 {
     uint32_t until_s = d->services->ends_s[slot];
-    return !d->table->vips[slot].settings.enabled && daemon_now() / MS / 1000 < until_s ? until_s : 0;
+    return !d->table->vips[slot].settings.enabled && daemon_now_ms() / 1000 < until_s ? until_s : 0;
 }
 
 static void hold(struct services *s, const struct addr *addr, enum balance_state state)
@@ -146,7 +147,7 @@ static struct balance_vip offer_vip(struct daemon *d, int slot)
     s->heirs |= heirs_of(d, vip);
     const struct link *link = core_link_for(d->core, slot);
     const struct addr *own = direct_own(d, &vip->address.addr);
-    int self = table_node_by_id(d->table, d->self);
+    int self = own_slot(d);
     if (!own && self != SLOT_NONE && d->table->nodes[self].at.addr.family == vip->address.addr.family) {
         own = &d->table->nodes[self].at.addr;
     }
@@ -190,8 +191,8 @@ static void offer_backends(const struct daemon *d, const struct service *service
             .at = backend->at,
             .weight = backend->weight ? backend->weight : 1,
             .place = i < service->n_backends ? service_place(chooser, backend) : backend->place,
-            .takes = (used >> i & 1) != 0,
-            .keeps = (kept >> i & 1) != 0,
+            .takes = has_bit(used, i),
+            .keeps = has_bit(kept, i),
             .node = is_node(d, &backend->at.addr),
             .own = own ? *own : (struct addr){0},
         };
@@ -367,6 +368,9 @@ static void take_into_use(struct daemon *d)
     }
     s->balance = s->opened;
     s->opened = NULL;
+    if (!balance_serves_host(s->balance)) {
+        log_write(LOG_SERVICES_LOCAL, "needed=\"Linux 5.14, and cgroup2\"");
+    }
     keep_tables(s->balance);
     write_all(d);
     uv_timer_start(&s->timer, on_round, ROUND_MS, 0);
@@ -414,7 +418,7 @@ static void remember(struct daemon *d, bool wanted)
 static bool has_said_so(struct daemon *d)
 {
     struct services *s = d->services;
-    uint64_t now_ms = daemon_now() / MS;
+    uint64_t now_ms = daemon_now_ms();
     if (!s->ends_ms) {
         s->ends_ms = now_ms + BALANCE_ENDS_S * 1000;
     }
@@ -499,10 +503,8 @@ int services_open(struct daemon *d)
     if (!d->services) {
         return -ENOMEM;
     }
-    uv_timer_init(&d->loop, &d->services->timer);
-    d->services->timer.data = d;
-    uv_timer_init(&d->loop, &d->services->news_timer);
-    d->services->news_timer.data = d;
+    timer_open(d, &d->services->timer, d);
+    timer_open(d, &d->services->news_timer, d);
     uint64_t before = 0;
     if (d->fence && store_get_u64(d->store, REMEMBERED, &before) == 0 && before) {
         start(d);
@@ -514,8 +516,8 @@ void services_close(struct daemon *d)
 {
     if (d->services) {
         stop(d, d->services->balance && !d->left_behind);
-        uv_close((uv_handle_t *)&d->services->timer, NULL);
-        uv_close((uv_handle_t *)&d->services->news_timer, NULL);
+        timer_close(&d->services->timer);
+        timer_close(&d->services->news_timer);
     }
 }
 
@@ -524,5 +526,27 @@ void services_free(struct daemon *d)
     if (d->services) {
         free(d->services->counts);
         free(d->services);
+    }
+}
+
+/* ---------------------------------------------------------------- whether they work here */
+
+struct balance *services_balance(const struct daemon *d)
+{
+    return d->services ? d->services->balance : NULL;
+}
+
+const char *services_trouble(const struct daemon *d)
+{
+    return d->services ? d->services->trouble : "";
+}
+
+void services_tell(struct services *s, const char *what)
+{
+    if (strcmp(s->trouble, what) != 0) {
+        snprintf(s->trouble, sizeof s->trouble, "%s", what);
+        if (what[0]) {
+            log_write(LOG_SERVICES, "why=\"%s\"", what);
+        }
     }
 }

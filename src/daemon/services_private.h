@@ -69,7 +69,7 @@ struct services
     uint64_t all_to;
     bool copying; /* the worker makes it */
 
-    struct worker *adopter; /* transit.c; NULL: nothing has come yet */
+    struct worker *adopter; /* flows.c; NULL: nothing has come yet */
     char adopted[192];      /* what failed; "": nothing */
 
     struct worker *counter; /* reads the flow table beside the loop */
@@ -85,7 +85,7 @@ struct services
     uint64_t count_of; /* the table's index when it began */
 };
 
-/* services_state.c. What does not work, told when it is news; "": nothing. */
+/* services.c. What does not work, told when it is news; "": nothing. */
 void services_tell(struct services *s, const char *what);
 
 /* flows.c */
@@ -98,7 +98,7 @@ void flows_end(struct daemon *d);   /* there are connections to be reset: it cou
 /* Sends what fits into one datagram to each of the nodes; how many flows that were. */
 size_t flows_send(struct daemon *d, uint64_t nodes, const struct flow_copy *flows, size_t n);
 
-/* transit.c: after VIPs may have come here. */
+/* After VIPs may have come here. */
 void transit_look(struct daemon *d);
 void transit_stop(struct services *s);
 

@@ -74,7 +74,7 @@ static int run(struct cli *cli, const struct route *route)
     return r;
 }
 
-static struct asked ask(struct command_thread *commands, const struct route *route)
+static struct asked ask(struct command_thread *thread, const struct route *route)
 {
     struct asked asked = { .begun_us = command_now_us() };
     FILE *to = open_memstream(&asked.text, &asked.len);
@@ -82,8 +82,8 @@ static struct asked ask(struct command_thread *commands, const struct route *rou
     if (to == NULL) {
         return (struct asked){ .code = VIPD_FAILED, .begun_us = asked.begun_us, .ended_us = asked.begun_us };
     }
-    commands->cli.out = to;
-    asked.code = run(&commands->cli, route);
+    thread->cli.out = to;
+    asked.code = run(&thread->cli, route);
     if (fclose(to) != 0) {
         free(asked.text);
         asked.text = NULL;
@@ -93,8 +93,8 @@ static struct asked ask(struct command_thread *commands, const struct route *rou
     static const char refusal[] = "{\"error\": ";
     asked.refused = asked.len == 0 || strncmp(asked.text, refusal, sizeof refusal - 1) == 0;
     if (asked.refused) { /* the next one begins with a new connection */
-        vipd_client_close(commands->cli.client);
-        commands->cli.client = NULL;
+        vipd_client_close(thread->cli.client);
+        thread->cli.client = NULL;
     }
     asked.ended_us = command_now_us();
     return asked;
@@ -102,75 +102,75 @@ static struct asked ask(struct command_thread *commands, const struct route *rou
 
 static void *go(void *context)
 {
-    struct command_thread *commands = context;
+    struct command_thread *thread = context;
 
-    pthread_mutex_lock(&commands->lock);
+    pthread_mutex_lock(&thread->lock);
     for (;;) {
-        while (!commands->at_work || commands->answered) {
-            pthread_cond_wait(&commands->wanted, &commands->lock);
+        while (!thread->at_work || thread->answered) {
+            pthread_cond_wait(&thread->wanted, &thread->lock);
         }
-        struct route route = commands->route;
-        pthread_mutex_unlock(&commands->lock);
-        struct asked asked = ask(commands, &route);
-        pthread_mutex_lock(&commands->lock);
-        commands->asked = asked;
-        commands->answered = true;
-        (void)!write(commands->fd, &(uint64_t){ 1 }, sizeof(uint64_t));
+        struct route route = thread->route;
+        pthread_mutex_unlock(&thread->lock);
+        struct asked asked = ask(thread, &route);
+        pthread_mutex_lock(&thread->lock);
+        thread->asked = asked;
+        thread->answered = true;
+        (void)!write(thread->fd, &(uint64_t){ 1 }, sizeof(uint64_t));
     }
     return NULL;
 }
 
 int command_thread_open(const char *socket, struct command_thread **ret)
 {
-    struct command_thread *commands = calloc(1, sizeof *commands);
+    struct command_thread *thread = calloc(1, sizeof *thread);
     FILE *nowhere = fopen("/dev/null", "we");
-    pthread_t thread = 0;
+    pthread_t id = 0;
 
-    if (commands == NULL || nowhere == NULL) {
-        free(commands);
+    if (thread == NULL || nowhere == NULL) {
+        free(thread);
         if (nowhere != NULL) {
             fclose(nowhere);
         }
         return -ENOMEM;
     }
-    commands->cli.socket = socket;
-    commands->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    pthread_mutex_init(&commands->lock, NULL);
-    pthread_cond_init(&commands->wanted, NULL);
+    thread->cli.socket = socket;
+    thread->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    pthread_mutex_init(&thread->lock, NULL);
+    pthread_cond_init(&thread->wanted, NULL);
     stderr = nowhere;
-    int r = commands->fd < 0 ? EMFILE : pthread_create(&thread, NULL, go, commands);
+    int r = thread->fd < 0 ? EMFILE : pthread_create(&id, NULL, go, thread);
     if (r == 0) {
-        pthread_detach(thread);
-        *ret = commands;
+        pthread_detach(id);
+        *ret = thread;
     }
     return -r;
 }
 
-int command_thread_fd(const struct command_thread *commands)
+int command_thread_fd(const struct command_thread *thread)
 {
-    return commands->fd;
+    return thread->fd;
 }
 
-void command_thread_ask(struct command_thread *commands, const struct route *route)
+void command_thread_ask(struct command_thread *thread, const struct route *route)
 {
-    pthread_mutex_lock(&commands->lock);
-    commands->route = *route;
-    commands->at_work = true;
-    pthread_cond_signal(&commands->wanted);
-    pthread_mutex_unlock(&commands->lock);
+    pthread_mutex_lock(&thread->lock);
+    thread->route = *route;
+    thread->at_work = true;
+    pthread_cond_signal(&thread->wanted);
+    pthread_mutex_unlock(&thread->lock);
 }
 
-bool command_thread_take(struct command_thread *commands, struct asked *ret)
+bool command_thread_take(struct command_thread *thread, struct asked *ret)
 {
     uint64_t n;
 
-    (void)!read(commands->fd, &n, sizeof n);
-    pthread_mutex_lock(&commands->lock);
-    bool answered = commands->answered;
+    (void)!read(thread->fd, &n, sizeof n);
+    pthread_mutex_lock(&thread->lock);
+    bool answered = thread->answered;
     if (answered) {
-        *ret = commands->asked;
-        commands->at_work = commands->answered = false;
+        *ret = thread->asked;
+        thread->at_work = thread->answered = false;
     }
-    pthread_mutex_unlock(&commands->lock);
+    pthread_mutex_unlock(&thread->lock);
     return answered;
 }

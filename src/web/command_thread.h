@@ -26,10 +26,10 @@ struct asked
 /* 0 or -errno. `socket` lives as long. */
 int command_thread_open(const char *socket, struct command_thread **ret);
 /* Readable when there is an answer. */
-int command_thread_fd(const struct command_thread *commands);
+int command_thread_fd(const struct command_thread *thread);
 /* When the last answer was taken. */
-void command_thread_ask(struct command_thread *commands, const struct route *route);
-bool command_thread_take(struct command_thread *commands, struct asked *ret);
+void command_thread_ask(struct command_thread *thread, const struct route *route);
+bool command_thread_take(struct command_thread *thread, struct asked *ret);
 
 uint64_t command_now_us(void);
 

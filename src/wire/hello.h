@@ -51,7 +51,7 @@ struct hello
     uint64_t seen_run; /* the receiver's run that the sender heard last, 0 = none ... */
     uint64_t seen_term, seen_index; /* ... and the end of its log on disk then */
     uint64_t link; /* name of the last connection that both had in use (io/peers/peers.c), 0 = none in this run */
-    uint8_t credential[CREDENTIAL_SIZE]; /* the sender's, public; zero = of a version that has none, or not proved (io/peers/proof.c) */
+    uint8_t credential[CREDENTIAL_SIZE]; /* the sender's, public; zero = of a version that has none, or not proved (io/peers/handshake.c) */
     uint8_t proof[PROOF_MAX];            /* ... and that it is the sender's: a signature for this connection */
     uint8_t proof_len;
     struct member_credential voters[VOTERS_MAX]; /* refused, and the receiver is joining: whom it may believe until it has a table */

@@ -108,6 +108,9 @@ NODISCARD int balance_open(struct balance **ret, const struct fence *fence, cons
 /* To be kept for the next run; the descriptors are this one's. */
 void balance_tables(const struct balance *balance, struct balance_tables *ret);
 
+/* Whether connections of this host's own processes outlive a move of their VIP. It needs Linux 5.14 and version 2 of control groups. */
+bool balance_serves_host(const struct balance *balance);
+
 /* Lets go of it. With `remove`: takes the programs off every interface; returns what failed, -errno. Without: they stay in force
  * until the lease's end, and the next run takes over the flows. NULL is fine. */
 int balance_close(struct balance *balance, bool remove);

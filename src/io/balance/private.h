@@ -41,7 +41,7 @@ struct balance
     bool has_direct, ends; /* ends: balance_ends() */
     uint32_t changes;
     uint64_t here6; /* a sum of the IPv6 VIPs that are here */
-    atomic_uint renewals; /* renew.c */
+    atomic_uint renewals; /* local.c */
     atomic_bool arrivals; /* transit.c */
     uint32_t mtu; /* of the narrowest interface to a backend; 0: unknown */
     uint32_t narrow; /* balance_settings */
@@ -145,11 +145,6 @@ int local_open_root(void); /* -1: there is none */
 void local_detach(struct balance *balance);
 
 #define LO_IFINDEX 1 /* in every network namespace */
-
-/* As balance_check() and balance_attach(), for `lo`. */
-NODISCARD int lo_check(const struct balance *balance);
-NODISCARD int lo_attach(const struct balance *balance);
-NODISCARD int lo_detach(void);
 
 #define PLACE_HANDLE_BASE 0x76697100u
 /* Which programs of services, of any run, are there. */

@@ -54,7 +54,6 @@ struct check_run
 
 /* What has come out; only the first word counts. Ends the run. */
 void check_tell(struct check_run *run, bool passed, const char *format, ...) PRINTF(3, 4);
-void check_finish(struct check_run *run); /* closes the adapter and the timer */
 void check_opened(struct check_run *run);
 void check_closed(struct check_run *run);
 

@@ -1,7 +1,7 @@
 #ifndef VIPD_IO_FENCE_PRIVATE_H
 #define VIPD_IO_FENCE_PRIVATE_H
 
-/* What the files of the fence share: fence.c loads and times, fence_place.c puts it on interfaces, fence_vips.c keeps
+/* What the files of the fence share: fence.c loads and times, place.c puts it on interfaces, vips.c keeps
  * the set. libbpf is theirs alone. */
 
 #include "io/fence/fence.h"

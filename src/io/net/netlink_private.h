@@ -1,7 +1,7 @@
 #ifndef VIPD_IO_NETLINK_PRIVATE_H
 #define VIPD_IO_NETLINK_PRIVATE_H
 
-/* Between netlink.c (the loop), netlink_mirror.c, netlink_ask.c (what the mirror knows), netlink_request.c, netlink_address.c
+/* Between netlink.c (the loop), netlink_mirror.c, netlink_ask.c (what the mirror knows), netlink_address.c
  * (operations) and netlink_renew.c. */
 
 #include "io/net/mirror.h"
@@ -79,15 +79,6 @@ NODISCARD int netlink_resync(struct netlink *nl);
 
 /* The journal waits until `resume`. */
 void netlink_pause(struct netlink *nl);
-
-/* rtsock_submit() and rtsock_lookup6() by the requester, and what the kernel answered into the mirror. Besides what those return: REQUESTER_LATE,
- * REQUESTER_BUSY, which are then the result of each request, too. When a late one is over ops.address tells of each of its addresses. dev: the interface
- * whose secondary addresses are to stay (promote.h), or "". */
-NODISCARD int netlink_submit(struct netlink *nl, struct rtsock_request *requests, int n, const char *dev);
-NODISCARD int netlink_lookup6(struct netlink *nl, const struct addr *addr, struct mirror_address *ret);
-
-/* Whether the kernel has the address no more, by what it answered to a deletion. */
-bool netlink_is_absent(int result);
 
 void netlink_queue_change(struct netlink *nl, const struct mirror_address *address, bool deaf);
 

@@ -299,7 +299,7 @@ static void stream_opened(void *ud)
 {
     struct conn *conn = ud;
 
-    if (stream_invited(&conn->stream) != 0) { /* guest.c */
+    if (stream_invited(&conn->stream) != 0) {
         set_state(conn, CONN_GUEST, conn->peers->config.peer_timeout_ms); /* it has proved something */
         return;
     }

@@ -9,9 +9,106 @@
  * in use that had something to say during the silence is made anew: votes would wait in it for as long again. */
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "io/peers/private.h"
+
+/* ----------------------------------------------------------------
+ * The end of the mesh, when libuv has closed its last handle. */
+
+void peers_finish(struct peers *peers)
+{
+    void (*closed)(void *ud) = peers->closed;
+    void *ud = peers->closed_ud;
+
+    tls_free(peers->tls);
+    sealer_free(peers->sealer);
+    for (unsigned i = 0; i < peers->end; i++) {
+        session_free_all(&peers->peers[i]);
+    }
+    explicit_bzero(peers->peers, sizeof peers->peers);
+    free(peers);
+    if (closed != NULL) {
+        closed(ud);
+    }
+}
+
+void peers_handle_closed(struct peers *peers)
+{
+    if (--peers->handles == 0) {
+        peers_finish(peers);
+    }
+}
+
+/* ----------------------------------------------------------------
+ * When something is due next: one timer for all connections, and for the next attempt at each peer. */
+
+#define SELDOM 16       /* of the time for which a peer has been silent: from one call to the next */
+#define SELDOM_MS 30000 /* ... at most */
+
+void peers_wake(struct peers *peers, uint64_t due_ms)
+{
+    uint64_t now = uv_now(peers->loop);
+
+    if (peers->closing || due_ms >= peers->timer_ms) {
+        return;
+    }
+    peers->timer_ms = due_ms;
+    if (uv_timer_start(&peers->timer, peers->due, due_ms > now ? due_ms - now : 0, 0) < 0) {
+        abort(); /* only a closed timer or no callback: a bug */
+    }
+}
+
+/* xorshift64: for jitter only. */
+static uint32_t random_below(struct peers *peers, uint32_t bound)
+{
+    peers->random ^= peers->random << 13;
+    peers->random ^= peers->random >> 7;
+    peers->random ^= peers->random << 17;
+    return bound == 0 ? 0 : (uint32_t)(peers->random >> 32) % bound;
+}
+
+void peers_plan(struct peers *peers, struct peer *peer)
+{
+    uint64_t now = uv_now(peers->loop);
+    uint32_t min_ms = peers->config.retry_min_ms; /* also when each attempt succeeds and ends at once */
+    uint32_t wait_ms = peer->retry_ms < min_ms ? min_ms : peer->retry_ms;
+
+    if (peers->closing || peer->active != NULL || peer->dial != NULL || peer->at.port == 0) {
+        return;
+    }
+    wait_ms -= random_below(peers, wait_ms / 4 + 1);
+    peer->due_ms = peer->dial_ms == 0 || peer->dial_ms + wait_ms < now ? now : peer->dial_ms + wait_ms;
+    peers_wake(peers, peer->due_ms);
+}
+
+/* The longer nothing was heard of a peer, the more seldom it is called: each call may make this host ask for its hardware address, by broadcast.
+ * Whoever is back is called at once when it says a word (peers_hint). */
+static uint32_t patience_ms(const struct peers *peers, const struct peer *peer)
+{
+    uint64_t since = peer->heard_ms > peer->first_dial_ms ? peer->heard_ms : peer->first_dial_ms;
+    uint64_t patience = (uv_now(peers->loop) - since) / SELDOM;
+    return patience < peers->config.retry_max_ms ? peers->config.retry_max_ms : patience > SELDOM_MS ? SELDOM_MS : (uint32_t)patience;
+}
+
+void peers_dial_failed(struct peers *peers, struct peer *peer, bool refused)
+{
+    const struct peers_config *config = &peers->config;
+    uint32_t max = refused ? config->refused_max_ms : patience_ms(peers, peer);
+
+    peers->counters.dials_failed++;
+    peer->refused = refused;
+    peer->retry_ms = peer->retry_ms == 0 ? config->retry_min_ms : peer->retry_ms * 2;
+    if (refused && peer->retry_ms < config->retry_max_ms) {
+        peer->retry_ms = config->retry_max_ms; /* a person has to do something first */
+    }
+    if (peer->retry_ms > max) {
+        peer->retry_ms = max;
+    }
+}
+
+/* ---------------------------------------------------------------- peers and dialling */
 
 #define SILENCE_MS 400 /* without a hint for so long, an attempt is made blindly; a node that rests is heard each 300 ms (ownership/beat.c) */
 
@@ -273,4 +370,73 @@ void peers_answer_guest(struct peers *peers, uint64_t guest, const void *data, s
     if (conn != NULL) {
         conn_say_last(conn, CHANNEL_FORWARD_REPLY, data, len);
     }
+}
+
+/* ----------------------------------------------------------------
+ * A change of the cluster's key while the nodes speak to each other.
+ *
+ * Happy path: peers_set_keys() with the old and the new key on every node; then with the new one first; peers_renew() ends
+ * the connections of the old one, one after the other, and both ends dial anew at once; when all are of the new one,
+ * peers_set_keys() with that alone.
+ *
+ * Failures: a node still uses the old key when another makes a connection anew: it may be of the old key again, and
+ * peers_renew() is called again later. A node was forgotten: it is refused, and told so (refusal.c). Whatever becomes of
+ * connections, the sessions of datagrams stay until their key is accepted no more. */
+
+#define RENEW_GAP_MS 30 /* between two: never all connections at a time */
+
+static bool is_of_use(const struct conn *conn, uint64_t key)
+{
+    return stream_key(&conn->stream) == key;
+}
+
+void peers_set_keys(struct peers *peers, const uint8_t (*keys)[TLS_KEY_SIZE], unsigned n)
+{
+    tls_set_keys(peers->tls, keys, n);
+    session_end_keys(peers);
+    for (struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
+        uint64_t key = stream_key(&conn->stream);
+
+        conn->renew_ms = 0;
+        if (key != 0 && conn->state != CONN_CLOSED && !tls_accepts(peers->tls, key)) {
+            conn_close(conn, "its key is accepted no more");
+        }
+    }
+}
+
+void peers_renew(struct peers *peers)
+{
+    uint64_t ids[TLS_KEYS_MAX], at = uv_now(peers->loop);
+
+    tls_keys(peers->tls, ids);
+    for (struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
+        if (conn->state != CONN_ACTIVE || is_of_use(conn, ids[0]) || conn->renew_ms != 0) {
+            continue;
+        }
+        at += RENEW_GAP_MS;
+        conn->renew_ms = at;
+        if (at < conn->due_ms) {
+            conn->due_ms = at;
+            peers_wake(peers, at);
+        }
+    }
+}
+
+unsigned peers_keys(const struct peers *peers, uint64_t ret[TLS_KEYS_MAX])
+{
+    return tls_keys(peers->tls, ret);
+}
+
+void peers_by_key(const struct peers *peers, unsigned *ret_used, unsigned *ret_other)
+{
+    uint64_t ids[TLS_KEYS_MAX];
+    unsigned used = 0, other = 0;
+
+    tls_keys(peers->tls, ids);
+    for (const struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
+        used += conn->state == CONN_ACTIVE && is_of_use(conn, ids[0]);
+        other += conn->state == CONN_ACTIVE && !is_of_use(conn, ids[0]);
+    }
+    *ret_used = used;
+    *ret_other = other;
 }

@@ -1,9 +1,9 @@
 #ifndef VIPD_IO_PEERS_PRIVATE_H
 #define VIPD_IO_PEERS_PRIVATE_H
 
-/* Between peers.c (the mesh: peers, dialling), open.c (its beginning and end), known.c (what is known of the peers), plan.c (time), listen.c (accepting),
- * conn.c (one connection: its events, liveness), handshake.c (its states, and who may have it), session.c (datagrams), key.c (the cluster's keys)
- * and refusal.c (what is told of refusals). */
+/* Between peers.c (the mesh: peers, dialling, time, the cluster's keys), open.c (its beginning and end), known.c (what is known of the peers), listen.c
+ * (accepting), conn.c (one connection: its events, liveness), handshake.c (its states, and who may have it), session.c (datagrams) and refusal.c (what is told
+ * of refusals). */
 
 #include "base/throttle.h"
 #include "io/peers/peers.h"
@@ -165,15 +165,11 @@ bool conn_is_quiet(const struct conn *conn); /* nobody waits for a word of the p
 
 /* peers.c */
 void peers_due(uv_timer_t *timer); /* something's due_ms has come */
-
-/* plan.c */
 void peers_wake(struct peers *peers, uint64_t due_ms);
 /* Plan the next attempt at a peer that has neither a connection nor an attempt. */
 void peers_plan(struct peers *peers, struct peer *peer);
 /* An attempt came to nothing; `refused`: because one of the sides would not have it. */
 void peers_dial_failed(struct peers *peers, struct peer *peer, bool refused);
-
-/* finish.c */
 void peers_handle_closed(struct peers *peers); /* the last one ends it all */
 void peers_finish(struct peers *peers);
 
@@ -195,7 +191,7 @@ void session_end_keys(struct peers *peers);
 /* What was made without that credential of the peer. */
 void session_end_others(struct peers *peers, struct peer *peer, const uint8_t credential[CREDENTIAL_SIZE]);
 
-/* proof.c */
+/* handshake.c */
 void proof_give(struct conn *conn, struct hello *hello); /* of this node, where it has a credential */
 void proof_take(struct conn *conn, struct hello *hello); /* the other's: what it did not prove is zero after this */
 
@@ -203,7 +199,7 @@ void proof_take(struct conn *conn, struct hello *hello); /* the other's: what it
 /* Tells refused(), unless it was told lately; `hello` is the other's, NULL = unknown. */
 void peers_tell_refused(struct conn *conn, enum refusal refusal, const struct hello *hello, const char *reason);
 
-/* guest.c */
+/* handshake.c */
 /* The one message of a connection by an invitation. -EPROTO: it may not ask that, or not again. */
 NODISCARD int guest_asks(struct conn *conn, const struct frame *frame);
 

@@ -48,7 +48,7 @@ struct consensus_letter
     uint8_t frame[];
 };
 
-/* Until the first election of a run (consensus_first.c). */
+/* Until the first election of a run. */
 struct consensus_first
 {
     uint64_t reached[CONSENSUS_SERVERS_MAX]; /* ids of the servers with a connection */
@@ -133,30 +133,7 @@ struct consensus
     struct raft_entry scratch[RAFT_MESSAGE_ENTRIES_MAX];
 };
 
-/* From the lowest to the highest: no file calls one that stands further down. */
-
-/* consensus_state.c */
-/* Takes over the time; false: dead. */
-NODISCARD bool consensus_begin(struct consensus *c, uint64_t now_ms);
-void consensus_die(struct consensus *c, int error, const char *what);
-uint64_t consensus_term_of(const struct consensus *c, uint64_t index); /* 0: unknown */
-
-/* consensus_first.c */
-void consensus_first_begin(struct consensus *c); /* the library has started */
-void consensus_first_connected(struct consensus *c, uint64_t id);
-void consensus_first_disconnected(struct consensus *c, uint64_t id);
-uint64_t consensus_first_due_ms(const struct consensus *c); /* UINT64_MAX: not planned, or over */
-/* If it is due, lets the library's election timer run out. */
-void consensus_first_ask(struct consensus *c);
-
-/* consensus_job.c */
-struct consensus_work *consensus_work_new(struct consensus *c); /* queued; NULL: dead, no memory */
-void consensus_work_free(struct consensus_work *work);
-NODISCARD int consensus_image_new(const struct consensus_snapshot *snapshot, void *data, struct consensus_image **ret);
-void consensus_image_free(struct consensus_image *image);
-void consensus_install(struct consensus *c, struct consensus_work *work, struct raft_update *update);
-
-/* consensus_configuration.c */
+/* consensus_servers.c */
 NODISCARD int consensus_decode(const void *data, size_t len, struct raft_configuration *ret);
 NODISCARD int consensus_configuration_set(struct consensus *c, uint64_t index, const void *data, size_t len);
 void consensus_configuration_mend(struct consensus *c);
@@ -184,6 +161,16 @@ bool consensus_deliver(struct consensus *c);
 void consensus_letters_free(struct consensus *c);
 
 /* consensus_step.c */
+/* Takes over the time; false: dead. */
+NODISCARD bool consensus_begin(struct consensus *c, uint64_t now_ms);
+void consensus_die(struct consensus *c, int error, const char *what);
+uint64_t consensus_term_of(const struct consensus *c, uint64_t index); /* 0: unknown */
+void consensus_first_begin(struct consensus *c); /* the library has started */
+void consensus_first_connected(struct consensus *c, uint64_t id);
+void consensus_first_disconnected(struct consensus *c, uint64_t id);
+uint64_t consensus_first_due_ms(const struct consensus *c); /* UINT64_MAX: not planned, or over */
+/* If it is due, lets the library's election timer run out. */
+void consensus_first_ask(struct consensus *c);
 /* Steps the library and takes over its updates, without any callback but `fatal`. 0, or the library's error: nothing
  * happened then. */
 NODISCARD int consensus_step(struct consensus *c, struct raft_event *event);
@@ -193,6 +180,11 @@ NODISCARD int consensus_step_or_die(struct consensus *c, struct raft_event *even
 NODISCARD int consensus_append(struct consensus *c, enum raft_entry_type type, const void *data, size_t len);
 
 /* consensus_snapshot.c */
+struct consensus_work *consensus_work_new(struct consensus *c); /* queued; NULL: dead, no memory */
+void consensus_work_free(struct consensus_work *work);
+NODISCARD int consensus_image_new(const struct consensus_snapshot *snapshot, void *data, struct consensus_image **ret);
+void consensus_image_free(struct consensus_image *image);
+void consensus_install(struct consensus *c, struct consensus_work *work, struct raft_update *update);
 void consensus_installed(struct consensus *c, struct consensus_work *work);
 void consensus_taken(struct consensus *c, struct consensus_work *work);
 bool consensus_take_if_due(struct consensus *c);

@@ -1,7 +1,7 @@
 #ifndef VIPD_IO_STORE_PRIVATE_H
 #define VIPD_IO_STORE_PRIVATE_H
 
-/* What the files of the store share: store.c opens it and has its tables, transaction.c its transactions, log.c what Raft has
+/* What the files of the store share: store.c opens it and has its tables, sql.c its statements and transactions, log.c what Raft has
  * written, values.c the daemon's own values. */
 
 #include <pthread.h>
@@ -66,7 +66,7 @@ struct store
     struct pin pins[PINS_N]; /* those that were asked for */
 };
 
-/* transaction.c */
+/* sql.c */
 /* A write holds the mutex from BEGIN to COMMIT: the daemon may set one of its own values while the writing thread is at
  * work. */
 NODISCARD int store_begin(struct store *store);
@@ -77,11 +77,11 @@ PRINTF(3, 4) int store_damaged(const struct store *store, char text[STORE_TEXT_S
 /* A damaged database shows itself in whatever reads it. */
 int store_refuse(struct store *store, int r, char text[STORE_TEXT_SIZE]);
 
-/* store_log.c */
+/* log.c */
 NODISCARD int store_write_state(struct store *store, const struct state *state);
 NODISCARD int store_load_state(struct store *store, char text[STORE_TEXT_SIZE]);
 
-/* store_values.c */
+/* values.c */
 /* As store_set(), within a transaction. */
 NODISCARD int store_write_value(struct store *store, const char *key, const void *value, size_t len);
 

@@ -25,7 +25,6 @@ void sql_close(struct sql *sql); /* with its statements */
 NODISCARD int sql_execute(struct sql *sql, const char *text);
 /* The first column of the first row, as a number, as text, or both. */
 NODISCARD int sql_query(struct sql *sql, const char *text, int64_t *ret, char *ret_text, size_t size);
-NODISCARD int sql_checkpoint(struct sql *sql);
 
 NODISCARD int sql_prepare(struct sql *sql, const char *text, struct sqlite3_stmt **ret);
 void sql_bind_u64(struct sqlite3_stmt *statement, int at, uint64_t value);
