@@ -46,13 +46,14 @@ listen bench
     hash-type consistent
 """
 
+# Its ports are none of those that services of the VIP have.
 NFT = """\
 table ip bench {{
     chain pre {{ type nat hook prerouting priority dstnat;
         ip daddr {vip} tcp dport {port} dnat to jhash ip saddr . tcp sport mod 2 seed 0x1 map {{ 0 : {first}, 1 : {second} }} : {to}
     }}
     chain post {{ type nat hook postrouting priority srcnat;
-        ct status dnat ip daddr {{ {first}, {second} }} tcp dport {to} snat to {vip}
+        ct status dnat ip daddr {{ {first}, {second} }} tcp dport {to} snat to {vip}:10000-65535
     }}
 }}
 """

@@ -64,6 +64,32 @@ static void udp_reaches_all_backends_and_comes_back(void **state)
     }
 }
 
+/* As clients of NTP, SIP and IKE do. The backend's answers then come for a port that has a service; so they do where a flow was given such a port. */
+static void a_client_may_send_from_the_port_of_a_service(void **state)
+{
+    for (unsigned family = 0; family < 2; family++) {
+        for (unsigned i = 0; i < COUNT(ports); i++) {
+            int fd;
+            struct bed_peer peer = open_tcp(VIPS[family], ports[i], &fd);
+            assert_true(bed_passes(fd, peer.fd));
+            assert_true(bed_passes(peer.fd, fd));
+            (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger)); /* the port is free at once */
+            (void)close(fd);
+            (void)close(peer.fd);
+
+            struct sockaddr_in6 vip = bed_address(VIPS[family], 443);
+            fd = bed_socket(CLIENT, SOCK_DGRAM, "::", ports[i]);
+            assert_int_equal(connect(fd, (const struct sockaddr *)&vip, sizeof vip), 0);
+            assert_int_equal(send(fd, "q", 1, 0), 1);
+            peer = bed_reached(true, PATIENCE_MS);
+            assert_true(peer.host >= 0);
+            assert_int_equal(sendto(peer.fd, "hello", 5, 0, (const struct sockaddr *)&peer.client, sizeof peer.client), 5);
+            assert_true(bed_readable(fd, PATIENCE_MS));
+            (void)close(fd);
+        }
+    }
+}
+
 /* ---------------------------------------------------------------- which backend */
 
 /* What `vipctl explain service --client` computes is what the kernel does. */
@@ -420,6 +446,7 @@ int main(void)
         cmocka_unit_test(it_loads_with_the_rights_of_the_unit),
         WIRE_TEST(tcp_reaches_all_backends_and_comes_back),
         WIRE_TEST(udp_reaches_all_backends_and_comes_back),
+        WIRE_TEST(a_client_may_send_from_the_port_of_a_service),
         WIRE_TEST(the_kernel_chooses_as_the_daemon_does),
         WIRE_TEST(sticky_clients_stay_with_one_backend),
         WIRE_TEST(a_backend_is_drained_and_then_fails),

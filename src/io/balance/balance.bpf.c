@@ -90,8 +90,9 @@ static __always_inline int for_vip(struct __sk_buff *skb, struct work *work, con
         return TC_ACT_UNSPEC;
     }
     struct service_value *service = find_service(work);
-    if (service) {
-        return held ? to_backend(skb, work, service) : TC_ACT_SHOT;
+    int done = !service ? NOT_TAKEN : held ? to_backend(skb, work, service) : TC_ACT_SHOT;
+    if (done != NOT_TAKEN) {
+        return done;
     }
     struct origin *origin = bpf_map_lookup_elem(&replies, &work->packet);
     if (origin) {
@@ -100,10 +101,7 @@ static __always_inline int for_vip(struct __sk_buff *skb, struct work *work, con
         }
         return give_answer(skb, work, place, origin);
     }
-    work->service.vip[0] = work->packet.source[0];
-    work->service.vip[1] = work->packet.source[1];
-    work->service.port = work->packet.source_port;
-    if (!bpf_map_lookup_elem(&sources, &work->service) || has_socket(skb, work, false)) {
+    if (!is_from_backend(work) || has_socket(skb, work, false)) {
         return TC_ACT_UNSPEC;
     }
     return drop(COUNT_UNKNOWN);

@@ -362,6 +362,16 @@ static __always_inline int end_flow(struct __sk_buff *skb, struct work *work, st
     return TC_ACT_SHOT;
 }
 
+/* Whether it comes from the port of a backend. */
+static __always_inline bool is_from_backend(struct work *work)
+{
+    work->service.vip[0] = work->packet.source[0];
+    work->service.vip[1] = work->packet.source[1];
+    work->service.port = work->packet.source_port;
+    return bpf_map_lookup_elem(&sources, &work->service) != NULL;
+}
+
+/* NOT_TAKEN: it is a backend's answer to a flow that has a service's port as its own. */
 static __always_inline int to_backend(struct __sk_buff *skb, struct work *work, const struct service_value *service)
 {
     bool begins = (work->tcp_flags & (TCP_SYN | TCP_ACK)) == TCP_SYN;
@@ -398,6 +408,9 @@ static __always_inline int to_backend(struct __sk_buff *skb, struct work *work, 
         }
     }
     if (!backend) {
+        if (!flow && !begins && is_from_backend(work) && bpf_map_lookup_elem(&replies, &work->packet)) {
+            return NOT_TAKEN;
+        }
         if (!flow && !begins && work->packet.protocol == IPPROTO_TCP && (work->is_transit ? is_arriving(work) : is_own(work))) {
             return drop(COUNT_UNKNOWN);
         }
