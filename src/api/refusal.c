@@ -11,7 +11,7 @@ static void refuse(struct value_arena *arena, struct control_reply *ret, enum co
     char text[512];
 
     vsnprintf(text, sizeof text, format, args);
-    *ret = (struct control_reply){ .code = code, .hint = hint };
+    *ret = (struct control_reply){ .code = code, .hint = hint != NULL && hint[0] != '\0' ? hint : NULL };
     ret->error = value_as_string(value_string(arena, text), "refused; there was no memory to say why");
 }
 

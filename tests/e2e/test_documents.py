@@ -436,7 +436,7 @@ def test_wrong_documents(cluster, document):
     for number, (text, code, place, words) in enumerate(WRONG):
         path = document(text)
         done = node.vipctl_raw("apply", "-f", path)
-        told = done.stderr.startswith(f"vipctl: {path}:{place}: ")
+        told = done.stderr.startswith(f"vipctl: {path}:{place}: ") and all(map(str.strip, done.stderr.splitlines()))
         same = number % 8 != 0 or node.vipctl_raw("diff", "-f", path).stderr == done.stderr
         if done.returncode != code or not told or not same or not all(word in done.stderr for word in words):
             wrong.append((text, code, place, words, done.returncode, done.stderr.replace(path, "c.yaml")))
