@@ -19,9 +19,8 @@ static bool address_is_free(const struct api_call *call, const struct prefix *ad
                         "choose an address that nobody has; --force does it nevertheless, where the VIP is to replace the gateway",
                         "%s is the gateway of node %s, by %s", ADDR_TEXT(&address->addr), table->nodes[user].name, dev);
     }
-    api_no(call, CONTROL_CONFLICT,
-           table->vips[other].deleted ? "try again in a moment; vipctl vip del --wait waits for it"
-                                      : api_phrase(call, "vipctl vip set %s changes it, also its name (--name)", table->vips[other].name),
+    /* Released programs get no hint for a VIP that is there; vipctl adds its own. */
+    api_no(call, CONTROL_CONFLICT, table->vips[other].deleted ? "try again in a moment; vipctl vip del --wait waits for it" : NULL,
            table->vips[other].deleted ? "%s is still being released by VIP %s, which was deleted" : "%s is the address of VIP %s",
            ADDR_TEXT(&address->addr), table->vips[other].name);
     call->reply->retry = table->vips[other].deleted;

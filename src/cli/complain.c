@@ -143,6 +143,8 @@ int complain_of(struct cli *cli, const struct vipd_reply *reply)
         (error == NULL || (strstr(error, "expected") == NULL && !has_place(error)))) {
         snprintf(help, sizeof help, "vipctl %s --help lists the options, with examples", cli->command->words);
         hint = help;
+    } else if (hint == NULL && code == VIPD_CONFLICT && cli->command != NULL && streq(cli->command->words, "vip add")) {
+        hint = "vipctl vip list shows what there is; vipctl vip set changes a VIP, also its name (--name)";
     }
     return tell(cli, code, hint, outcome, error != NULL ? error : "refused");
 }

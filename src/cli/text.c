@@ -50,13 +50,7 @@ const char *text_ago(int64_t ms, char buf[TEXT_SIZE])
 
 const char *text_time(int64_t ms, char buf[TEXT_SIZE])
 {
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm tm;
-
-    if (localtime_r(&seconds, &tm) == NULL || strftime(buf, TEXT_SIZE, "%F %T", &tm) == 0) {
-        snprintf(buf, TEXT_SIZE, "-");
-    }
-    return buf;
+    return clock_format(ms, "%F %T", buf)[0] != '\0' ? buf : "-";
 }
 
 const char *text_duration(uint64_t ms, char buf[TEXT_SIZE])
