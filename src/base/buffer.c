@@ -43,6 +43,12 @@ void buffer_print(struct buffer *buffer, const char *format, ...)
     take_room(buffer, n > 0 ? (size_t)n : 0);
 }
 
+struct buffer *buffer_next(struct buffer *buffer, const char *between)
+{
+    buffer_put(buffer, buffer->used > 0 ? between : "");
+    return buffer;
+}
+
 void buffer_cut(struct buffer *buffer, size_t used)
 {
     buffer->used = used;

@@ -20,6 +20,8 @@ struct buffer buffer_of(char *bytes, size_t size);
 void buffer_add(struct buffer *buffer, const char *bytes, size_t n);
 void buffer_put(struct buffer *buffer, const char *text);
 void buffer_print(struct buffer *buffer, const char *format, ...) PRINTF(2, 3);
+/* Writes `between`, unless it is empty; returns it, for the next item of a list. */
+struct buffer *buffer_next(struct buffer *buffer, const char *between);
 /* Takes back what was written since it had that length. */
 void buffer_cut(struct buffer *buffer, size_t used);
 

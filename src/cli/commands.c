@@ -517,7 +517,7 @@ static const struct command table[] = {
     },
     {
         "doctor", "", UNDERSTAND, "What is not as it should be",
-        "As the daemon of this host sees it. Exit code 0: nothing; 1: something.",
+        "It tells of all nodes; without a majority, of this one. Exit code 0: nothing; 1: something.",
         "  vipctl doctor\n  vipctl doctor -o json\n", NULL, 0, 0, false, run_doctor,
     },
     {
@@ -627,6 +627,9 @@ static const struct command table[] = {
         "announce.count      announcements in a burst, 1..100\n"
         "announce.interval   between them, 10ms..60s\n"
         "announce.refresh    repeated as long as a VIP is held; 0 = never, else from 1s\n"
+        "announce.rate       frames a second that a node sends at most; 0 = no limit\n"
+        "bgp.as              the AS number of the nodes, for VIPs with --bgp; 0 = none\n"
+        "bgp.hold            hold time of their sessions, 3s..1h; 0s = 9s; bgp.bfd=on|off\n"
         "failback            never, auto, or how long a preferred node must be well: 10m\n"
         "rebalance           never (default), or auto: VIPs are moved to even out loads\n"
         "hold-down.after     fences in a row without one; .window: what is in a row\n"

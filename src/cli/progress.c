@@ -111,13 +111,12 @@ static const char *name_of(const char *state)
     return streq(state, "running") ? "command" : state;
 }
 
-static void add_took(const struct vipd_value *node, const char *key, const char *what, char *buf, size_t size)
+static void add_took(const struct vipd_value *node, const char *key, const char *what, struct buffer *text)
 {
     const struct vipd_value *took = vipd_get(node, key);
-    size_t used = strlen(buf);
 
     if (took != NULL) {
-        snprintf(buf + used, size - used, "%s%s %s", used > 0 ? ", " : "", what, TOOK(vipd_int(took, 0)));
+        buffer_print(buffer_next(text, ", "), "%s %s", what, TOOK(vipd_int(took, 0)));
     }
 }
 
@@ -125,21 +124,17 @@ static void add_took(const struct vipd_value *node, const char *key, const char 
 static void stages_of(const struct vipd_value *row, const struct vipd_value *node, char *buf, size_t size)
 {
     const char *state = get_text(node, "state");
-    bool current = has_text(row, "node", get_text(node, "name"));
+    struct buffer text = buffer_of(buf, size);
 
-    buf[0] = '\0';
-    add_took(node, "drain_ms", "drain", buf, size);
-    add_took(node, "command_ms", "command", buf, size);
-    add_took(node, "return_ms", streq(state, "failed") ? "waited" : "healthy", buf, size);
-    size_t used = strlen(buf);
-    if (current && !streq(state, "failed")) {
-        snprintf(buf + used, size - used, "%s%s for %s", used > 0 ? ", " : "",
-                 streq(state, "returning") ? "waited" : name_of(state),
-                 TOOK(wall_ms() - get_int(node, "since_ms")));
+    add_took(node, "drain_ms", "drain", &text);
+    add_took(node, "command_ms", "command", &text);
+    add_took(node, "return_ms", streq(state, "failed") ? "waited" : "healthy", &text);
+    if (has_text(row, "node", get_text(node, "name")) && !streq(state, "failed")) {
+        buffer_print(buffer_next(&text, ", "), "%s for %s", streq(state, "returning") ? "waited" : name_of(state),
+                     TOOK(wall_ms() - get_int(node, "since_ms")));
     }
-    used = strlen(buf);
     if (streq(state, "done") && get_bool(node, "was_drained")) {
-        snprintf(buf + used, size - used, "; stays drained, as before");
+        buffer_put(&text, "; stays drained, as before");
     }
 }
 

@@ -57,23 +57,22 @@ int run_check_del(struct cli *cli)
 /* "a,b": the nodes of a check that say so; of many the first ones, and how many more. */
 static const char *cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
 {
-    size_t at = 0;
     unsigned n = 0;
 
     if (strstr("fails passes unknown", key) == NULL) {
         return NULL;
     }
-    buf[0] = '\0';
+    struct buffer names = buffer_of(buf, TEXT_SIZE);
     *ret = text_state_colour(key);
     FOR_EACH (node, vipd_get(row, "nodes")) {
         bool is_one = streq(vipd_text(node, ""), key);
         n += is_one;
-        if (is_one && n <= NODES_NAMED && at < TEXT_SIZE) {
-            at += (size_t)snprintf(buf + at, TEXT_SIZE - at, "%s%s", at > 0 ? "," : "", vipd_key(node));
+        if (is_one && n <= NODES_NAMED) {
+            buffer_put(buffer_next(&names, ","), vipd_key(node));
         }
     }
-    if (n > NODES_NAMED && at < TEXT_SIZE) {
-        snprintf(buf + at, TEXT_SIZE - at, " +%u", n - NODES_NAMED);
+    if (n > NODES_NAMED) {
+        buffer_print(&names, " +%u", n - NODES_NAMED);
     }
     return buf;
 }

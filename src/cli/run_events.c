@@ -109,9 +109,9 @@ static const struct vipd_value *end_of(const struct vipd_value *row, const struc
 /* "node b failed; 25 VIPs moved to 11 nodes" */
 static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_value *row, const struct vipd_value *move, const struct vipd_value *end)
 {
-    const char *text = get_text(row, "text"), *first = get_text_or(move, "to", NULL), *why = strstr(text, ": ");
+    const char *text = get_text(row, "text"), *to = NULL, *why = strstr(text, ": ");
     unsigned n = 0, nowhere = 0, nodes = 0;
-    char line[SENTENCE_SIZE], to[TEXT_SIZE];
+    struct buffer line = buffer_of((char[SENTENCE_SIZE]){ 0 }, SENTENCE_SIZE);
 
     for (const struct vipd_value *at = move; at != end; at = vipd_next(at)) {
         const char *name = get_text_or(at, "to", NULL);
@@ -120,6 +120,7 @@ static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_v
             seen = has_text(before, "to", name);
         }
         nodes += !seen;
+        to = seen ? to : name;
         nowhere += name == NULL;
         n++;
     }
@@ -127,28 +128,29 @@ static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_v
         show_event(cli, lines, row);
         return;
     }
-    snprintf(to, sizeof to, nodes == 1 && first != NULL ? "to %.63s" : "to %.0s%u nodes", first != NULL ? first : "", nodes);
-    int used = row != move ? snprintf(line, sizeof line, "%.*s; ", (int)(why != NULL ? why - text : (ptrdiff_t)strlen(text)), text) : 0;
-    size_t at = used > 0 && (size_t)used < sizeof line ? (size_t)used : 0;
+    if (row != move) {
+        buffer_add(&line, text, why != NULL ? (size_t)(why - text) : strlen(text));
+    }
     if (n == 1) {
-        snprintf(line + at, sizeof line - at, "VIP %.63s %s", get_text(move, "subject"), nowhere > 0 ? "has no node" : "moved ");
-    } else {
-        snprintf(line + at, sizeof line - at, "%u VIPs moved ", n - nowhere);
+        buffer_print(buffer_next(&line, "; "), "VIP %s %s", get_text(move, "subject"), nowhere > 0 ? "has no node" : "moved");
+    } else if (n > nowhere) {
+        buffer_print(buffer_next(&line, "; "), "%u VIP%s moved", n - nowhere, plural(n - nowhere));
     }
-    at = strlen(line);
-    if (nodes > 0) {
-        at += (size_t)snprintf(line + at, sizeof line - at, "%.*s", (int)sizeof to, to);
+    if (nodes == 1) {
+        buffer_print(&line, " to %s", to);
+    } else if (nodes > 1) {
+        buffer_print(&line, " to %u nodes", nodes);
     }
-    if (n > 1 && nowhere > 0 && at < sizeof line) {
-        at += (size_t)snprintf(line + at, sizeof line - at, "; %u have no node", nowhere);
+    if (n > 1 && nowhere > 0) {
+        buffer_print(buffer_next(&line, "; "), "%u %s%s no node", nowhere, nodes == 0 ? "VIPs " : "", nowhere == 1 ? "has" : "have");
     }
-    if (row == move && why != NULL && at < sizeof line) {
-        snprintf(line + at, sizeof line - at, "%.200s", why);
+    if (row == move && why != NULL) {
+        buffer_print(&line, "%.200s", why);
     }
-    show_line(cli, lines, row, line);
+    show_line(cli, lines, row, line.bytes);
 }
 
-/* The last `max` of these lines. */
+/* The last `max` of these lines; 0: all. */
 static void show_causes(struct cli *cli, struct lines *lines, const struct vipd_value *rows, uint32_t max)
 {
     const struct vipd_value *move;
@@ -159,7 +161,7 @@ static void show_causes(struct cli *cli, struct lines *lines, const struct vipd_
     }
     for (const struct vipd_value *row = vipd_first(rows), *end; row != NULL; row = end) {
         end = end_of(row, &move);
-        if (n-- > max) {
+        if (n-- > max && max != 0) {
             continue;
         }
         if (move != NULL) {

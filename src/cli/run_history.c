@@ -47,14 +47,12 @@ static const char *took_of(const struct vipd_value *row, char buf[TEXT_SIZE])
         const char *key, *before, *after;
     } stages[] = { { "released_ms", "released ", "" }, { "held_ms", "held ", "" }, { "silent_ms", "silent ", "" },
                    { "fenced_ms", "", " after the fence" } };
-    size_t n = 0;
+    struct buffer text = buffer_of(buf, TEXT_SIZE);
 
-    buf[0] = '\0';
     for (size_t i = 0; i < LENGTH(stages); i++) {
         const struct vipd_value *ms = vipd_get(row, stages[i].key);
-        if (ms != NULL && n < TEXT_SIZE) {
-            n += (size_t)snprintf(buf + n, TEXT_SIZE - n, "%s%s%" PRIu64 "ms%s", n > 0 ? ", " : "", stages[i].before,
-                                  vipd_uint(ms, 0), stages[i].after);
+        if (ms != NULL) {
+            buffer_print(buffer_next(&text, ", "), "%s%" PRIu64 "ms%s", stages[i].before, vipd_uint(ms, 0), stages[i].after);
         }
     }
     return buf;

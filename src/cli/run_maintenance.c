@@ -28,16 +28,13 @@ static const char *where_to(const struct vipd_value *rows, uint64_t n, char buf[
 {
     const char *to[64];
     unsigned counts[64], kinds = 0;
-    size_t used = 0;
+    struct buffer text = buffer_of(buf, TEXT_SIZE);
 
-    buf[0] = '\0';
     FOR_EACH (row, rows) {
         const char *node = get_text_or(row, "to", "nobody");
         unsigned i = 0;
         if (n <= PLAN_NAMED) {
-            int more = snprintf(buf + used, TEXT_SIZE - used, "%s%s > %s", used > 0 ? ", " : "",
-                                get_text(row, "vip"), node);
-            used = used + (size_t)more < TEXT_SIZE ? used + (size_t)more : TEXT_SIZE - 1;
+            buffer_print(buffer_next(&text, ", "), "%s > %s", get_text(row, "vip"), node);
             continue;
         }
         while (i < kinds && !streq(to[i], node)) {
@@ -50,8 +47,7 @@ static const char *where_to(const struct vipd_value *rows, uint64_t n, char buf[
         counts[i < 64 ? i : 63]++;
     }
     for (unsigned i = 0; i < kinds; i++) {
-        int more = snprintf(buf + used, TEXT_SIZE - used, "%s%u to %s", used > 0 ? ", " : "", counts[i], to[i]);
-        used = used + (size_t)more < TEXT_SIZE ? used + (size_t)more : TEXT_SIZE - 1;
+        buffer_print(buffer_next(&text, ", "), "%u to %s", counts[i], to[i]);
     }
     return buf;
 }

@@ -164,13 +164,12 @@ int run_notify_test(struct cli *cli)
 static const char *only_of(const struct vipd_value *row, char buf[TEXT_SIZE])
 {
     static const char *const lists[] = { "vips", "groups", "nodes" };
-    size_t n = 0;
+    struct buffer text = buffer_of(buf, TEXT_SIZE);
 
-    buf[0] = '\0';
-    for (int i = 0; i < 3 && n < TEXT_SIZE; i++) {
+    for (size_t i = 0; i < LENGTH(lists); i++) {
         const struct vipd_value *list = vipd_get(row, lists[i]);
         if (vipd_count(list) > 0) {
-            n += (size_t)snprintf(buf + n, TEXT_SIZE - n, "%s%s %.150s", n > 0 ? "; " : "", lists[i], JOIN(list));
+            buffer_print(buffer_next(&text, "; "), "%s %.150s", lists[i], JOIN(list));
         }
     }
     return buf[0] != '\0' ? buf : "all";

@@ -156,15 +156,14 @@ const char *text_join(const struct vipd_value *list, char buf[TEXT_SIZE])
 {
     bool map = vipd_type(list) == VIPD_MAP;
     char number[24];
-    size_t n = 0;
+    struct buffer text = buffer_of(buf, TEXT_SIZE);
 
-    buf[0] = '\0';
     FOR_EACH (item, list) {
         snprintf(number, sizeof number, "%" PRIu64, vipd_uint(item, 0));
-        n += n >= TEXT_SIZE ? 0 : (size_t)snprintf(buf + n, TEXT_SIZE - n, "%s%s%s%s", n > 0 ? "," : "", map ? vipd_key(item) : "", map ? "=" : "",
-                                                   vipd_text(item, vipd_type(item) == VIPD_MAP ? get_text(item, "run") : number));
+        buffer_print(buffer_next(&text, ","), "%s%s%s", map ? vipd_key(item) : "", map ? "=" : "",
+                     vipd_text(item, vipd_type(item) == VIPD_MAP ? get_text(item, "run") : number));
     }
-    if (n >= TEXT_SIZE) {
+    if (text.lost > 0) {
         strcpy(buf + TEXT_SIZE - 4, "...");
     }
     return buf;

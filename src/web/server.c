@@ -12,6 +12,7 @@
 #define MHD_NO_DEPRECATION 1
 #include <microhttpd.h>
 
+#include "base/buffer.h"
 #include "vipd/client.h"
 #include "web/answers.h"
 #include "web/fingerprint.h"
@@ -95,17 +96,15 @@ static enum MHD_Result send_page(struct MHD_Connection *connection)
 
 static enum MHD_Result send_paths(struct MHD_Connection *connection)
 {
-    char text[4096];
-    const char *path, *command, *options, *between = "[\n";
-    size_t n = 0;
+    char bytes[4096];
+    const char *path, *command, *options;
+    struct buffer text = buffer_of(bytes, sizeof bytes);
 
-    for (unsigned i = 0; (path = route_path(i, &command, &options)) != NULL && n < sizeof text; i++) {
-        n += (size_t)snprintf(text + n, sizeof text - n, "%s{\"path\": \"%s\", \"command\": \"%s\", \"options\": \"%s\"}", between, path, command,
-                              options);
-        between = ",\n";
+    for (unsigned i = 0; (path = route_path(i, &command, &options)) != NULL; i++) {
+        buffer_print(&text, "%s\n{\"path\": \"%s\", \"command\": \"%s\", \"options\": \"%s\"}", i == 0 ? "[" : ",", path, command, options);
     }
-    n += n < sizeof text ? (size_t)snprintf(text + n, sizeof text - n, "\n]\n") : 0;
-    struct MHD_Response *response = MHD_create_response_from_buffer(n < sizeof text ? n : sizeof text - 1, text, MHD_RESPMEM_MUST_COPY);
+    buffer_put(&text, "\n]\n");
+    struct MHD_Response *response = MHD_create_response_from_buffer(text.used, bytes, MHD_RESPMEM_MUST_COPY);
     if (response == NULL) {
         return MHD_NO;
     }

@@ -10,11 +10,20 @@ static uint64_t sum_of(const uint8_t *bytes, size_t size)
     return sum;
 }
 
-uint16_t checksum_with_addresses(const uint8_t *source, const uint8_t *target, uint8_t protocol, const uint8_t *message, size_t size)
+static uint16_t fold(uint64_t sum)
 {
-    uint64_t sum = size + protocol + sum_of(source, 16) + sum_of(target, 16) + sum_of(message, size);
     while (sum >> 16 != 0) {
         sum = (sum & 0xffff) + (sum >> 16);
     }
     return (uint16_t)~sum;
+}
+
+uint16_t checksum_with_addresses(const uint8_t *source, const uint8_t *target, uint8_t protocol, const uint8_t *message, size_t size)
+{
+    return fold(size + protocol + sum_of(source, 16) + sum_of(target, 16) + sum_of(message, size));
+}
+
+uint16_t checksum_of(const uint8_t *bytes, size_t size)
+{
+    return fold(sum_of(bytes, size));
 }

@@ -8,4 +8,7 @@
  * bytes (IPv4: followed by zeros). Write it big endian. For a received message with a correct checksum, the result is 0. */
 uint16_t checksum_with_addresses(const uint8_t *source, const uint8_t *target, uint8_t protocol, const uint8_t *message, size_t size);
 
+/* That of an IPv4 header, or of ICMP (RFC 1071): over the bytes alone. */
+uint16_t checksum_of(const uint8_t *bytes, size_t size);
+
 #endif

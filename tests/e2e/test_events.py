@@ -180,6 +180,19 @@ def test_filters_and_sentences(cluster):
     assert all(len(line) <= 80 for line in said(a).splitlines())
     assert len([line for line in said(a, "--limit", "3").splitlines() if line[:1].isdigit() and ":" in line[:9]]) == 3
     assert "nothing" in said(a, "--since", "0s")
+    assert "was founded" in said(a, "--limit", "0") and "VIP web was released by" in said(a, "--limit", "0")
+
+
+def test_one_line_for_a_cause(cluster):
+    a = cluster["a"]
+    two, four = ([f"10.77.{block}.{n + 1}" for n in range(count)] for block, count in ((2, 2), (3, 4)))
+    a.vipctl("vip", "add", *(f"{one}/16" for one in four), "--prefer", "c", "--wait")
+    a.vipctl("drain", "c", "--wait")
+    a.vipctl("vip", "add", *(f"{one}/16" for one in two), "--prefer", "b", "--wait")
+    a.vipctl("vip", "disable", *two, "--wait")
+    text = " ".join(said(a).split())
+    assert "4 VIPs moved to 2 nodes" in text and "2 VIPs moved to b" in text and "2 VIPs have no node: disabled" in text, text
+    assert " 0 VIPs" not in text, text
 
 
 def test_every_kind_has_a_sentence():

@@ -61,19 +61,6 @@ void ask_close(const struct balance *balance)
     }
 }
 
-/* RFC 1071. */
-static uint16_t checksum(const void *bytes, size_t size)
-{
-    uint32_t sum = 0;
-    for (size_t i = 0; i < size; i += 2) {
-        uint16_t word;
-        memcpy(&word, (const uint8_t *)bytes + i, sizeof word);
-        sum += word;
-    }
-    sum = (sum & 0xffff) + (sum >> 16);
-    return (uint16_t) ~(sum + (sum >> 16));
-}
-
 /* From the tuple's source to its target, with so many bytes behind; its size. */
 static size_t make_header(const struct tuple *tuple, uint8_t protocol, size_t size, uint8_t ret[sizeof(struct ip6_hdr)])
 {
@@ -82,7 +69,7 @@ static size_t make_header(const struct tuple *tuple, uint8_t protocol, size_t si
                            .frag_off = htons(IP_DF)};
         memcpy(&ip.saddr, tuple->source, sizeof ip.saddr);
         memcpy(&ip.daddr, tuple->target, sizeof ip.daddr);
-        ip.check = checksum(&ip, sizeof ip);
+        ip.check = htons(checksum_of((const uint8_t *)&ip, sizeof ip));
         memcpy(ret, &ip, sizeof ip);
         return sizeof ip;
     }
@@ -139,7 +126,7 @@ void ask_smaller(const struct balance *balance, const struct too_big *packet)
     memcpy(message + 8 + header + 2, &packet->packet.target_port, 2);
     memcpy(message + 8 + header + 4, &packet->sequence, 4);
     uint16_t sum = ipv6 ? htons(checksum_with_addresses((const uint8_t *)answer.source, (const uint8_t *)answer.target, IPPROTO_ICMPV6, message, size))
-                        : checksum(message, size);
+                        : htons(checksum_of(message, size));
     memcpy(message + 2, &sum, sizeof sum);
     if (balance->ask_fd >= 0) {
         say(balance, &answer, packet->from, ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP, message, size);

@@ -5,82 +5,66 @@
 #include "io/bgp/bird.h"
 
 #include <arpa/inet.h>
-#include <stdarg.h>
 #include <stdio.h>
 
+#include "base/buffer.h"
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 
 #define PATH_STEPS 5 /* more than there are networks between two racks, so a shorter path wins everywhere */
-
-struct text
-{
-    char *bytes;
-    size_t n;
-};
-
-__attribute__((format(printf, 2, 3))) static void put(struct text *text, const char *format, ...)
-{
-    va_list args;
-    va_start(args, format);
-    int n = vsnprintf(text->bytes + text->n, BIRD_CONFIG_SIZE - text->n, format, args);
-    va_end(args);
-    text->n += n > 0 ? (size_t)n : 0;
-    text->n = text->n < BIRD_CONFIG_SIZE ? text->n : BIRD_CONFIG_SIZE - 1;
-}
 
 static bool is_link_local(const struct addr *addr)
 {
     return addr->family == 6 && addr->bytes[0] == 0xfe && (addr->bytes[1] & 0xc0) == 0x80;
 }
 
-static void put_neighbor(struct text *text, const struct bird_config *config, unsigned i)
+static void put_neighbor(struct buffer *text, const struct bird_config *config, unsigned i)
 {
     const struct neighbor *neighbor = &config->neighbors[i];
     bool scoped = is_link_local(&neighbor->at.addr);
     char addr[ADDR_TEXT_MAX];
 
-    put(text,
-        "protocol bgp neighbor%u {\n"
-        "  local as %u;\n"
-        "  neighbor %s%s%s port %u external;\n"
-        "  hold time %u;\n"
-        "  connect delay time 1;\n  connect retry time 2;\n  error wait time 1, 4;\n"
-        "  graceful restart off;\n%s%s%s%s"
-        "  ipv%u { import none; export filter announce; };\n"
-        "}\n",
-        i + 1, config->as, addr_format(&neighbor->at.addr, addr), scoped ? "%" : "", scoped ? neighbor->dev : "", neighbor->at.port, config->hold_s,
-        config->bfd ? "  bfd on;\n" : "", config->password[0] != '\0' ? "  password \"" : "", config->password, config->password[0] != '\0' ? "\";\n" : "",
-        neighbor->at.addr.family);
+    buffer_print(text,
+                 "protocol bgp neighbor%u {\n"
+                 "  local as %u;\n"
+                 "  neighbor %s%s%s port %u external;\n"
+                 "  hold time %u;\n"
+                 "  connect delay time 1;\n  connect retry time 2;\n  error wait time 1, 4;\n"
+                 "  graceful restart off;\n%s%s%s%s"
+                 "  ipv%u { import none; export filter announce; };\n"
+                 "}\n",
+                 i + 1, config->as, addr_format(&neighbor->at.addr, addr), scoped ? "%" : "", scoped ? neighbor->dev : "", neighbor->at.port, config->hold_s,
+                 config->bfd ? "  bfd on;\n" : "", config->password[0] != '\0' ? "  password \"" : "", config->password, config->password[0] != '\0' ? "\";\n" : "",
+                 neighbor->at.addr.family);
 }
 
 size_t bird_config(const struct bird_config *config, char ret[BIRD_CONFIG_SIZE])
 {
-    struct text text = {.bytes = ret};
+    struct buffer text = buffer_of(ret, BIRD_CONFIG_SIZE);
     char id[INET_ADDRSTRLEN] = "", table[32] = "";
 
     (void)inet_ntop(AF_INET, &(struct in_addr){htonl(config->router_id)}, id, sizeof id);
-    put(&text,
-        "# Written by vipd. To change it: vipctl settings set bgp.as=AS, and bgp: in the node's file.\n"
-        "log syslog all;\nrouter id %s;\nprotocol device { scan time 2; }\n",
-        id);
+    buffer_print(&text,
+                 "# Written by vipd. To change it: vipctl settings set bgp.as=AS, and bgp: in the node's file.\n"
+                 "log syslog all;\nrouter id %s;\nprotocol device { scan time 2; }\n",
+                 id);
     if (config->bfd) {
-        put(&text, "protocol bfd { interface \"*\" { interval 300 ms; multiplier 3; }; }\n");
+        buffer_print(&text, "protocol bfd { interface \"*\" { interval 300 ms; multiplier 3; }; }\n");
     }
     for (unsigned family = 4; family <= 6; family += 2) {
         if (config->table != 0) {
             snprintf(table, sizeof table, "kernel table %u; ", config->table);
         }
-        put(&text, "protocol kernel vips%u { %slearn; scan time 2; ipv%u { import where krt_source = %d; export none; }; }\n", family, table, family,
-            GATEWAY_MARK_BGP);
+        buffer_print(&text, "protocol kernel vips%u { %slearn; scan time 2; ipv%u { import where krt_source = %d; export none; }; }\n", family, table, family,
+                     GATEWAY_MARK_BGP);
     }
-    put(&text, "filter announce {\n  bgp_med = krt_metric;\n  if krt_metric >= %u then {", BGP_METRIC_URGENT);
+    buffer_print(&text, "filter announce {\n  bgp_med = krt_metric;\n  if krt_metric >= %u then {", BGP_METRIC_URGENT);
     for (int i = 0; i < PATH_STEPS; i++) {
-        put(&text, " bgp_path.prepend(%u);", config->as);
+        buffer_print(&text, " bgp_path.prepend(%u);", config->as);
     }
-    put(&text, " }\n  accept;\n}\n");
+    buffer_print(&text, " }\n  accept;\n}\n");
     for (unsigned i = 0; i < config->n; i++) {
         put_neighbor(&text, config, i);
     }
-    return text.n;
+    return text.used;
 }

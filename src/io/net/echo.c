@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "io/net/sockaddr.h"
+#include "wire/checksum.h"
 
 #define HEADER 8
 #define PACKET (HEADER + 8) /* and the token */
@@ -116,21 +117,9 @@ void echo_close(struct echo *echo)
 
 /* ---------------------------------------------------------------- out */
 
-/* RFC 1071; n is even */
-static uint16_t checksum(const uint8_t *bytes, size_t n)
-{
-    uint32_t sum = 0;
-
-    for (size_t i = 0; i < n; i += 2) {
-        sum += (uint32_t)bytes[i] << 8 | bytes[i + 1];
-    }
-    sum = (sum >> 16) + (sum & 0xffff);
-    return (uint16_t)~(sum + (sum >> 16));
-}
-
 void echo_seal(uint8_t *packet, size_t n)
 {
-    uint16_t sum = packet[0] < ICMP6_ECHO_REQUEST ? checksum(packet, n) : 0; /* IPv6: the kernel's work */
+    uint16_t sum = packet[0] < ICMP6_ECHO_REQUEST ? checksum_of(packet, n) : 0; /* IPv6: the kernel's work */
 
     packet[2] = (uint8_t)(sum >> 8);
     packet[3] = (uint8_t)sum;

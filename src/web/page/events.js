@@ -70,7 +70,8 @@ function sentenceOf({ row, moves }) {
   const to = nodes.length === 1 ? ` to ${nodes[0]}` : ` to ${nodes.length} nodes`;
   const [cause, ...why] = row.text.split(": ");
   const what = moves.length === 1 ? `VIP ${moves[0].subject} ${nowhere > 0 ? "has no node" : `moved${to}`}`
-    : `${moves.length - nowhere} VIPs moved${nodes.length > 0 ? to : ""}${nowhere > 0 ? `; ${nowhere} have no node` : ""}`;
+    : nodes.length === 0 ? `${nowhere} VIPs have no node`
+      : `${plural(moves.length - nowhere, "VIP")} moved${to}${nowhere > 0 ? `; ${nowhere} ${nowhere === 1 ? "has" : "have"} no node` : ""}`;
   return row === moves[0] ? [what, ...why].join(": ") : `${cause}; ${what}`;
 }
 
