@@ -35,10 +35,8 @@ def scale_table(rows):
 
 
 def rest_table(rows):
-    columns = ["timing", "nodes", "VIPs", "ARP/s of others", "% of a core: least", "median", "wake-ups/s", "memory MB", "of that its own",
-               "packets/s", "kB/s", "announced/s", "disk bytes"]  # fmt: skip
-    keys = ["timing", "nodes", "vips", "requests_s", "cpu_percent", "cpu_median_percent", "wakeups_s", "memory_mb", "own_mb", "packets_s",
-            "kbytes_s", "announced_s", "disk_bytes"]  # fmt: skip
+    columns = ["timing", "nodes", "VIPs", "ARP/s", "% of a core", "wake-ups/s", "memory MB", "its own", "packets/s"]
+    keys = ["timing", "nodes", "vips", "requests_s", "cpu_median_percent", "wakeups_s", "memory_mb", "own_mb", "packets_s"]
     return columns, [[r.get(key, 0) for key in keys] for r in rows]
 
 
@@ -113,7 +111,7 @@ def about(results):
     """What the tables are of."""
     runs = {result.get("run") for result in results.values()}
     if len(runs) > 1 or None in runs or set(results) != set(TABLES):
-        return "The tables are of several runs; each tells its day, and the machine's load.\n"
+        return "The tables are of several runs.\n"
     took = sum(result["minutes"] for result in results.values())
     quietly = [row["minutes"] for row in results["alarms"]["rows"]]
     return (f"All tables are of one run of `{results['alarms']['command']}`, which took {took:.0f} minutes. A trouble lasted "
