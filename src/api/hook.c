@@ -117,7 +117,8 @@ void api_hook_doctor(const struct api_call *call)
     if (seen.failed > 0) {
         const char *vip = table->vips[seen.vip].name;
         api_wrong(call, "hooks",
-                  api_phrase(call, "%s; vipctl vip show %s on this node", seen.point < HOOK_POINTS_N ? "the VIPs went their way all the same" : "it is run again", vip),
+                  api_phrase(call, "%s; vipctl vip show %s, on node %s", seen.point < HOOK_POINTS_N ? "the VIPs moved all the same" : "it is run again", vip,
+                             call->daemon->node),
                   "%u hook%s failed when last run here, the latest %s of %s: %s", seen.failed, plural(seen.failed), hook_point_text(seen.point), vip,
                   seen.last.detail[0] != '\0' ? seen.last.detail : "its words are no longer known");
     }

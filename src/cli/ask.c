@@ -251,7 +251,7 @@ static void tell_time(struct cli *cli, const char *op, const struct vipd_value *
 
     if (arguments_option(cli, "every") != NULL && arguments_option(cli, "time") == NULL && !cli->options.dry_run && check != NULL &&
         get_uint(check, "timeout_ms") == every_ms && (every_ms < TIME_MS || strstr(op, ".set") != NULL)) {
-        fprintf(stderr, "vipctl: a run of the check that takes longer than %s fails: --time cannot be more than --every\n", DURATION(every_ms));
+        fprintf(stderr, "note: a run of the check that takes longer than %s fails, as the next one is due then\n", DURATION(every_ms));
     }
 }
 

@@ -129,7 +129,7 @@ static const struct option_spec history_options[] = {
 static const struct option_spec events_options[] = {
     { "follow", 'f', NULL, "then go on with what happens, until Ctrl-C" },
     EVENT_FILTERS
-    { "limit", 'n', "N", "the newest N (default 20; 0 = all)" },
+    { "limit", 'n', "N", "the newest N (default 20; 0 = all, with --follow none)" },
     { 0 },
 };
 

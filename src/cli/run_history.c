@@ -20,6 +20,10 @@ static const char *change_of(const struct vipd_value *row, char buf[TEXT_SIZE])
         snprintf(buf, TEXT_SIZE, "took %s", TOOK(get_int(row, "took_ms")));
         return buf;
     }
+    const char *said = strrchr(get_text_or(row, "text", ""), ':');
+    if (said != NULL && streq(JOIN(vipd_get(row, "changed")), "pinned")) {
+        return said + 2; /* where to, or "unpinned" */
+    }
     if (vipd_count(vipd_get(row, "changed")) > 0) {
         const char *was = get_text_or(row, "was", NULL);
         snprintf(buf, TEXT_SIZE, "%.150s%s%.63s", JOIN(vipd_get(row, "changed")), was != NULL ? "; it was " : "",

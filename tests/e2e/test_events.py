@@ -195,6 +195,15 @@ def test_one_line_for_a_cause(cluster):
     assert " 0 VIPs" not in text, text
 
 
+def test_history_tells_a_pin_from_its_end(cluster):
+    a = cluster["a"]
+    a.vipctl("vip", "add", f"{ADDRESS}/16", "--name", "web", "--prefer", "b", "--wait")
+    a.vipctl("vip", "move", "web", "--to", "b")
+    a.vipctl("vip", "set", "web", "--unpin")
+    pin, end = a.vipctl_raw("history", "--vip", "web").stdout.splitlines()[-2:]
+    assert " pinned to b " in pin and " unpinned " in end
+
+
 def test_every_kind_has_a_sentence():
     """A kind without one would be told as a conflict with another host."""
     source = SENTENCES.read_text()

@@ -82,7 +82,7 @@ static void what_leads_nowhere_is_refused(void **state)
     char path[192], why[256];
     sh("cd %s && rm -rf * && ln -s p p && ln -s nosuch link && mkdir -p right/directory", dir);
     const char *const paths[][2] = {
-        {"p", "symbolic links"}, {"link", "nosuch: No such file"}, {"right/directory", "is not a program"}, {"nosuch/p", "nosuch: No such file"}};
+        {"p", "symbolic links"}, {"link", "nosuch: No such file"}, {"right/directory", "is not a program"}, {"nosuch/p", "nosuch/p is missing: there is no directory /"}};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         snprintf(path, sizeof path, "%s/%s", dir, paths[i][0]);
         assert_true(program_trusted(path, why, sizeof why) < 0);

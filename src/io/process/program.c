@@ -82,6 +82,9 @@ int program_trusted(const char *path, char *ret_why, size_t size)
         char after = way[end];
         way[end] = '\0';
         err = look(way, &dir, &here, ret_why, size);
+        if (err == -ENOENT && after != '\0') {
+            snprintf(ret_why, size, "%.150s is missing: there is no directory %.150s", path, way);
+        }
         way[end] = after;
         if (err < 0) {
             return err;
