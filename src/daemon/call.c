@@ -296,7 +296,7 @@ bool call_aside(struct daemon *d, struct call *call, const struct api_view *view
 {
     static const struct aside_ops OPS = {.work = make_answer, .done = on_answer};
     static const struct aside_ops CHANGE = {.work = make_answer, .done = on_answer, .hurried = true};
-    struct answering *answering = &d->requests->answering[call->uid == 0];
+    struct answering *answering = &d->requests->answering[call->favoured];
     if (!api_has_document(call->request.op) && call->kind != API_NODE) {
         return false;
     }

@@ -103,7 +103,7 @@ struct requests
     uv_timer_t rest; /* until the scratch memory is given back */
     uv_idle_t turn;  /* the calls are looked after in the loop's next turn */
     uint64_t announced_ms[VIPS_MAX]; /* when somebody last asked for it, by VIP slot */
-    struct answering answering[2]; /* one for root, one for all others */
+    struct answering answering[2]; /* one for administrators, one for readers */
     struct api_scratch scratch;
     struct api_survey survey;
     struct api_daemon daemon;

@@ -123,7 +123,7 @@ const struct attribute SETTING_ATTRIBUTES[] = {
 };
 const int SETTING_ATTRIBUTES_N = sizeof SETTING_ATTRIBUTES / sizeof SETTING_ATTRIBUTES[0];
 
-#define TIMING_ROW(name, member, text) {name, 0, ATTRIBUTE_TIME, OF(timing, member), .max = 600000, .help = (text)}
+#define TIMING_ROW(name, member, text) {name, 0, ATTRIBUTE_TIME, OF(timing, member), .max = 600000, .expected = "a time of at most 10m", .help = (text)}
 
 const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N] = {
     TIMING_ROW("interval", interval_ms, "between two heartbeats of a node"),

@@ -205,11 +205,11 @@ def test_history_tells_a_pin_from_its_end(cluster):
 
 
 def test_every_kind_has_a_sentence():
-    """A kind without one would be told as a conflict with another host."""
+    """Each has a row in the table of kinds."""
     source = SENTENCES.read_text()
     kinds = set(re.findall(r"case (HISTORY_\w+):\n +return", TEXTS.read_text()))
     assert len(kinds) > 30
-    assert {kind for kind in kinds if kind not in source} == {"HISTORY_DEFENDED"}
+    assert {kind for kind in kinds if f"[{kind}] =" not in source} == set()
 
 
 def test_too_many_followers_are_refused(cluster):
