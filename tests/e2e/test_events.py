@@ -186,18 +186,20 @@ def test_filters_and_sentences(cluster):
 def test_one_line_for_a_cause(cluster):
     a = cluster["a"]
     two, four = ([f"10.77.{block}.{n + 1}" for n in range(count)] for block, count in ((2, 2), (3, 4)))
-    a.vipctl("vip", "add", *(f"{one}/16" for one in four), "--prefer", "c", "--wait")
+    a.vipctl("vip", "add", *(f"{one}/16" for one in four), "--nodes", "c", "--wait")
+    for one, other in zip(four, "aabb"):
+        a.vipctl("vip", "set", one, "--nodes", f"c,{other}")
     a.vipctl("drain", "c", "--wait")
-    a.vipctl("vip", "add", *(f"{one}/16" for one in two), "--prefer", "b", "--wait")
+    a.vipctl("vip", "add", *(f"{one}/16" for one in two), "--nodes", "b", "--wait")
     a.vipctl("vip", "disable", *two, "--wait")
-    text = " ".join(said(a).split())
+    text = " ".join(said(a, "--limit", "0").split())
     assert "4 VIPs moved to 2 nodes" in text and "2 VIPs moved to b" in text and "2 VIPs have no node: disabled" in text, text
     assert " 0 VIPs" not in text, text
 
 
 def test_history_tells_a_pin_from_its_end(cluster):
     a = cluster["a"]
-    a.vipctl("vip", "add", f"{ADDRESS}/16", "--name", "web", "--prefer", "b", "--wait")
+    a.vipctl("vip", "add", f"{ADDRESS}/16", "--name", "web", "--nodes", "b", "--wait")
     a.vipctl("vip", "move", "web", "--to", "b")
     a.vipctl("vip", "set", "web", "--unpin")
     pin, end = a.vipctl_raw("history", "--vip", "web").stdout.splitlines()[-2:]
