@@ -200,7 +200,7 @@ static const struct wrong WRONG[] = {
     {"timing: {interval: ms}\n", 1, 20, "'ms' is not a duration"},
     {"timing: {interval: [1s]}\n", 1, 20, "'interval' is a list: expected a time"},
     {"timing: {interval: }\n", 1, 10, "'interval' has no value"},
-    {"timing: {election: 11m}\n", 1, 20, "11m is out of range: expected a time from 0s to 10m"},
+    {"timing: {election: 11m}\n", 1, 20, "11m is out of range: expected a time of at most 10m"},
     {"timing: {election: 99999999999999999999ms}\n", 1, 20, "is not a duration"},
     {"timing: {interval: 4ms}\n", 1, 20, "interval is 4ms: expected 5ms to 60000ms"},
     {"timing: {interval: 61s}\n", 1, 20, "interval is 61000ms: expected 5ms to 60000ms"},
