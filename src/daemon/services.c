@@ -492,6 +492,7 @@ void services_poll(struct daemon *d)
     }
     if (s->balance && (changed || s->health != backends_changed(d))) {
         write_all(d);
+        uv_timer_start(&s->news_timer, copies_on_timer, 0, 0); /* other nodes cannot compute the flows of the pool as it was */
     } else {
         services_look(d);
     }

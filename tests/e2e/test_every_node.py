@@ -123,16 +123,20 @@ def test_none_breaks_when_a_daemon_hangs(fabric, clients, which):
     clients.speak()
 
 
-def test_connections_keep_their_backend_when_the_pool_changes(fabric, clients):
-    """Each node knows of the others' connections, which none could calculate any more."""
+@pytest.mark.parametrize("_round", range(5))
+def test_connections_keep_their_backend_when_the_pool_changes(fabric, clients, _round):
+    """Each node knows of the others' connections, which none could calculate any more: also of those of the last milliseconds. In rounds,
+    because a node's timer for telling them may happen to run out in time."""
     a = fabric.any()
-    a.vipctl("service", "drain", "echo", "10.77.0.201")
     other = owner_and_another(fabric)[1]
-    a.vipctl("drain", other, "--wait")
-    wait_until(lambda: fabric.ways() == {"a", "b", "c"} - {other}, 30, "the router has two ways")
-    clients.speak()
-    a.vipctl("undrain", other, "--wait")
-    a.vipctl("service", "undrain", "echo", "10.77.0.201", "--wait")
+    a.vipctl("service", "drain", "echo", "10.77.0.201")
+    try:
+        a.vipctl("drain", other, "--wait")
+        wait_until(lambda: fabric.ways() == {"a", "b", "c"} - {other}, 30, "the router has two ways")
+        clients.speak()
+    finally:
+        a.vipctl("undrain", other, "--wait")
+        a.vipctl("service", "undrain", "echo", "10.77.0.201", "--wait")
 
 
 def test_what_is_for_no_service_is_answered_by_the_owner(fabric):
