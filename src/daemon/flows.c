@@ -17,16 +17,21 @@
 
 /* ---------------------------------------------------------------- flows on other nodes */
 
-/* shared: those of VIPs whose connections other nodes forward, too, or the others. */
-static bool is_here(const struct services *s, const struct addr *addr, bool shared)
+enum forwarder
+{
+    BY_ANOTHER,
+    BY_THIS_NODE,
+    BY_EVERY_NODE, /* or it was so until the VIP was disabled */
+};
+
+static enum forwarder forwarder_of(const struct services *s, const struct addr *addr)
 {
     for (int i = 0; i < s->n_vips; i++) {
-        bool here = s->vips[i].state == BALANCE_HERE || s->vips[i].state == BALANCE_ALONG;
-        if (here && s->vips[i].shared == shared && addr_equal(&s->vips[i].addr, addr)) {
-            return true;
+        if (addr_equal(&s->vips[i].addr, addr)) {
+            return s->vips[i].shared ? BY_EVERY_NODE : s->vips[i].state == BALANCE_HERE ? BY_THIS_NODE : BY_ANOTHER;
         }
     }
-    return false;
+    return BY_ANOTHER;
 }
 
 size_t flows_send(struct daemon *d, uint64_t nodes, const struct flow_copy *flows, size_t n)
@@ -53,7 +58,7 @@ static void on_flow(void *ud, const struct flow_copy *flow)
 {
     struct daemon *d = ud;
     struct services *s = d->services;
-    if (!is_here(s, &flow->vip.addr, false) && !is_here(s, &flow->vip.addr, true) && !flow->ended) {
+    if (forwarder_of(s, &flow->vip.addr) == BY_ANOTHER && !flow->ended) {
         return; /* this node is a backend of another one, which hears of what was refused here */
     }
     s->n_batch = flows_add(s->batch, s->n_batch, flow);
@@ -97,7 +102,7 @@ void services_learn(struct daemon *d, int node, struct flow_copy *flows, size_t 
         s->copies[node].got++;
     }
     for (size_t i = 0; s && i < n; i++) {
-        if (!is_here(s, &flows[i].vip.addr, false)) {
+        if (forwarder_of(s, &flows[i].vip.addr) != BY_THIS_NODE) {
             flows[kept++] = flows[i];
         } else if (flows[i].ended) { /* of the others this node knows better */
             ended[n_ended++] = flows[i];

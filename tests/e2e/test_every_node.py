@@ -167,10 +167,14 @@ def test_it_goes_with_bgp_alone(fabric):
         assert done.returncode == UNSAFE and "--every-node" in done.stderr, done
 
 
-def test_clients_of_a_vip_that_is_disabled_are_told(fabric, clients):
+@pytest.mark.parametrize("_round", range(3))
+def test_clients_of_a_vip_that_is_disabled_are_told(fabric, clients, _round):
+    """By the owner, also those that another node has forwarded for some milliseconds only."""
     a = fabric.any()
     a.vipctl("vip", "disable", "web", "--wait")
-    for one in clients.sockets:
-        with pytest.raises(ConnectionResetError):
-            one.recv(64)
-    a.vipctl("vip", "enable", "web", "--wait")
+    try:
+        for one in clients.sockets:
+            with pytest.raises(ConnectionResetError):
+                one.recv(64)
+    finally:
+        a.vipctl("vip", "enable", "web", "--wait")
