@@ -23,6 +23,11 @@ static void count_announced(const struct table *table, struct announced *ret)
     }
 }
 
+static const char *why_down(const struct neighbor *neighbor)
+{
+    return neighbor->why[0] != '\0' ? neighbor->why : "it does not answer";
+}
+
 static void put_neighbor(const struct api_call *call, struct value *rows, const struct node *node, const struct neighbor *neighbor, const uint32_t vips[2])
 {
     struct addr own;
@@ -34,7 +39,7 @@ static void put_neighbor(const struct api_call *call, struct value *rows, const 
         api_fill(call, row, "address %s", ADDR_TEXT(&own));
     }
     if (!neighbor->up) {
-        api_fill(call, row, "why %s", neighbor->why[0] != '\0' ? neighbor->why : "it does not answer");
+        api_fill(call, row, "why %s", why_down(neighbor));
     }
     api_push(call, rows, row);
 }
@@ -54,4 +59,90 @@ struct value *api_bgp(const struct api_call *call)
     }
     return api_row(call, "node %s, as %u, bfd %d, rows %p", call->daemon->node, call->table->settings.bgp_as,
                    call->table->settings.bgp_bfd, rows);
+}
+
+/* --------------------------------------------------------------------------------------------------------- problems */
+
+const char *api_missing_session(const struct api_call *call, int slot, unsigned i)
+{
+    const struct node *node = &call->table->nodes[slot];
+
+    if (call->table->settings.bgp_as == 0 || node->witness || node->status != NODE_ADMITTED) {
+        return NULL;
+    }
+    if (node->n_neighbors == 0 && i == 0) {
+        return "no BGP session: it has no default gateway, and its file names no router";
+    }
+    return i >= node->n_neighbors || node->neighbors[i].up
+               ? NULL
+               : api_phrase(call, "no BGP session with router %s: %s", ADDR_TEXT(&node->neighbors[i].at.addr), why_down(&node->neighbors[i]));
+}
+
+/* Routed VIPs that have left the node because its routers did not pass them. That cannot be tested again without a move. */
+static void find_refused(const struct api_call *call, int node)
+{
+    const char *name = call->table->nodes[node].name, *first = NULL;
+    uint32_t n = 0;
+
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->settings.bgp && vip->owner != node && has_bit(vip->unreached, node)) {
+            first = n++ == 0 ? vip->name : first;
+        }
+    }
+    if (n > 0) {
+        api_find(call, api_phrase(call, "node %s: its router refused the route to VIP %s%s, or a firewall dropped its packets", name, first,
+                                  n == 1 ? "" : api_phrase(call, " and %u more", n - 1)),
+                 "bgp", .node = name, .vip = first, .effect = api_phrase(call, "%s may not go there for ten minutes or more", first), .command = "vipctl bgp router",
+                 .advice = "correct the router's filter; a new BGP session of the node ends the wait");
+    }
+}
+
+void api_find_routers(const struct api_call *call, int slot)
+{
+    const struct node *node = &call->table->nodes[slot];
+    const char *effect = "no VIP with --bgp may go there";
+
+    for (unsigned i = 0; i < node->n_neighbors; i++) {
+        effect = node->neighbors[i].up ? NULL : effect;
+    }
+    for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
+        const char *missing = api_missing_session(call, slot, i);
+
+        if (missing != NULL) {
+            api_find(call, api_phrase(call, "node %s has %s", node->name, missing), "bgp", .node = node->name, .effect = effect,
+                     .command = strstr(missing, "BIRD") != NULL ? "systemctl status vipd-bgp, there" : "vipctl bgp");
+        }
+    }
+    if (call->table->settings.bgp_as != 0) {
+        find_refused(call, slot);
+    }
+}
+
+const char *api_routed_in_subnet(const struct api_call *call, const struct vip *vip)
+{
+    struct addr own;
+
+    if (!vip->settings.bgp || vip->owner == SLOT_NONE || node_address_beside(&call->table->nodes[vip->owner], &vip->address.addr, &own)) {
+        return NULL;
+    }
+    FOR_NODES(node, call->table) {
+        if (node_address_beside(&call->table->nodes[node], &vip->address.addr, &own)) {
+            return api_phrase(call, "VIP %s is in the subnet of node %s: hosts there use no route to it, and do not reach it on %s", vip->name,
+                              call->table->nodes[node].name, call->table->nodes[vip->owner].name);
+        }
+    }
+    return NULL;
+}
+
+/* The first one: `vip add` refuses them, so it was forced, or the subnet came later. */
+void api_find_routed_in_subnets(const struct api_call *call)
+{
+    FOR_VIPS(slot, vip, call->table) {
+        const char *fault = api_routed_in_subnet(call, vip);
+
+        if (fault != NULL) {
+            api_find(call, fault, "bgp", .vip = vip->name, .command = api_phrase(call, "vipctl vip set %s --bgp no", vip->name));
+            return;
+        }
+    }
 }

@@ -42,32 +42,6 @@ static void find_node(const struct api_call *call, int slot)
     }
 }
 
-/* Routers that do not take the node's routes: by none of them, and it can hold no routed VIP. */
-static void find_routers(const struct api_call *call, int slot)
-{
-    const struct node *node = &call->table->nodes[slot];
-    const char *effect = "no VIP with --bgp may go there";
-
-    if (call->table->settings.bgp_as == 0 || node->witness || node->status != NODE_ADMITTED) {
-        return;
-    }
-    for (unsigned i = 0; i < node->n_neighbors; i++) {
-        effect = node->neighbors[i].up ? NULL : effect;
-    }
-    for (const struct neighbor *neighbor = node->neighbors; neighbor < node->neighbors + node->n_neighbors; neighbor++) {
-        if (!neighbor->up) {
-            api_find(call, api_phrase(call, "node %s has no BGP session with router %s: %s", node->name, ADDR_TEXT(&neighbor->at.addr),
-                                      neighbor->why[0] != '\0' ? neighbor->why : "it does not answer"),
-                     "bgp", .node = node->name, .effect = effect,
-                     .command = strncmp(neighbor->why, "BIRD", 4) == 0 ? "systemctl status vipd-bgp, there" : "vipctl bgp");
-        }
-    }
-    if (node->n_neighbors == 0) {
-        api_find(call, api_phrase(call, "node %s has no BGP session: it has no default gateway, and its file names no router", node->name),
-                 "bgp", .node = node->name, .effect = effect, .command = "vipctl bgp");
-    }
-}
-
 /* Disks that hang (docs/design/raft.md), and clocks that somebody slews, each by its own node's word. */
 static void find_slow(const struct api_call *call, int slot)
 {
@@ -361,8 +335,9 @@ static struct value *problems_of(const struct api_call *call, int asked)
         FOR_NODES(slot, call->table) {
             find_node(call, slot);
             find_slow(call, slot);
-            find_routers(call, slot);
+            api_find_routers(call, slot);
         }
+        api_find_routed_in_subnets(call);
         find_foreign(call);
         find_checks(call);
         find_unheld(call);

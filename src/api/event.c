@@ -64,7 +64,7 @@ const struct event_kind EVENT_KINDS[HISTORY_KINDS_N] = {
     [HISTORY_SERVICE_DELETE] = { "service $ was deleted" },
     [HISTORY_SERVICE_DRAIN] = { "service $: backend ^ is drained" },
     [HISTORY_SERVICE_UNDRAIN] = { "service $: backend ^ is no longer drained" },
-    [HISTORY_UNREACHED] = { "VIP $ does not answer other nodes, though it is held by @", VIP_ON_NODE | EVENT_LASTS, SEVERITY_CRITICAL, "VipdVipUnreached",
+    [HISTORY_UNREACHED] = { "VIP $ is not reached, though it is held by @", VIP_ON_NODE | EVENT_LASTS, SEVERITY_CRITICAL, "VipdVipUnreached",
                             "vip" },
     [HISTORY_REACHED] = { "VIP $ answers again on @", VIP_ON_NODE | EVENT_ENDS, SEVERITY_CRITICAL, "VipdVipUnreached", "vip" },
     [HISTORY_TIMING] = { "the timing is $ from here on: node @, or its messages, were too late for a faster one" },
@@ -117,8 +117,10 @@ const char *api_because(const struct table *table, enum reason reason, int from,
             snprintf(buf, API_WHY_SIZE, "an interface or a health check failed on %.63s", node);
         } else if (fault->kind == HISTORY_CHECK_FAILS) {
             snprintf(buf, API_WHY_SIZE, "check %.63s failed on %.63s", fault->subject, node);
+        } else if (fault->kind != HISTORY_LINKS) {
+            snprintf(buf, API_WHY_SIZE, fault->kind == HISTORY_REFUSED ? "%.63s could not take it" : "it was not reached on %.63s", node);
         } else {
-            snprintf(buf, API_WHY_SIZE, fault->kind == HISTORY_LINKS ? "an interface of %.63s failed" : "it was not reached on %.63s", node);
+            snprintf(buf, API_WHY_SIZE, "%s of %.63s failed", fault->reason == REASON_HEALTH ? "the BGP session" : "an interface", node);
         }
         return buf;
     case REASON_DRAIN:
@@ -204,6 +206,7 @@ static const char *sentence_of(const struct history *entry, const char *was, boo
 {
     return entry->kind == HISTORY_FENCE && planned                    ? "node $ has shut down"
            : entry->kind == HISTORY_ADMIT && planned                  ? "node $ is in service"
+           : entry->kind == HISTORY_LINKS && entry->reason == REASON_HEALTH ? "node $ has lost its BGP session"
            : entry->kind == HISTORY_SERVICE_SET && was[0] == '\0'     ? "service $ was changed"
            : entry->kind == HISTORY_TIMING && entry->to == SLOT_NONE ? "the timing is $ from here on"
                                                                       : EVENT_KINDS[entry->kind].sentence;

@@ -35,7 +35,14 @@ static struct value *because(const struct api_call *call, int slot, const struct
         track_fails(table, vip, candidate->node, candidate->step == PLAN_TRACK_DOWN, name)) {
         return api_text(call, "%s: %s", plan_step_text(candidate->step), name);
     }
-    return value_string(call->arena, plan_step_text(candidate->step));
+    for (unsigned i = 0; i < NEIGHBORS_MAX && candidate->step == PLAN_NO_ROUTER; i++) {
+        const char *missing = api_missing_session(call, candidate->node, i);
+        if (missing != NULL) {
+            return api_text(call, "%s", missing);
+        }
+    }
+    return value_string(call->arena, candidate->step == PLAN_UNREACHED && vip->settings.bgp ? "its router refused the route lately, or a firewall dropped its packets"
+                                                                                            : plan_step_text(candidate->step));
 }
 
 static void put_candidates(const struct api_call *call, struct value *result, int slot)
@@ -112,6 +119,9 @@ static struct value *about_hosts(const struct api_call *call, int slot)
     }
     if (vip_is_attached(vip)) {
         return api_text(call, "its provider decides who has it, as program %s asks for", vip->settings.attach);
+    }
+    if (api_routed_in_subnet(call, vip) != NULL) {
+        return api_text(call, "%s", api_routed_in_subnet(call, vip));
     }
     if (vip->settings.bgp) {
         const char *by = api_names(call, bgp_announcers(call->table, vip), NODES_MAX);
@@ -243,6 +253,12 @@ static struct value *explain_node(const struct api_call *call, const char *name)
     check(call, rows, !node->leaving, "%s", node->leaving ? "it is shutting down" : "it is not shutting down");
     explain_usable(call, rows, slot);
     explain_links(call, rows, slot);
+    for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
+        const char *missing = api_missing_session(call, slot, i);
+        if (missing != NULL) {
+            check(call, rows, false, "it has %s", missing);
+        }
+    }
     explain_checks(call, rows, slot);
     const char *slows = api_timing_of_node(call, slot);
     if (slows != NULL) {

@@ -357,7 +357,12 @@ const struct value *api_report_of(const struct api_call *call, int node);
 struct value *api_problems(const struct api_call *call, const struct receiver *receiver); /* for it, where it is not NULL */
 
 typedef void api_examines(const struct api_call *call);
-api_examines api_hook_doctor, api_notify_doctor, api_find_reached, api_find_services;
+api_examines api_hook_doctor, api_notify_doctor, api_find_reached, api_find_services, api_find_routed_in_subnets;
+void api_find_routers(const struct api_call *call, int slot);
+/* Why the node has no session with its i-th router; NULL: it has one, or needs none. */
+const char *api_missing_session(const struct api_call *call, int slot, unsigned i);
+/* What is wrong with a routed VIP in the subnet of another node than its owner; else NULL. */
+const char *api_routed_in_subnet(const struct api_call *call, const struct vip *vip);
 
 /* What a client is to wait for after a change ({vips, to, node, until}), or NULL. */
 struct value *api_wait_for(struct value_arena *arena, const struct control_request *request);

@@ -21,6 +21,8 @@ static const char *const CAUSES[] = {
     [REACH_GATEWAY_SILENT] = "not reached from beyond its subnet: the gateway by which %.63s answers does not answer itself (ip route; ip neigh)",
 };
 
+#define REFUSED "not reached: the router of %.63s refuses its route, or a firewall drops its packets: only the node's own address is answered on %.15s"
+
 enum reached api_reached(const struct api_call *call, int slot, enum vip_state state, char ret_why[192])
 {
     enum reach reach = REACH_UNKNOWN;
@@ -30,8 +32,8 @@ enum reached api_reached(const struct api_call *call, int slot, enum vip_state s
         const struct vip *vip = &call->table->vips[slot];
         const struct link *link = table_link_for(call->table, vip->owner, vip);
 
-        snprintf(ret_why, 192, reach < LENGTH(CAUSES) && CAUSES[reach] != NULL ? CAUSES[reach] : "not reached", call->table->nodes[vip->owner].name,
-                 link != NULL ? link->name : "its interface");
+        snprintf(ret_why, 192, vip->settings.bgp ? REFUSED : reach < LENGTH(CAUSES) && CAUSES[reach] != NULL ? CAUSES[reach] : "not reached",
+                 call->table->nodes[vip->owner].name, link != NULL ? link->name : "its interface");
     }
     return reached;
 }
@@ -129,6 +131,10 @@ struct value *api_explain_reached(const struct api_call *call, int slot)
     char why[192];
     enum reached reached = api_reached(call, slot, api_vip_state(call->view, slot, why), why);
 
+    if (call->table->vips[slot].settings.bgp) {
+        return api_text(call, "its node asks the routers from its address: %s",
+                        reached == REACHED_NO ? why : reached == REACHED_YES ? "it is reached" : "not known yet, or they answer no ICMP echoes");
+    }
     if (askers == 0) {
         return api_text(call, "no other node has an interface in its subnet: whether it is reached nobody can tell");
     }

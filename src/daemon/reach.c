@@ -20,12 +20,6 @@
 #include "daemon/return_route.h"
 #include "table/lookup.h"
 
-static void put_soon(struct reach_round *round, int vip, bool on)
-{
-    uint64_t bit = 1ull << (vip % 64);
-    round->soon[vip / 64] = on ? round->soon[vip / 64] | bit : round->soon[vip / 64] & ~bit;
-}
-
 /* ---------------------------------------------------------------- answers */
 
 /* Whether this node could answer clients beyond the subnet in place of the VIP's. */
@@ -55,7 +49,7 @@ static void take(struct reach_round *round, const struct question *question)
 {
     struct state *state = &round->states[question->vip];
     bool counts = reach_counts(round, question);
-    put_soon(round, question->vip, false);
+    reach_put_soon(round, question->vip, false);
     state->due = round->tick + EVERY;
     if (state->claimed) {
         doubt_owner(round, question);
@@ -70,7 +64,10 @@ static void on_answer(void *ud, const struct addr *from, const struct echo_tag *
     if (own != SLOT_NONE) {
         round->states[own].mute_at = round->tick;
     }
-    if (outcome == ECHO_MUTE) {
+    if (outcome == ECHO_ANSWERED && tag->number & REACH_OF_ROUTER) {
+        reach_router_answers(round, tag);
+    }
+    if (outcome == ECHO_MUTE || tag->number & REACH_OF_ROUTER) {
         return;
     }
     struct question *question = &round->questions[tag->number % OUT_MAX];
@@ -195,7 +192,7 @@ static void give_up(struct reach_round *round, struct question *question)
     }
     state->fails = state->fails < FALL ? (uint8_t)(state->fails + 1) : FALL;
     state->due = round->tick;
-    put_soon(round, question->vip, true);
+    reach_put_soon(round, question->vip, true);
     reach_doubt(round, &question->to);
     doubt_owner(round, question);
     if (state->fails == FALL && (state->unreachable || !tcp_probe(round, question))) {
@@ -227,7 +224,7 @@ static bool ask(struct reach_round *round, const struct question *about)
     question->at = round->tick;
     question->moved = state ? state->moved : 0;
     struct echo_tag tag = {.number = (uint16_t)number, .token = question->token, .repeated = state && state->fails > 0};
-    question->open = echo_send(round->echo, &question->to, &tag) == 0;
+    question->open = echo_send(round->echo, &question->to, NULL, &tag) == 0;
     return question->open;
 }
 
@@ -241,12 +238,12 @@ static bool look_at_vip(struct reach_round *round, int vip, int self)
         return false;
     }
     state->due = round->tick + EVERY;
-    put_soon(round, vip, false);
+    reach_put_soon(round, vip, false);
     if (!v->used || v->deleted || v->owner == SLOT_NONE) {
         return false;
     }
     if (v->owner == self) {
-        return reach_look_at_own(round, vip, self);
+        return v->settings.bgp ? reach_ask_routers(round, vip, self) : reach_look_at_own(round, vip, self);
     }
     int link = reach_askers(table, vip) >> self & 1 ? reach_link(table, self, &v->address.addr) : SLOT_NONE;
     if (link == SLOT_NONE) {
@@ -266,7 +263,7 @@ static void say(void *ud, const struct addr *to)
 {
     const struct reach_round *round = ud;
     const struct echo_tag nobody = {.number = 0}; /* whatever comes back: the kernel knows the neighbour then */
-    (void)!echo_send(round->echo, to, &nobody);
+    (void)!echo_send(round->echo, to, NULL, &nobody);
 }
 
 /* Nodes whose VIPs are silent: whether they answer for their own addresses. Returns how many VIPs the kernel is to ask for, and which. */
@@ -411,7 +408,7 @@ static void look_for_moves(struct reach_round *round, int self)
         }
         if (round->states[i].moved != table->vips[i].moved) {
             round->states[i] = (struct state){.moved = table->vips[i].moved, .due = round->tick + SETTLE};
-            put_soon(round, i, true);
+            reach_put_soon(round, i, true);
         }
         bool silent = table->vips[i].silence != 0;
         if (round->states[i].silent && !silent && table->vips[i].owner == self) {
@@ -451,7 +448,7 @@ static void on_tick(uv_timer_t *timer)
     struct daemon *d = round->d;
     int self = own_slot(d);
     round->tick++;
-    round->n_told = 0;
+    round->n_told = round->n_routed = 0;
     if (!d->replica.caught_up || d->stopping || self == SLOT_NONE) {
         return;
     }
@@ -496,6 +493,7 @@ int reach_open(struct daemon *d)
         return 0;
     }
     round->d = d;
+    round->secret = daemon_random();
     d->reach = round;
     timer_open(d, &round->timer, round);
     uv_timer_start(&round->timer, on_tick, TICK_MS, TICK_MS);

@@ -50,6 +50,7 @@ struct state /* of a VIP */
     bool tcp_only;    /* it answers attempts at connections alone */
     bool silent;      /* others get no answer, by the table */
     bool claimed;     /* the last to say that he has the address was no node of this cluster */
+    bool compared;    /* of a routed one: a router has answered the last question from this node's own address */
     uint8_t own;      /* how often what was said of it as its owner is still to be taken back */
 };
 
@@ -105,10 +106,13 @@ struct reach_round
     int tcp_probe_fds[TCP_PROBES_MAX]; /* of those that are open */
     struct asked_vip told[2 * OUT_MAX];
     unsigned n_told;
+    unsigned n_routed; /* routed VIPs that were asked for in this tick */
+    uint64_t secret;   /* of their tokens */
 };
 
 /* reach_round.c */
 void reach_tell_of(struct reach_round *round, int vip, uint64_t moved, enum reach reach);
+void reach_put_soon(struct reach_round *round, int vip, bool on);
 /* Whether another node than `but` has answered by that interface lately. */
 bool reach_hears(const struct reach_round *round, int link, int but, uint32_t ticks);
 /* Somebody answered. False: it may have been another host that has the VIP's address, as the VIP's node does not answer by its own. */
@@ -118,5 +122,11 @@ void reach_doubt(struct reach_round *round, const struct addr *silent);
 
 /* Of a VIP that this node holds itself; whether there was something to say. */
 bool reach_look_at_own(struct reach_round *round, int vip, int self);
+
+/* reach_routers.c */
+#define REACH_OF_ROUTER 0x8000u /* in the number of an echo */
+/* Of a routed VIP that this node holds itself; whether it took a question. */
+bool reach_ask_routers(struct reach_round *round, int vip, int self);
+void reach_router_answers(struct reach_round *round, const struct echo_tag *tag);
 
 #endif

@@ -17,6 +17,12 @@ void reach_tell_of(struct reach_round *round, int vip, uint64_t moved, enum reac
     }
 }
 
+void reach_put_soon(struct reach_round *round, int vip, bool on)
+{
+    uint64_t bit = 1ull << (vip % 64);
+    round->soon[vip / 64] = on ? round->soon[vip / 64] | bit : round->soon[vip / 64] & ~bit;
+}
+
 bool reach_hears(const struct reach_round *round, int link, int but, uint32_t ticks)
 {
     for (int i = 0; i < NODES_MAX; i++) {
@@ -90,7 +96,7 @@ static struct far_gateway *find(struct reach_round *round, const struct next_hop
 static void ask(struct reach_round *round, const struct next_hop *hop)
 {
     const struct echo_tag nobody = {.number = 0}; /* whatever comes back: the kernel asks for the neighbour */
-    (void)!echo_send(round->echo, &hop->via, &nobody);
+    (void)!echo_send(round->echo, &hop->via, NULL, &nobody);
 }
 
 /* What speaks against answers of this node's VIP to clients beyond its subnet, where there is a route. */

@@ -29,12 +29,15 @@ static bool can_ask(const struct table *table, int node, const struct vip *vip)
            reach_link(table, node, &vip->address.addr) != SLOT_NONE;
 }
 
-/* The first ones from a place on that is another one for each VIP, so that all have as much to ask. */
+/* The first ones from a place on that is another one for each VIP, so that all have as much to ask. Of a routed VIP its owner asks the routers. */
 uint64_t reach_askers(const struct table *table, int vip)
 {
     uint64_t askers = 0;
     int n = 0, end = NODES_MAX;
 
+    if (table->vips[vip].settings.bgp) {
+        return table->vips[vip].owner == SLOT_NONE ? 0 : 1ull << table->vips[vip].owner;
+    }
     while (end > 1 && !table->nodes[end - 1].used) {
         end--;
     }
@@ -98,10 +101,6 @@ static void note(struct reach_known *known, int node, int owner, enum reach reac
 {
     uint64_t bit = 1ull << node;
 
-    if (node == owner) {
-        known->own = (uint8_t)reach;
-        return;
-    }
     if (reach == REACH_CLOSED && (known->reached_on & ~(1ull << owner)) == 0) {
         reach = REACH_FILTERED; /* a firewall may drop the questions alone, wherever the VIP is */
     }
@@ -156,7 +155,11 @@ void reach_hear(struct core *core, int node, const struct heartbeat *heartbeat)
         if (known->moved != vip->moved) {
             *known = (struct reach_known){.moved = vip->moved, .reached_on = vip->fresh ? 0 : known->reached_on};
         }
-        note(known, node, vip->owner, (enum reach)item->reach);
+        if (node == vip->owner && !vip->settings.bgp) {
+            known->own = item->reach;
+        } else {
+            note(known, node, vip->owner, (enum reach)item->reach);
+        }
         core->reach.silence = core->reach.silence || is_doubted(known);
     }
 }
@@ -254,7 +257,7 @@ bool reach_leaves(const struct reach_words *words, uint64_t able)
     return is_agreed(silent, words->askers) && (silent & able) != 0; /* who asked and hears others can do better */
 }
 
-/* Nodes that the VIP may be given to. */
+/* Nodes that the VIP may be given to. The owner of a routed one speaks for them, as it alone asks. */
 static uint64_t able(const struct core *core, const struct vip *vip, time_ns now)
 {
     uint64_t nodes = 0;
@@ -262,7 +265,7 @@ static uint64_t able(const struct core *core, const struct vip *vip, time_ns now
     for (uint64_t left = core_usable(core, now) & ~(1ull << vip->owner); left; left &= left - 1) {
         nodes |= (uint64_t)table_may_own(core->table, __builtin_ctzll(left), vip) << __builtin_ctzll(left);
     }
-    return nodes;
+    return nodes && vip->settings.bgp ? nodes | 1ull << vip->owner : nodes;
 }
 
 /* For how long a VIP is kept from where it was not reached. */

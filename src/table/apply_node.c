@@ -251,6 +251,17 @@ static void report_neighbors(const struct apply *apply, int slot)
     apply_changed(apply);
 }
 
+static bool loses_routers(const struct node *node, const struct link *now, unsigned n)
+{
+    unsigned had = 0, has = 0;
+
+    for (unsigned i = 0; i < LINKS_MAX; i++) {
+        had |= i < node->n_links ? node->links[i].bgp : 0;
+        has |= i < n ? now[i].bgp : 0;
+    }
+    return (had & ~has) != 0;
+}
+
 static void report_links(const struct apply *apply, int slot)
 {
     const struct command *command = apply->command;
@@ -262,6 +273,8 @@ static void report_links(const struct apply *apply, int slot)
     if (node->identity != 0 &&
         !same_ups(node->links, node->n_links, command->report.links, command->report.n_links)) {
         apply_history(apply, HISTORY_LINKS, REASON_NEW, SLOT_NONE, slot, node->name);
+    } else if (apply->table->format >= 4 && apply->table->settings.bgp_as != 0 && loses_routers(node, command->report.links, command->report.n_links)) {
+        apply_history(apply, HISTORY_LINKS, REASON_HEALTH, SLOT_NONE, slot, node->name);
     }
     bool is_reason = may_hold_now(node, command->report.links, command->report.n_links);
     memset(node->links, 0, sizeof node->links);

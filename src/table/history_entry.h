@@ -23,7 +23,7 @@ enum history_kind
     HISTORY_UNDRAIN,
     HISTORY_LEAVE,
     HISTORY_RETURN,
-    HISTORY_LINKS,
+    HISTORY_LINKS, /* with REASON_HEALTH: the node has lost its BGP sessions of an address family */
     HISTORY_SETTINGS,
     HISTORY_TAKEN,    /* another host answered a probe; `to` is the owner that asked */
     HISTORY_DEFENDED, /* another host announced the VIP of `to` */
@@ -60,7 +60,7 @@ enum history_kind
     HISTORY_SERVICE_DELETE,
     HISTORY_SERVICE_DRAIN, /* one of its backends, which history_was has */
     HISTORY_SERVICE_UNDRAIN,
-    HISTORY_UNREACHED, /* the VIP, held by `to`, does not answer other nodes */
+    HISTORY_UNREACHED, /* the VIP, held by `to`, is not reached */
     HISTORY_REACHED,   /* ... or does so again */
     HISTORY_TIMING,    /* the subject says which */
     HISTORY_NOTIFY_ADD, /* the subject is the receiver of notifications, as in the next ones */

@@ -124,6 +124,10 @@ def test_a_document_has_them(fabric):
     wait_until(lambda: fabric.answered(VIP), 30, "the client gets answers")
 
 
+def told(fabric, *command):
+    return " ".join(fabric["a"].vipctl_raw(*command).stdout.split())
+
+
 def gap_ms(fabric, address, change):
     """The longest time between two answers while `change` happens, and 100 more answers have come."""
     log = fabric.folder / "ping"
@@ -166,7 +170,7 @@ def test_it_follows_its_node(fabric, address, name, say):
     owner = fabric.vip(name)["owner"]
     gap = gap_ms(fabric, address, lambda: (fabric.end_bird(fabric[owner].netns), owner_after(fabric, name, owner)))
     said.append(f"BIRD ends {gap:.0f} ms")
-    assert "no router takes its route" in fabric.any().vipctl_raw("explain", "vip", name).stdout
+    assert f"the BGP session of {owner} failed" in told(fabric, "explain", "vip", name)
     fabric.start_birds()
     say("; ".join(said))
 
@@ -205,6 +209,97 @@ def test_what_cannot_be_announced_is_refused(fabric):
     assert done.returncode == UNSAFE and "is in the subnet of node" in done.stderr
     done = fabric["a"].vipctl_raw("vip", "add", "10.9.0.99")
     assert done.returncode == UNSAFE and "--bgp" in done.stderr
+
+
+@contextlib.contextmanager
+def router_with(fabric, config):
+    def load(text):
+        (fabric.folder / "router.conf").write_text(text)
+        assert "Reconfigur" in run("birdc", "-s", fabric.folder / "router.ctl", "configure").stdout
+
+    load(config)
+    try:
+        yield
+    finally:
+        load(ROUTER)
+        wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
+
+
+def put_on(fabric, name, node):
+    wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
+    fabric["a"].vipctl("vip", "move", name, "--to", node, "--wait")
+    fabric["a"].vipctl("vip", "set", name, "--unpin")
+    wait_until(lambda: fabric.vip(name)["reached"], 30, f"the router answers {name}")
+
+
+@pytest.mark.parametrize("address,name,node", [(VIP, "web", "10.77.0.2"), (VIP6, "six", "fd77::2")])
+def test_a_vip_leaves_a_node_whose_route_is_refused(fabric, address, name, node):
+    """The session is up, and BGP tells nobody of a filter."""
+    put_on(fabric, name, "b")
+    with router_with(fabric, ROUTER.replace("import all", f"import where from != {node}")):
+        wait_until(lambda: fabric.vip(name)["reached"] is False, 30, "the VIP is not reached")
+        owner_after(fabric, name, "b")
+        wait_until(lambda: fabric.answered(address), 30, "the client gets answers")
+        for command in ("status", "doctor"):
+            assert f"node b: its router refused the route to VIP {name}" in told(fabric, command)
+        assert "its router refused the route" in told(fabric, "explain", "vip", name)
+    fabric.end_bird(fabric["b"].netns)
+    wait_until(lambda: "node b has no BGP session" in told(fabric, "doctor"), 30, "the session has ended")
+    fabric.start_birds()
+    wait_until(lambda: fabric["a"].vipctl_raw("doctor").returncode == 0, 30, "a new session ends it")
+
+
+def test_a_route_that_no_router_takes_is_named(fabric):
+    put_on(fabric, "web", "a")
+    fabric["a"].vipctl("vip", "set", "web", "--nodes", "a")
+    with router_with(fabric, ROUTER.replace("import all", f"import where net != {VIP}/32")):
+        wait_until(lambda: fabric.vip("web")["reached"] is False, 30, "the VIP is not reached")
+        for command in (("status",), ("doctor",), ("explain", "vip", "web")):
+            assert "the router of a refuses its route" in told(fabric, *command)
+        assert fabric.vip("six")["reached"]
+    wait_until(lambda: fabric.vip("web")["reached"], 30, "the VIP is reached again")
+    fabric["a"].vipctl("vip", "set", "web", "--nodes", "")
+
+
+def test_a_router_that_answers_no_echoes_proves_nothing(fabric):
+    put_on(fabric, "web", "a")
+    run("ip", "netns", "exec", fabric.client, "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=1")
+    try:
+        wait_until(lambda: fabric.vip("web")["reached"] is None, 30, "it is not known whether the VIP is reached")
+        assert fabric.vip("web")["owner"] == "a" and fabric["a"].vipctl_raw("doctor").returncode == 0
+    finally:
+        run("ip", "netns", "exec", fabric.client, "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=0")
+
+
+def test_a_wrong_as_is_named(fabric):
+    put_on(fabric, "web", "c")
+    with router_with(fabric, ROUTER.replace("10.77.0.3 as 65101", "10.77.0.3 as 65102")):
+        owner_after(fabric, "web", "c")
+        wait_until(lambda: fabric.answered(VIP), 30, "the client gets answers")
+        for command in (("status",), ("doctor",), ("explain", "node", "c"), ("explain", "vip", "web")):
+            wait_until(lambda typed=command: re.search(r"no BGP session with router 10.77.0.250: .*Bad peer AS", told(fabric, *typed)), 30, f"{command} names it")
+
+
+def test_a_bird_that_does_not_run_is_named(fabric):
+    put_on(fabric, "web", "b")
+    fabric.end_bird(fabric["b"].netns)
+    try:
+        owner_after(fabric, "web", "b")
+        for command in (("status",), ("doctor",), ("explain", "node", "b"), ("explain", "vip", "web")):
+            assert "BIRD does not run" in told(fabric, *command), command
+    finally:
+        fabric.start_birds()
+
+
+def test_one_in_the_subnet_of_another_node_is_named(fabric):
+    """`vip add` refuses it; here the subnet comes later."""
+    put_on(fabric, "web", "a")
+    fabric["b"].exec("ip", "addr", "add", "10.9.0.2/24", "dev", "eth0")
+    try:
+        for command in (("status",), ("doctor",), ("explain", "vip", "web")):
+            wait_until(lambda typed=command: "VIP web is in the subnet of node b" in told(fabric, *typed), 30, f"{command} names it")
+    finally:
+        fabric["b"].exec("ip", "addr", "del", "10.9.0.2/24", "dev", "eth0")
 
 
 def test_no_router_no_vip(fabric):

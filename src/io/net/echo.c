@@ -125,13 +125,43 @@ void echo_seal(uint8_t *packet, size_t n)
     packet[3] = (uint8_t)sum;
 }
 
-int echo_send(struct echo *echo, const struct addr *to, const struct echo_tag *tag)
+static int send_packet(int fd, struct sockaddr_storage *to, socklen_t len, const struct echo_way *way, uint8_t *packet, size_t n)
+{
+    bool four = to->ss_family == AF_INET;
+    struct in_pktinfo info4 = {.ipi_ifindex = (int)way->ifindex};
+    struct in6_pktinfo info6 = {.ipi6_ifindex = way->ifindex};
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof info6)] = { 0 };
+    struct iovec vector = {.iov_base = packet, .iov_len = n};
+    struct msghdr header = {.msg_name = to,
+                            .msg_namelen = len,
+                            .msg_iov = &vector,
+                            .msg_iovlen = 1,
+                            .msg_control = control,
+                            .msg_controllen = four ? CMSG_SPACE(sizeof info4) : CMSG_SPACE(sizeof info6)};
+    struct cmsghdr *c = CMSG_FIRSTHDR(&header);
+
+    memcpy(&info4.ipi_spec_dst, way->from.bytes, sizeof info4.ipi_spec_dst);
+    memcpy(&info6.ipi6_addr, way->from.bytes, sizeof info6.ipi6_addr);
+    *c = (struct cmsghdr){.cmsg_level = four ? SOL_IP : SOL_IPV6,
+                          .cmsg_type = four ? IP_PKTINFO : IPV6_PKTINFO,
+                          .cmsg_len = four ? CMSG_LEN(sizeof info4) : CMSG_LEN(sizeof info6)};
+    memcpy(CMSG_DATA(c), four ? (void *)&info4 : (void *)&info6, four ? sizeof info4 : sizeof info6);
+    packet[2] = packet[3] = 0;
+    echo_seal(packet, n);
+    for (int i = 0; i < 2; i++) { /* an earlier packet's error comes first, once */
+        if (sendmsg(fd, &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
+            return 0;
+        }
+    }
+    return -errno;
+}
+
+int echo_send(struct echo *echo, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag)
 {
     bool four = to->family == 4;
     int fd = four ? echo->fd4 : echo->fd6;
     const uint32_t repeated = htonl(REPEATED);
     uint8_t packet[REPEATED_PACKET] = {four ? ICMP_ECHO : ICMP6_ECHO_REQUEST};
-    size_t size = tag->repeated ? REPEATED_PACKET : PACKET;
     struct endpoint at = {.addr = *to};
     struct sockaddr_storage name;
     socklen_t len = sockaddr_from(&at, &name);
@@ -144,13 +174,7 @@ int echo_send(struct echo *echo, const struct addr *to, const struct echo_tag *t
     packet[7] = (uint8_t)tag->number;
     memcpy(packet + HEADER, &tag->token, sizeof tag->token);
     memcpy(packet + PACKET, &repeated, sizeof repeated);
-    echo_seal(packet, size);
-    for (int i = 0; i < 2; i++) { /* an earlier packet's error comes first, once */
-        if (sendto(fd, packet, size, MSG_DONTWAIT | MSG_NOSIGNAL, (struct sockaddr *)&name, len) >= 0) {
-            return 0;
-        }
-    }
-    return -errno;
+    return send_packet(fd, &name, len, way != NULL ? way : &(struct echo_way){ 0 }, packet, tag->repeated ? REPEATED_PACKET : PACKET);
 }
 
 /* ---------------------------------------------------------------- in */
@@ -206,34 +230,8 @@ static int arrival(struct received *received, struct addr *ret)
 /* From that address of this host, as the kernel answers. */
 static int answer(int fd, struct received *received, const struct addr *from, uint8_t *packet, size_t n)
 {
-    bool four = from->family == 4;
-    struct in_pktinfo info4 = { 0 };
-    struct in6_pktinfo info6 = { 0 };
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof info6)] = { 0 };
-    struct iovec vector = {.iov_base = packet, .iov_len = n};
-    struct msghdr header = {.msg_name = &received->name,
-                            .msg_namelen = received->header.msg_namelen,
-                            .msg_iov = &vector,
-                            .msg_iovlen = 1,
-                            .msg_control = control,
-                            .msg_controllen = four ? CMSG_SPACE(sizeof info4) : CMSG_SPACE(sizeof info6)};
-    struct cmsghdr *c = CMSG_FIRSTHDR(&header);
-
-    memcpy(&info4.ipi_spec_dst, from->bytes, sizeof info4.ipi_spec_dst);
-    memcpy(&info6.ipi6_addr, from->bytes, sizeof info6.ipi6_addr);
-    *c = (struct cmsghdr){.cmsg_level = four ? SOL_IP : SOL_IPV6,
-                          .cmsg_type = four ? IP_PKTINFO : IPV6_PKTINFO,
-                          .cmsg_len = four ? CMSG_LEN(sizeof info4) : CMSG_LEN(sizeof info6)};
-    memcpy(CMSG_DATA(c), four ? (void *)&info4 : (void *)&info6, four ? sizeof info4 : sizeof info6);
-    packet[0] = four ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY;
-    packet[2] = packet[3] = 0;
-    echo_seal(packet, n);
-    for (int i = 0; i < 2; i++) { /* an earlier packet's error comes first, once */
-        if (sendmsg(fd, &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
-            return 0;
-        }
-    }
-    return -errno;
+    packet[0] = from->family == 4 ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY;
+    return send_packet(fd, &received->name, received->header.msg_namelen, &(struct echo_way){.from = *from}, packet, n);
 }
 
 /* `packet` begins with the ICMP header; of an error it is what was sent. */

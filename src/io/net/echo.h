@@ -36,8 +36,15 @@ enum echo_outcome
 NODISCARD int echo_open(struct echo **ret);
 void echo_close(struct echo *echo); /* NULL is fine */
 
-/* 0 or -errno: nothing went out. */
-NODISCARD int echo_send(struct echo *echo, const struct addr *to, const struct echo_tag *tag);
+/* What is 0 the kernel chooses. */
+struct echo_way
+{
+    struct addr from;
+    unsigned ifindex;
+};
+
+/* way: or NULL. 0 or -errno: nothing went out. */
+NODISCARD int echo_send(struct echo *echo, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag);
 
 /* Writes the checksum into an echo of n bytes, n being even. */
 void echo_seal(uint8_t *packet, size_t n);
