@@ -125,11 +125,11 @@ static void find_foreign(const struct api_call *call)
     }
 }
 
-/* When the check began to fail on the node; 0: the history does not have it any more. */
-static int64_t fails_since(const struct table *table, const char *check, int node)
+/* When the check began to fail on the last of the nodes; 0: the history does not have it any more. */
+static int64_t fails_since(const struct table *table, const char *check, uint64_t nodes)
 {
     FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_LOOK_BACK) {
-        if (entry->kind == HISTORY_CHECK_FAILS && entry->to == node && strcmp(entry->subject, check) == 0) {
+        if (entry->kind == HISTORY_CHECK_FAILS && entry->to >= 0 && has_bit(nodes, entry->to) && strcmp(entry->subject, check) == 0) {
             return entry->at_ms;
         }
     }
@@ -185,7 +185,7 @@ static void find_checks(const struct api_call *call)
         }
         int first = __builtin_ctzll(failing);
         const char *said = value_get_string(value_get(api_report_of(call, first), "checks"), name, "");
-        int64_t since_ms = fails_since(table, name, first);
+        int64_t since_ms = fails_since(table, name, failing);
         bool alone = failing == 1ull << first, all = !alone && (table->checks[slot].passing & nodes) == 0;
 
         api_find(call, api_phrase(call, "check %s fails on %s%s%s%s", name, all ? "every node" : api_names(call, failing, NAMED), api_since(call, since_ms),
@@ -264,7 +264,8 @@ static void find_others(const struct api_call *call)
     const char *mixed = api_mixed_versions(call);
 
     if (maintenance_is_open(m) && m->why[0] != '\0') {
-        api_find(call, api_phrase(call, "the maintenance is %s: %s", maintenance_state_text(m->state), m->why), "maintenance",
+        api_find(call, api_phrase(call, "the maintenance is %s%s%s: %s", maintenance_state_text(m->state), m->at != SLOT_NONE ? " at node " : "",
+                                  m->at != SLOT_NONE ? m->steps[m->at].name : "", m->why), "maintenance",
                  .command = "vipctl maintenance status");
     }
     if (mixed != NULL) {
@@ -278,7 +279,20 @@ static void find_others(const struct api_call *call)
 
 /* --------------------------------------------------------------------------------------------------------- redundancy */
 
-/* What must not fail as well: that follows from the first cause that there is. Where nothing is broken, the cluster is as it was made. */
+/* Whether the node would stand in if it were in service: as a voter, where a majority is at stake, else for the VIP. */
+static bool would_help(const struct table *table, int node, bool votes, const char *name)
+{
+    int slot = name != NULL ? table_vip_by_name(table, name) : SLOT_NONE;
+    const struct vip *vip = slot == SLOT_NONE ? NULL : &table->vips[slot];
+
+    if (votes || vip == NULL) {
+        return has_bit(table->voters, node);
+    }
+    return !table->nodes[node].witness && (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node)) &&
+           (api_failing(table, vip, node) & table->required) == 0;
+}
+
+/* What must not fail as well: that follows from the first problem of a node that would stand in. Where there is none, it is told by itself. */
 static void find_redundancy(const struct api_call *call)
 {
     static const char *const CAUSES[] = { "node", "links", "drain" };
@@ -304,12 +318,14 @@ static void find_redundancy(const struct api_call *call)
     }
     const char *effect = api_phrase(call, "%s%s", (others & ~lost) == 0 ? "no other node may fail" : api_phrase(call, "%s may not fail", api_names(call, lost, NAMED)),
                                     quorum && vip != NULL ? api_phrase(call, ": nobody else can hold %s", vip) : "");
-    for (size_t i = 0; i < LENGTH(CAUSES); i++) {
-        struct value *cause = api_found(call, CAUSES[i]);
+    for (size_t i = 0; i < (quorum ? LENGTH(CAUSES) : 1); i++) { /* a node that is drained, or has no interface, votes */
+        for (struct value *cause = api_found(call, CAUSES[i]); cause != NULL; cause = cause->next) {
+            int node = table_node_by_name(table, value_get_string(cause, "node", ""));
 
-        if (cause != NULL) {
-            api_fill(call, cause, "effect %s", api_phrase(call, "until %s, %s", strcmp(CAUSES[i], "drain") == 0 ? "that ends" : "it is back", effect));
-            return;
+            if (node != SLOT_NONE && would_help(table, node, !quorum, vip)) {
+                api_fill(call, cause, "effect %s", api_phrase(call, "until %s, %s", strcmp(CAUSES[i], "drain") == 0 ? "that ends" : "it is back", effect));
+                return;
+            }
         }
     }
     api_find(call, effect, "redundancy", .ok = true,

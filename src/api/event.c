@@ -161,10 +161,15 @@ void api_say_changed(const struct history *entry, const char *between, struct bu
     }
 }
 
+bool api_is_pin(const struct history *entry)
+{
+    return entry->kind == HISTORY_VIP_SET && entry->set == VIP_SET_PINNED && (entry->to >= 0 || entry->from >= 0);
+}
+
 static void say_set(const struct table *table, const struct history *entry, const char *was, struct buffer *to)
 {
     buffer_print(to, "VIP %s%s%s%s", entry->subject, was[0] != '\0' ? ", which was " : "", was, entry->set != 0 ? ": " : " was changed");
-    if (entry->set == VIP_SET_PINNED && (entry->to >= 0 || entry->from >= 0)) {
+    if (api_is_pin(entry)) {
         buffer_print(to, entry->to >= 0 ? "pinned to %s" : "unpinned", api_node_then(table, entry->to, entry->index));
     } else {
         api_say_changed(entry, ", ", to);

@@ -173,9 +173,9 @@ static void explain_membership(const struct api_call *call, struct value *rows, 
         check(call, rows, false, "it came and went too often: it is held down for %u s more", (held_ms + 999) / 1000);
     } else {
         check(call, rows, node->status == NODE_ADMITTED, "%s",
-              node->status == NODE_ADMITTED ? "it is admitted"
+              node->status == NODE_ADMITTED ? "it is in service"
               : node->status == NODE_FENCED ? "it is fenced: it was not heard, or did not do what it had to"
-                                            : "it is not admitted: it must be heard and up to date first");
+                                            : "it is out of service until it is heard and up to date");
     }
     if (node->removing) {
         check(call, rows, false, "it is being removed from the cluster");

@@ -75,6 +75,9 @@ static struct value *history_row(const struct api_call *call, const struct histo
     if (entry->kind == HISTORY_VIP_SET) {
         api_fill(call, row, "changed %p, was %s?", changed_attributes(call, entry), was);
     }
+    if (api_is_pin(entry)) {
+        api_fill(call, row, "pinned %s", entry->to >= 0 ? api_node_then(table, entry->to, entry->index) : "");
+    }
     if (entry->kind == HISTORY_SERVICE_SET && was[0] != '\0') {
         api_fill(call, row, "changed %p", api_words(call, was));
     }

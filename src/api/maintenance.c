@@ -147,8 +147,9 @@ static struct value *step_row(const struct api_call *call, const struct maintena
     const struct node *node = &call->table->nodes[step->node];
     const int64_t *at = step->at_ms;
 
-    struct value *row = api_row(call, "name %s, state %s, since_ms %jd?, begun_ms %jd?, was_drained %d, left_drained %d?", step->name,
+    struct value *row = api_row(call, "name %s, state %s, since_ms %jd?, begun_ms %jd?, was_drained %d, failed %d?, left_drained %d?", step->name,
                                 step_state_text(step->state), at[step->state], at[STEP_DRAINING], step->was_drained,
+                                step->state == STEP_SKIPPED && at[STEP_FAILED] > 0 && at[STEP_FAILED] >= at[STEP_RUNNING],
                                 step->state == STEP_SKIPPED && step->begun && node->used && node->id == step->id && node->draining);
     put_took(call, row, "drain_ms", at[STEP_DRAINING], later(step, STEP_DRAINING, STEP_DRAINED));
     put_took(call, row, "command_ms", at[STEP_RUNNING], later(step, STEP_RUNNING, STEP_RETURNING));

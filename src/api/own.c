@@ -99,7 +99,8 @@ static void check_links(const struct api_call *call)
 
     for (const struct link *link = report->links; link < report->links + report->n_links; link++) {
         subnets += link_has_subnet(link);
-        if (call->daemon->names_interfaces && !link->up) {
+        bool told = call->daemon->dead_link != NULL && !api_has_quorum(call->view) && strcmp(call->daemon->dead_link, link->name) == 0;
+        if (call->daemon->names_interfaces && !link->up && !told) {
             api_find(call, api_phrase(call, "interface %s is down, or there is none of that name: it carries no VIP", link->name), "interfaces",
                      .command = api_phrase(call, "ip link show %s", link->name),
                      .advice = "ip link shows them; interfaces: in the node's file says which may carry VIPs");

@@ -177,6 +177,7 @@ extern const struct event_kind EVENT_KINDS[HISTORY_KINDS_N];
 /* The name that the node had in the entry `index`, for a sentence. */
 const char *api_node_then(const struct table *table, int node, uint64_t index);
 /* "enabled, prefer": what an event of `vip set` has changed. */
+bool api_is_pin(const struct history *entry); /* a VIP was pinned or unpinned, and the entry tells where */
 void api_say_changed(const struct history *entry, const char *between, struct buffer *to);
 #define API_LOOK_BACK 4096 /* entries of the history in which a beginning or a cause is looked for */
 /* Why the VIP left the node `from` in the entry `index`: a clause that names the node or the check. */

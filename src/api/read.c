@@ -91,21 +91,24 @@ struct value *api_vip_show(const struct api_call *call)
     return slot == SLOT_NONE ? NULL : api_fill(call, api_vip_row(call, slot), "history %p", api_history_of(call, call->table->vips[slot].name, SHOWN_HISTORY));
 }
 
+/* This node asks its own kernel: when it is cut off, it cannot change the table. */
 static struct value *links_of(const struct api_call *call, const struct node *node)
 {
+    const struct report *own = node->id == call->daemon->id && !api_has_quorum(call->view) ? core_report(call->core) : NULL;
+    const struct link *first = own != NULL ? own->links : node->links;
     struct value *links = api_list(call);
 
-    for (unsigned i = 0; i < node->n_links; i++) {
+    for (const struct link *link = first; link < first + (own != NULL ? own->n_links : node->n_links); link++) {
         struct value *prefixes = api_list(call), *gateways = api_list(call);
-        for (unsigned k = 0; k < node->links[i].n_prefixes; k++) {
-            api_say(call, prefixes, "%s", PREFIX_TEXT(&node->links[i].prefixes[k]));
+        for (unsigned k = 0; k < link->n_prefixes; k++) {
+            api_say(call, prefixes, "%s", PREFIX_TEXT(&link->prefixes[k]));
         }
-        for (unsigned k = 0; k < node->links[i].n_hops; k++) {
-            api_say(call, gateways, "%s", ADDR_TEXT(&node->links[i].hops[k]));
+        for (unsigned k = 0; k < link->n_hops; k++) {
+            api_say(call, gateways, "%s", ADDR_TEXT(&link->hops[k]));
         }
         api_push(call, links,
-                 api_row(call, "name %s, up %d, ipv6 %d, alone_since_ms %jd?, addresses %p, gateways %p", node->links[i].name,
-                         node->links[i].up, !node->links[i].no_ipv6, node->links[i].alone_ms, prefixes, gateways));
+                 api_row(call, "name %s, up %d, ipv6 %d, alone_since_ms %jd?, addresses %p, gateways %p", link->name,
+                         link->up, !link->no_ipv6, link->alone_ms, prefixes, gateways));
     }
     return links;
 }

@@ -238,6 +238,9 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     api_fill(call, row, "removing %d?", node->removing);
     struct node_trouble trouble;
     api_node_trouble(call, slot, &trouble);
+    if (!known) {
+        trouble = (struct node_trouble){ .since_ms = call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now), .why = "not heard by this node" };
+    }
     api_fill(call, row, "since_ms %jd, why %s, version %s, reads %s, credential %d",
              trouble.since_ms > 0 ? trouble.since_ms : node->since_ms, trouble.why, node->version,
              api_reads(call, node->reads_first, node->reads_last), node_has_credential(node));

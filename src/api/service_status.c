@@ -34,6 +34,11 @@ void api_put_services(const struct api_call *call, struct value *result)
     }
 }
 
+static void warn(const struct api_call *call, const struct service *service, const char *text)
+{
+    api_find(call, api_phrase(call, "service %s: %s", service->name, text), "services", .command = api_phrase(call, "vipctl service show %s", service->name));
+}
+
 /* Of each address family that it has. */
 static void warn_of_backends(const struct api_call *call, int slot)
 {
@@ -46,10 +51,9 @@ static void warn_of_backends(const struct api_call *call, int slot)
         const char *which = four == 0 || six == 0 ? "" : family == 4 ? " IPv4" : " IPv6";
 
         if (of != 0 && (used & of) == 0) {
-            api_wrong(call, "services", "vipctl service list", "service %s: every%s backend is drained: new connections get no answer", service->name, which);
+            warn(call, service, api_phrase(call, "every%s backend is drained: new connections get no answer", which));
         } else if (service_all_failed(service, &health, family)) {
-            api_wrong(call, "services", "vipctl service list", "service %s: every%s backend fails its check, so all are used (vipctl service show %s)", service->name,
-                    which, service->name);
+            warn(call, service, api_phrase(call, "every%s backend fails its check, so all are used", which));
         }
     }
 }
@@ -66,8 +70,7 @@ static void warn_of_unanswered(const struct api_call *call, int slot)
         uint64_t n = api_backend_load(call, slot, i).unanswered;
 
         if (n >= UNANSWERED_MIN) {
-            api_wrong(call, "services", "vipctl service list", "service %s: backend %s has not answered %ju connections (vipctl service show %s)", service->name,
-                    service_endpoint_text(&service->backends[i].at, text), n, service->name);
+            warn(call, service, api_phrase(call, "backend %s has not answered %ju connections", service_endpoint_text(&service->backends[i].at, text), n));
         }
     }
 }

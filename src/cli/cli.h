@@ -343,14 +343,14 @@ size_t text_width(const char *text); /* in columns of a terminal */
 /* Prints it in lines of `width` columns, broken at blanks, those behind the first one begun with `indent` blanks: it stands there
  * already. */
 void text_wrap(FILE *to, const char *text, unsigned width, unsigned indent);
-const char *text_join(const struct vipd_value *list, char buf[TEXT_SIZE]);   /* "a,b", of a map "a=1,b=2" */
+const char *text_join(const struct vipd_value *list, const char *between, char buf[TEXT_SIZE]); /* "a,b", of a map "a=1,b=2" */
 const char *text_backend(const struct vipd_value *row, char buf[TEXT_SIZE]); /* its address and port */
 /* The same, and coloured(), in memory of the block that they stand in. */
 #define AGO(ms) text_ago(ms, (char[TEXT_SIZE]){ 0 })
 #define TIME(ms) text_time(ms, (char[TEXT_SIZE]){ 0 })
 #define DURATION(ms) text_duration(ms, (char[TEXT_SIZE]){ 0 })
 #define TOOK(ms) text_took(ms, (char[32]){ 0 })
-#define JOIN(list) text_join(list, (char[TEXT_SIZE]){ 0 })
+#define JOIN(list) text_join(list, ", ", (char[TEXT_SIZE]){ 0 })
 #define BACKEND(row) text_backend(row, (char[TEXT_SIZE]){ 0 })
 #define COLOURED(text, colour) coloured(text, colour, (char[1200]){ 0 }, 1200)
 enum colour text_state_colour(const char *state);

@@ -702,7 +702,7 @@ static const struct command table[] = {
 #endif
     {
         "complete", "-- [WORD...]", SETUP, "What may come next, for shells",
-        "The last WORD is what has been typed of it. For bash this is installed; from the sources: . src/cli/vipctl.bash",
+        "The last WORD is what has been typed of it; -o wide adds descriptions. For bash this is installed; from the sources: . src/cli/vipctl.bash",
         "  vipctl complete -- vip move we\n", NULL, 0, CLI_WORDS_MAX, false, run_complete,
     },
     {

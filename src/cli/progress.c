@@ -152,7 +152,7 @@ static unsigned name_width(const struct vipd_value *row)
 static void put_node(FILE *to, const struct vipd_value *row, const struct vipd_value *node, unsigned turn, unsigned width)
 {
     static const char *const spin[] = { "|", "/", "-", "\\" };
-    const char *state = get_text(node, "state"), *name = get_text(node, "name");
+    const char *state = get_bool(node, "failed") ? "failed" : get_text(node, "state"), *name = get_text(node, "name");
     bool current = has_text(row, "node", name);
     bool moves = current && has_text(row, "state", "running");
     unsigned names = name_width(row);

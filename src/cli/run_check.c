@@ -87,7 +87,7 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
 {
     uint64_t weight = get_uint(row, "weight");
     const char *name = get_text(row, "name");
-    char buf[TEXT_SIZE], most[TEXT_SIZE];
+    char most[TEXT_SIZE];
     struct vipd_reply *own = NULL;
 
     say(cli, "%s: %s %s\n", name, get_text(row, "kind"), get_text(row, "target"));
@@ -99,11 +99,11 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
         say(cli, "a node that fails gives up what requires it; when all fail, %s\n",
             has_text(row, "all_failed", "release") ? "nobody holds it" : "it stays where it is");
     }
-    const char *by = text_join(vipd_get(row, "required_by"), buf);
-    say(cli, "required by: %s\n\n", has_text(row, "scope", "node") ? "every VIP" : by[0] == '\0' ? "nothing" : by);
+    const char *by = JOIN(vipd_get(row, "required_by"));
+    say(cli, "required by: %s\n\n", has_text(row, "scope", "node") ? "every VIP" : by[0] == '\0' ? "nothing, so no node runs it" : by);
     FOR_EACH (node, vipd_get(row, "nodes")) {
-        const char *result = vipd_text(node, "?");
-        say(cli, "%-16s %s\n", vipd_key(node), COLOURED(result, text_state_colour(result)));
+        const char *result = vipd_text(node, "?"), *output = get_text(vipd_get(row, "outputs"), vipd_key(node));
+        say(cli, "%-16s %s%s%s\n", vipd_key(node), COLOURED(result, text_state_colour(result)), output[0] != '\0' ? ": " : "", text_clean(output, most, sizeof most));
     }
     if (cli_call(cli, "check.own", NULL, &own) != 0) {
         return;

@@ -15,13 +15,13 @@ struct typed
     const char *word, *rest;
 };
 
-/* Prints the word if it goes on from what was typed; whether it does. */
-static bool offer(struct cli *cli, struct typed typed, const char *word)
+/* Prints the word if it goes on from what was typed; whether it does. With -o wide, `about` follows behind a tab, unless it is NULL. */
+static bool offer(struct cli *cli, struct typed typed, const char *word, const char *about)
 {
     bool fits = strncmp(typed.rest, word, strlen(typed.rest)) == 0;
 
     if (fits) {
-        say(cli, "%.*s%s\n", (int)(typed.rest - typed.word), typed.word, word);
+        say(cli, about != NULL && cli->format == FORMAT_WIDE ? "%.*s%s\t%s\n" : "%.*s%s\n", (int)(typed.rest - typed.word), typed.word, word, about);
     }
     return fits;
 }
@@ -35,7 +35,7 @@ static void offer_words(struct cli *cli, struct typed typed, const char *words)
         size_t n = strcspn(at, "|");
         snprintf(word, sizeof word, "%.*s", (int)n, at);
         if (word[strspn(word, "abcdefghijklmnopqrstuvwxyz")] == '\0') {
-            (void)offer(cli, typed, word);
+            (void)offer(cli, typed, word, NULL);
         }
         at += n + (at[n] == '|');
     }
@@ -51,7 +51,7 @@ static void offer_names(struct cli *cli, struct typed typed, const char *op)
         return;
     }
     for (const struct vipd_value *row = vipd_first(vipd_reply_result(reply)); row != NULL && n < NAMES_MAX; row = vipd_next(row)) {
-        n += offer(cli, typed, get_text(row, "name"));
+        n += offer(cli, typed, get_text(row, "name"), NULL);
     }
     vipd_reply_free(reply);
 }
@@ -67,7 +67,7 @@ static void offer_backends(struct cli *cli, struct typed typed, const char *serv
     if (cli_ask(cli, "service.show", args, &reply) == 0) {
         const struct vipd_value *row = vipd_first(vipd_get(vipd_reply_result(reply), "backends"));
         for (; row != NULL; row = vipd_next(row)) {
-            (void)offer(cli, typed, get_text(row, "address"));
+            (void)offer(cli, typed, get_text(row, "address"), NULL);
         }
         vipd_reply_free(reply);
     }
@@ -79,7 +79,7 @@ static void offer_interfaces(struct cli *cli, struct typed typed)
     struct if_nameindex *all = if_nameindex();
 
     for (size_t i = 0; all != NULL && all[i].if_name != NULL; i++) {
-        (void)offer(cli, typed, all[i].if_name);
+        (void)offer(cli, typed, all[i].if_name, NULL);
     }
     if_freenameindex(all);
 }
@@ -92,7 +92,7 @@ static void offer_settings(struct cli *cli, struct typed typed)
 
     for (unsigned i = 0; equals == NULL && (name = setting_name(i)) != NULL; i++) {
         snprintf(word, sizeof word, "%s=", name);
-        (void)offer(cli, typed, word);
+        (void)offer(cli, typed, word, NULL);
     }
     if (equals != NULL) {
         bool timing = strncmp(typed.rest, "timing", 6) == 0;
@@ -134,7 +134,7 @@ static void offer_options(struct cli *cli, struct typed typed, const struct opti
     for (; option != NULL && option->name != NULL; option++) {
         snprintf(word, sizeof word, "--%s", option->name);
         if (arguments_suits(option, command)) {
-            (void)offer(cli, typed, word);
+            (void)offer(cli, typed, word, option->help);
         }
     }
 }
@@ -164,7 +164,7 @@ static void offer_first(struct cli *cli, struct typed typed)
         }
         if (before == i) {
             snprintf(word, sizeof word, "%.*s", (int)n, commands[i].words);
-            (void)offer(cli, typed, word);
+            (void)offer(cli, typed, word, commands[i].words[n] == '\0' ? commands[i].summary : NULL);
         }
     }
 }
@@ -175,7 +175,7 @@ static void offer_second(struct cli *cli, struct typed typed, const char *first)
 
     for (size_t i = 0; i < commands_n; i++) {
         if (begins_with(commands[i].words, first, n) && commands[i].words[n] == ' ') {
-            (void)offer(cli, typed, commands[i].words + n + 1);
+            (void)offer(cli, typed, commands[i].words + n + 1, commands[i].summary);
         }
     }
 }

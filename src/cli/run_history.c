@@ -20,23 +20,20 @@ static const char *change_of(const struct vipd_value *row, char buf[TEXT_SIZE])
         snprintf(buf, TEXT_SIZE, "took %s", TOOK(get_int(row, "took_ms")));
         return buf;
     }
-    const char *said = strrchr(get_text_or(row, "text", ""), ':');
-    if (said != NULL && streq(JOIN(vipd_get(row, "changed")), "pinned")) {
-        return said + 2; /* where to, or "unpinned" */
+    if (vipd_get(row, "pinned") != NULL) {
+        snprintf(buf, TEXT_SIZE, has_text(row, "pinned", "") ? "unpinned" : "pinned to %s", get_text(row, "pinned"));
+        return buf;
     }
     if (vipd_count(vipd_get(row, "changed")) > 0) {
-        const char *was = get_text_or(row, "was", NULL);
-        snprintf(buf, TEXT_SIZE, "%.150s%s%.63s", JOIN(vipd_get(row, "changed")), was != NULL ? "; it was " : "",
-                 was != NULL ? was : "");
+        const char *was = get_text(row, "was");
+        snprintf(buf, TEXT_SIZE, "%.150s%s%.63s", JOIN(vipd_get(row, "changed")), was[0] != '\0' ? "; it was " : "", was);
         return buf;
     }
     if (vipd_get(row, "backend") != NULL) {
-        snprintf(buf, TEXT_SIZE, "%.200s", get_text(row, "backend"));
-        return buf;
+        return get_text(row, "backend");
     }
     if (from == NULL && to == NULL) {
-        const char *node = get_text_or(row, "node", NULL);
-        snprintf(buf, TEXT_SIZE, "%s%.63s", node != NULL ? "on " : "", node != NULL ? node : "");
+        snprintf(buf, TEXT_SIZE, "%s%.63s", vipd_get(row, "node") != NULL ? "on " : "", get_text(row, "node"));
         return buf;
     }
     snprintf(buf, TEXT_SIZE, "%s > %s", from != NULL ? from : "nobody", to != NULL ? to : "nobody");

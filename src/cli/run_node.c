@@ -66,7 +66,7 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
     if (streq(key, "role")) {
         snprintf(buf, TEXT_SIZE, "%s%s", role_of(row), get_bool(row, "leader") ? ", leader" : "");
     } else if (streq(key, "membership")) {
-        snprintf(buf, TEXT_SIZE, "%s %.60s (%.60s)", streq(membership, "cleared") ? "not admitted, since" : membership, AGO(since_ms), TIME(since_ms));
+        snprintf(buf, TEXT_SIZE, "%s %.60s (%.60s)", streq(membership, "cleared") ? "out of service, since" : membership, AGO(since_ms), TIME(since_ms));
     } else if (streq(key, "vips")) {
         snprintf(buf, TEXT_SIZE, "%" PRIu64 " held, %" PRIu64 " owned", get_uint(row, "vips"), get_uint(row, "owns"));
     } else {
@@ -77,9 +77,11 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
 
 static void show_node(struct cli *cli, const struct vipd_value *row)
 {
-    fields_show(cli, "name:name id:id address:address role:role status:status membership:membership lease:lease_ms vips:vips version:version", row, field);
+    bool heard = strstr("down fenced unknown", get_text(row, "status")) == NULL;
+
+    fields_show(cli, "name:name id:id address:address role:role status:status why:why membership:membership lease:lease_ms vips:vips version:version", row, field);
     FOR_EACH (link, vipd_get(row, "links")) {
-        say(cli, "%-12s%s %s %s\n", "interface", get_text(link, "name"), get_bool(link, "up") ? "up" : "down", JOIN(vipd_get(link, "addresses")));
+        say(cli, "%-12s%s %s %s\n", "interface", get_text(link, "name"), heard ? get_bool(link, "up") ? "up" : "down" : "(not known now)", JOIN(vipd_get(link, "addresses")));
     }
 }
 

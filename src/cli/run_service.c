@@ -140,7 +140,7 @@ int run_service_undrain(struct cli *cli)
 /* "443", "53/udp", "25,587" */
 static const char *ports_of(const struct vipd_value *row, char buf[TEXT_SIZE])
 {
-    snprintf(buf, TEXT_SIZE, "%.240s%s", JOIN(vipd_get(row, "ports")), has_text(row, "protocol", "udp") ? "/udp" : "");
+    snprintf(buf, TEXT_SIZE, "%.240s%s", text_join(vipd_get(row, "ports"), ",", (char[TEXT_SIZE]){ 0 }), has_text(row, "protocol", "udp") ? "/udp" : "");
     return buf;
 }
 

@@ -7,6 +7,9 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     const char *from = get_text(row, "from");
 
     *ret = (streq(key, "require") && vipd_get(row, "failing") != NULL) || (streq(key, "reached") && !get_bool(row, key)) ? COLOUR_BAD : COLOUR_NONE;
+    if (streq(key, "state_since_ms") && vipd_get(row, key) == NULL) { /* an older daemon */
+        return text_ago(get_int(row, "since_ms"), buf);
+    }
     if (!streq(key, "owner")) {
         return NULL;
     }
@@ -23,7 +26,7 @@ int run_vip_list(struct cli *cli)
         args_put_text(args, vipd_args_root(args), filters[i], arguments_option(cli, filters[i]));
     }
     return cli_rows(cli, "vip.list", args, cli->n_given > 0 ? "no VIPs of that kind" : "no VIPs; vipctl vip add --help has examples",
-                    "NAME:name ADDRESS:address DEV:dev OWNER:owner STATE:state >SINCE:since_ms:- REASON:reason +NODES:nodes +GROUP:group +PREFER:prefer "
+                    "NAME:name ADDRESS:address DEV:dev OWNER:owner STATE:state >SINCE:state_since_ms REASON:reason +NODES:nodes +GROUP:group +PREFER:prefer "
                     "+APART:apart_from +PINNED:pinned +REQUIRE:require +HOOKS:hooks >+MOVED:moved +REACHED:reached ?WHY:why", cell);
 }
 

@@ -98,7 +98,7 @@ static void explain_check(struct cli *cli, const struct vipd_value *row)
            get_text(row, "name"));
     if (vipd_count(fails) > 0) {
         say(cli, "%s%s", COLOURED("fails", COLOUR_BAD), " on ");
-        say(cli, "%s%s", JOIN(fails), vipd_count(passes) > 0 ? ", " : "\n");
+        say(cli, "%s%s", JOIN(fails), vipd_count(passes) > 0 ? "; " : "\n");
     }
     if (vipd_count(passes) > 0) {
         say(cli, "passes on %s\n", JOIN(passes));
@@ -112,9 +112,8 @@ static void explain_node(struct cli *cli, const struct vipd_value *result)
     const struct vipd_value *node = vipd_get(result, "node");
     bool can = get_bool(result, "can_hold");
 
-    say(cli, "%s is %s and %s be given VIPs%s%s; it owns %" PRIu64 "\n", get_text(node, "name"),
-           get_text(node, "status"), can ? "can" : "cannot", can ? "" : ": ",
-           can ? "" : get_text(result, "because"), get_uint(node, "owns"));
+    say(cli, "%s is %s and %s%s; it owns %" PRIu64 "\n", get_text(node, "name"), get_text(node, "status"), can ? "can be given VIPs" : "cannot be given VIPs: ",
+        get_text_or(has_text(node, "status", "down") ? node : result, has_text(node, "status", "down") ? "why" : "because", ""), get_uint(node, "owns"));
     FOR_EACH (row, vipd_get(result, "checks")) {
         bool ok = get_bool(row, "ok");
         say(cli, "  %s  %s\n", COLOURED(ok ? "ok" : "no", ok ? COLOUR_GOOD : COLOUR_BAD),

@@ -79,7 +79,7 @@ static const char *text_of(const struct vipd_value *item, const char *key, char 
         return buf;
     case VIPD_ARRAY:
     case VIPD_MAP:
-        return text_join(item, buf);
+        return text_join(item, ",", buf); /* one word: as options take it, and awk */
     case VIPD_NIL:
         break;
     }

@@ -152,7 +152,7 @@ void text_wrap(FILE *to, const char *text, unsigned width, unsigned indent)
     fprintf(to, "%s\n", text + at);
 }
 
-const char *text_join(const struct vipd_value *list, char buf[TEXT_SIZE])
+const char *text_join(const struct vipd_value *list, const char *between, char buf[TEXT_SIZE])
 {
     bool map = vipd_type(list) == VIPD_MAP;
     char number[24];
@@ -160,7 +160,7 @@ const char *text_join(const struct vipd_value *list, char buf[TEXT_SIZE])
 
     FOR_EACH (item, list) {
         snprintf(number, sizeof number, "%" PRIu64, vipd_uint(item, 0));
-        buffer_print(buffer_next(&text, ","), "%s%s%s", map ? vipd_key(item) : "", map ? "=" : "",
+        buffer_print(buffer_next(&text, between), "%s%s%s", map ? vipd_key(item) : "", map ? "=" : "",
                      vipd_text(item, vipd_type(item) == VIPD_MAP ? get_text(item, "run") : number));
     }
     if (text.lost > 0) {

@@ -2,7 +2,7 @@
 function __vipctl_offers
     set -l words (commandline -opc)
     set -l typed (commandline -ct)
-    set -l offers ($words[1] complete -- $words[2..-1] "$typed" 2>/dev/null)
+    set -l offers ($words[1] complete -o wide -- $words[2..-1] "$typed" 2>/dev/null)
     if not set -q offers[1]
         set -l option (string match -r -- '^--[^=]+=' "$typed")
         set offers $option(__fish_complete_path (string replace -r -- '^--[^=]+=' '' "$typed"))

@@ -180,7 +180,7 @@ const char *plan_step_text(enum plan_step step)
     case PLAN_CHOSEN:
         return "chosen";
     case PLAN_NOT_A_MEMBER:
-        return "not admitted";
+        return "down, or not in service yet";
     case PLAN_WITNESS:
         return "a witness";
     case PLAN_DRAINING:

@@ -213,6 +213,17 @@ static void pin_group(const struct apply *apply, int slot, int node)
     }
 }
 
+/* The attributes of `set` that get another value than the table has. */
+static uint32_t differing(const struct table *table, int slot, const struct vip *vip, const struct vip_spec *spec, uint32_t set)
+{
+    const struct vip *old = &table->vips[slot];
+    const struct vip_texts texts = table_vip_texts(table, slot);
+
+    return set & (vip_settings_differ(&old->settings, &vip->settings) | vip_texts_differ(&texts, &spec->texts) |
+                  (strcmp(old->name, vip->name) != 0 ? VIP_SET_NAME : 0) | (old->group != vip->group ? VIP_SET_GROUP : 0) |
+                  (hooks_equal(table_vip_hooks(table, slot), spec->hooks) ? 0 : VIP_SET_HOOKS));
+}
+
 void apply_vip_set(const struct apply *apply)
 {
     const struct command *command = apply->command;
@@ -232,6 +243,7 @@ void apply_vip_set(const struct apply *apply)
     if ((command->vip_set.set & VIP_SET_PINNED) != 0) {
         pin_group(apply, slot, command->vip_set.spec.settings.pinned);
     }
+    uint32_t told = table->format >= 4 ? differing(table, slot, &vip, &command->vip_set.spec, command->vip_set.set) : command->vip_set.set;
     bool changed = set_apart(table, slot, &command->vip_set.spec, command->vip_set.set);
     if (same_attributes(&table->vips[slot], &vip) && !changed) {
         return;
@@ -243,8 +255,8 @@ void apply_vip_set(const struct apply *apply)
     if ((command->vip_set.set & VIP_SET_GROUP) != 0) {
         apply_groups_forget(apply);
     }
-    apply_history_set(apply, REASON_MANUAL, &vip, was, command->vip_set.set);
-    if ((command->vip_set.set & VIP_SET_PINNED) != 0 && table->format >= 3) { /* from where to where; earlier formats do not tell it */
+    apply_history_set(apply, REASON_MANUAL, &vip, was, told);
+    if ((told & VIP_SET_PINNED) != 0 && table->format >= 3) { /* from where to where; earlier formats do not tell it */
         struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
         entry->from = pinned;
         entry->to = vip.settings.pinned;

@@ -28,8 +28,8 @@ def test_fish(tmp_path):
     for typed, line in LINES.items():
         said = run("fish", "-c", f"source {TOP}/src/cli/vipctl.fish; cd {tmp_path}; complete -C '{typed}'", env=env).stdout
         assert [offer.split("\t")[0] for offer in said.splitlines()] == [line.split()[-1]], typed
-    said = run("fish", "-c", f"source {TOP}/src/cli/vipctl.fish; cd {tmp_path}; complete -C 'vipctl vip '", env=env).stdout.split()
-    assert "add" in said and "document.yaml" not in said
+    said = run("fish", "-c", f"source {TOP}/src/cli/vipctl.fish; cd {tmp_path}; complete -C 'vipctl vip '", env=env).stdout.splitlines()
+    assert "add\tAdd VIPs" in said and "document.yaml" not in said
 
 
 def test_zsh(tmp_path):
