@@ -154,6 +154,7 @@ struct core
     {
         struct delay own[2], seen[2]; /* the longest since the last turn, and of the time before that */
         time_ns turn_at;
+        time_ns outages[2]; /* when the last two delays ended that were taken for failures, the later one first */
         time_ns awake; /* this node stood still until then: it says nothing of others who seemed to be silent */
     } delays;
 

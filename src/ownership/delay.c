@@ -9,9 +9,24 @@
 #include "table/timing.h"
 
 #define DELAY_KEEP (30000 * MS)
-#define DELAY_MAX (3000 * MS) /* what takes longer is an outage, which no timing bears ... */
+#define DELAY_MAX (3000 * MS) /* what takes longer no timing bears ... */
 #define LATE_MAX (10000 * MS) /* ... but a host that stands still for seconds does so for less, too */
+#define OUTAGE (500 * MS)     /* a single delay of more than this, and than `suspect`, is a failure ... */
+#define OUTAGES (10000 * MS)  /* ... unless it is the third in this time */
 #define BURST 3               /* intervals without an ack: after 2.25 a node asks four times as often (beat.c) */
+
+/* A node that hangs or is cut off once must not make every later failover slow. Hosts that are overloaded are late for shorter times, too. */
+static bool is_single_failure(struct core *core, time_ns took)
+{
+    time_ns *at = core->delays.outages, now = core->last_now, first = at[1];
+
+    if (took <= OUTAGE || took <= core_suspect(core) || !timing_is_auto(&core->table->settings)) {
+        return false;
+    }
+    at[1] = at[0];
+    at[0] = now;
+    return first == 0 || now - first > OUTAGES;
+}
 
 static void note(struct core *core, struct delay kept[2], time_ns took, enum delay_cause cause, int node)
 {
@@ -24,7 +39,7 @@ static void note(struct core *core, struct delay kept[2], time_ns took, enum del
         core->delays.own[0] = core->delays.seen[0] = (struct delay){0};
         core->delays.turn_at = now + DELAY_KEEP;
     }
-    if (took > (cause == DELAY_LOOP ? LATE_MAX : DELAY_MAX)) {
+    if (took > (cause == DELAY_LOOP ? LATE_MAX : DELAY_MAX) || is_single_failure(core, took)) {
         return;
     }
     if (took / MS > 2 * timing_bears_ms(&core->table->timing) && kept[0].times < UINT8_MAX) {

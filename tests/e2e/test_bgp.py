@@ -277,7 +277,7 @@ def test_a_wrong_as_is_named(fabric):
         owner_after(fabric, "web", "c")
         wait_until(lambda: fabric.answered(VIP), 30, "the client gets answers")
         for command in (("status",), ("doctor",), ("explain", "node", "c"), ("explain", "vip", "web")):
-            wait_until(lambda typed=command: re.search(r"router 10.77.0.250: .*Bad peer AS", told(fabric, *typed)), 30, f"{command} says it")
+            wait_until(lambda typed=command: re.search(r"router 10.77.0.250: .*Bad peer AS", told(fabric, *typed)), 30, str(command))
 
 
 def test_a_bird_that_does_not_run_is_named(fabric):

@@ -85,8 +85,12 @@ def test_a_new_cluster_chooses_its_timing():
         node = founded.start().wait_formed().any()
         timing = node.vipctl("settings")["timing"]
         assert (timing["mode"], timing["fastest"], timing["slowest"]) == ("auto", "fast", "wan"), timing
-        first = wait_until(lambda: [row for row in node.vipctl("history") if row["kind"] == "timing"], 20, "it has chosen another")[-1]
-        assert "50ms" in first["subject"] or "ms late" in node.vipctl("settings")["timing"]["why"], first
+
+        def is_faster_or_tells_why_not():
+            now = node.vipctl("settings")["timing"]
+            return now["interval_ms"] < 100 or "limited_by" in now or "too long for a faster one" in now["why"]
+
+        wait_until(is_faster_or_tells_why_not, 20, "it has chosen")
 
 
 def slowed(node):
@@ -107,10 +111,16 @@ def test_the_cluster_chooses(cluster, tmp_path):
     # of the node's own table; and once the timing is the slowest one, it may be said to be too fast still
     wait_until(lambda: "timing is auto" in node.vipctl_raw("doctor").stdout, 10, "doctor says so")
     with cluster.witness(cluster.vip4(1)) as witness:
-        late.stop()
-        wait_until(lambda: node.vipctl("node", "show", "b")["status"] in ("fenced", "down"), 10, "it is missed")
-        late.cont()
-        timing = wait_until(lambda: slowed(node), 20, "it is slower")
+
+        def slower_after_a_stop():
+            """A single one is a failure, and changes nothing."""
+            late.stop()
+            wait_until(lambda: node.vipctl("node", "show", "b")["status"] in ("fenced", "down"), 10, "it is missed")
+            late.cont()
+            cluster.wait_formed()
+            return slowed(node)
+
+        timing = wait_until(slower_after_a_stop, 20, "it is slower")
         witness.assert_single()
     assert timing["mode"] == "auto" and timing["limited_by"] in ("a", "b", "c") and timing["limited_by"] in timing["why"], timing
     assert "timing auto, now" in node.vipctl_raw("status").stdout

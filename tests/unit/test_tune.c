@@ -165,6 +165,29 @@ static void test_what_is_measured(void **state)
     assert_in_range(longest(bed).ms, 350, 360);
 }
 
+static void stand_still(struct bed *bed, time_ns how_long)
+{
+    bed->now = bed->core->deadline + how_long;
+    bed_step(bed, (struct event){.type = EV_TIMER});
+    serve(bed, 10);
+}
+
+static void test_a_single_failure_is_no_delay(void **state)
+{
+    struct bed *bed = *state;
+
+    serve(bed, 20);
+    set_auto(bed);
+    for (int i = 0; i < 4; i++) { /* each six seconds */
+        stand_still(bed, 1000 * MS);
+        serve(bed, 300);
+        assert_in_range(longest(bed).ms, 0, 100);
+    }
+    stand_still(bed, 1000 * MS);
+    stand_still(bed, 1000 * MS);
+    assert_in_range(longest(bed).ms, 1000, 1020);
+}
+
 static void test_the_leader_changes_it(void **state)
 {
     struct bed *bed = *state;
@@ -241,6 +264,7 @@ int main(void)
         cmocka_unit_test(test_within_the_bounds),
         cmocka_unit_test(test_it_does_not_oscillate),
         cmocka_unit_test_setup_teardown(test_what_is_measured, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_single_failure_is_no_delay, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_leader_changes_it, setup, teardown),
         cmocka_unit_test(test_the_steps),
     };
