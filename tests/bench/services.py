@@ -282,9 +282,9 @@ def tables_of(process):
 
 
 def flows_table(node):
-    """The id of its table of flows (src/io/balance/map.h: FLOWS_MAX entries of 40 bytes)."""
+    """The id of its table of flows (src/io/balance/map.h: FLOWS_MAX entries of 40 bytes, and some for each processor)."""
     tables = tables_of(node.process).items()
-    return next((number for number, one in tables if one["max_entries"] == 131072 and one["value_size"] == 40), None)
+    return next((number for number, one in tables if one["max_entries"] >= 131072 and one["value_size"] == 40), None)
 
 
 def entries(table, wanted):
