@@ -1,5 +1,5 @@
 /* Runs scenario files: one node's core is fed with events and with committed entries, and its actions are compared with
- * what the file expects. docs/testing.md describes the language; `scenario --words` prints it.
+ * what the file expects. `scenario --words` prints the language.
  *
  * Time is in milliseconds since the node's start. Between two lines nothing happens by itself but timers that are due
  * before the next `at`. Actions pile up until an `expect` names them: the named kind must be next of its kind, and at
