@@ -171,8 +171,8 @@ static void look_at_tcp_probes(struct reach_round *round)
         tcp_probe_end(round->tcp_probe_fds[i]);
         question->open = false;
         struct state *state = &round->states[question->vip];
-        if (state->moved != question->moved) {
-            continue;
+        if (state->moved != question->moved || (state->fails == 0 && !state->tcp_only)) {
+            continue; /* it has moved, or answered an echo since */
         }
         if (is != TCP_PROBE_ANSWERED) {
             conclude(round, question, round->heard[question->link][question->node] != 0);

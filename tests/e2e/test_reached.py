@@ -98,7 +98,7 @@ def test_no_route_back(cluster):
     ip("-n", node.netns, "route", "del", "10.77.0.0/16", "dev", "eth0")
     wait_reached(cluster, "one", False)
     wait_reached(cluster, "six", True)
-    wait_until(lambda: "a has no route back" in (cluster.vip("one").get("why") or ""), SOON, "the cause")
+    wait_until(lambda: "a has no route back" in (cluster.vip("one").get("why") or ""), SOON, "why")
     assert "a has no route back" in " ".join(cluster["b"].vipctl_raw("status").stdout.split())  # it is broken into lines
     wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), SOON, "it goes where it is reached")
     wait_until(lambda: "unreached" in history(cluster, "one"), SOON, "history")
@@ -113,8 +113,8 @@ def test_no_route_beyond_the_subnet(cluster):
     wait_reached(cluster, "free", True)
     for name in "bc":
         ip("-n", cluster[name].netns, "route", "add", "default", "via", "10.77.0.250")
-    wait_reached(cluster, "one", False)
-    assert "not reached from beyond its subnet: a has no route there" in cluster.vip("one")["why"]
+    wait_until(lambda: "not reached from beyond its subnet: a has no route there" in (cluster.vip("one").get("why") or ""), SOON, "why")
+    assert cluster.vip("one")["reached"] is False
     wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), SOON, "it goes where it is reached")
     wait_reached(cluster, "six", True)
     ip("-n", cluster["a"].netns, "route", "add", "default", "via", "10.77.0.250")
