@@ -206,16 +206,25 @@ static void let_go(struct daemon *d)
     }
 }
 
+/* Whether the VIP's connections have to be copied to its next owner, or ended. Its last service may have gone with it. */
+static bool has_flows(const struct services *s, const struct vip *vip, int slot)
+{
+    bool served = false;
+    for (int i = 0; i < s->n_vips; i++) {
+        served = served || s->vips[i].slot == slot;
+    }
+    return vip->owner != SLOT_NONE ? served && has_bit(s->heirs, vip->owner) : (vip->deleted || !vip->settings.enabled) && (served || s->ends);
+}
+
 bool copies_hold(struct daemon *d, const struct action *action)
 {
     struct services *s = d->services;
     const struct vip *vip = &d->table->vips[action->hook.vip];
-    if (action->hook.point != HOOK_BEFORE_RELEASE || !table_service_of_vip(d->table, action->hook.vip)) {
+    if (action->hook.point != HOOK_BEFORE_RELEASE) {
         return false;
     }
     struct leaving leaving = {.vip = action->hook.vip, .to = vip->owner, .moved = action->hook.moved, .within_ms = action->hook.within_ms};
-    bool heir = s && (vip->owner == SLOT_NONE ? !vip->settings.enabled : has_bit(s->heirs, vip->owner));
-    if (!heir || !s->balance || s->n_leaving == SERVICES_MAX * SERVICE_VIPS_MAX) {
+    if (!s || !s->balance || !has_flows(s, vip, action->hook.vip) || s->n_leaving == SERVICES_MAX * SERVICE_VIPS_MAX) {
         release(d, &leaving);
         return true;
     }

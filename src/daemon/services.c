@@ -486,6 +486,7 @@ void services_poll(struct daemon *d)
         }
         return;
     }
+    core_forwards(d->core, s->balance != NULL);
     bool changed = s->table != d->table->changed;
     if (changed || !s->looked) {
         follow(d);

@@ -161,6 +161,8 @@ bool core_speaks(const struct core *core, time_ns now);
 bool core_caught_up(const struct core *core);
 /* At the start: when an earlier run last had a majority, Unix ms; 0 = never, or not known. */
 void core_lived(struct core *core, int64_t alive_ms);
+/* Whether this node's kernel has connections of services: also of one that was deleted a moment before its VIP. */
+void core_forwards(struct core *core, bool forwards);
 /* Since when the VIP has had no holder, as the leader knows it, Unix ms; 0: it has one, or that is not known. */
 int64_t core_missing_ms(const struct core *core, int vip);
 /* For how long this node has had no lease, ms; 0: it has one, or never had any. */

@@ -248,6 +248,7 @@ struct core
         struct waiting taking[VIPS_MAX], leaving[VIPS_MAX];
         uint64_t taken[BIT_WORDS];   /* VIP slots whose after-take was asked for, and whose after-release was not */
         uint64_t taken_by[VIPS_MAX]; /* under which move it was last taken */
+        bool forwards;               /* core_forwards() */
         time_ns due;                 /* the first `until`; NEVER = nothing waits */
         uint64_t holds;              /* the first move that a before-release is at work for; NEVER = none */
     } hook;

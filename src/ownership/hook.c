@@ -77,10 +77,15 @@ static bool planned(const struct core *core, const struct vip *v, time_ns now)
            core->table->nodes[core->slot].status == NODE_ADMITTED && now < core->agent.gate && now < core->agent.lease_end;
 }
 
-/* Its services' flows have to be with the next owner first: the caller waits for that as for a hook. */
+void core_forwards(struct core *core, bool forwards)
+{
+    core->hook.forwards = forwards;
+}
+
+/* Its services' flows have to be with the next owner first, or be ended where there is none: the caller waits for that as for a hook. */
 static bool is_served(const struct core *core, unsigned vip)
 {
-    return table_service_of_vip(core->table, (int)vip) != NULL;
+    return table_service_of_vip(core->table, (int)vip) != NULL || (core->hook.forwards && core->table->vips[vip].owner == SLOT_NONE);
 }
 
 bool core_still_has(const struct core *core, int vip, time_ns now)

@@ -71,6 +71,7 @@ def test_a_switch_that_forwards_later(cluster):
     node.kill()
     cluster.wait_held(WEB, but="a")
     node.link("down")
+    wait_until(lambda: not node.forwards(), SOON, "the bridge has seen that, which may take a second")
     node.link("up")
     wait_until(node.forwards, SOON, "the bridge has seen its carrier, after which it would let the port forward again")
     node.carry(False)

@@ -140,8 +140,9 @@ def test_the_owner_dies_with_its_backend(say, translated):
         wait_until(lambda: look() == lost, 30, f"all of {lost} are reset, and not {told}")
 
 
-@pytest.mark.parametrize("commands", [["vip disable web"], ["service del chat", "vip del web"], ["service del chat", "vip disable web"]])
-def test_a_vip_ends_with_its_connections(say, commands):
+@pytest.mark.parametrize("commands", [["vip disable web"], ["service del chat", "vip del web"], ["service del chat", "vip disable web"],
+                                      ["apply -f {nothing} --force"]])  # fmt: skip
+def test_a_vip_ends_with_its_connections(say, commands, tmp_path):
     """It goes to nobody, who could say so later."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         redis(Host(cluster, 201, vip="10.77.1.2"), 81)
@@ -151,8 +152,9 @@ def test_a_vip_ends_with_its_connections(say, commands):
         a.vipctl("service", "add", "chat", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
         places = {"outside": cluster.client, "on the owner": cluster.owner("web").netns}
         waiting = {name: stack.enter_context(subscribers(netns, 81)) for name, netns in places.items()}
+        (tmp_path / "nothing").write_text("vips: {}\nservices: {}\n")
         for command in commands:
-            a.vipctl(*command.split())
+            a.vipctl(*command.format(nothing=tmp_path / "nothing").split())
         for name, process in waiting.items():
             wait_until(lambda process=process: process.poll() == 0, 10, f"{name}: all are told")
             assert len(process.stdout.readlines()) == SUBSCRIBERS, f"{name}: by a reset"
