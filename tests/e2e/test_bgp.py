@@ -4,6 +4,7 @@ import contextlib
 import json
 import re
 import signal
+import time
 
 import pytest
 from cluster import CALM, UNSAFE, Cluster, ip_batch, run, wait_until
@@ -289,6 +290,17 @@ def test_a_bird_that_does_not_run_is_named(fabric):
             assert "BIRD does not run" in told(fabric, *command), command
     finally:
         fabric.start_birds()
+
+
+def test_a_bird_that_answers_late_moves_nothing(fabric):
+    put_on(fabric, "web", "b")
+    bird, until = fabric.birds[fabric["b"].netns], time.monotonic() + 1.2  # two questions
+    bird.send_signal(signal.SIGSTOP)
+    try:
+        wait_until(lambda: time.monotonic() > until, 30, "the time is over")
+    finally:
+        bird.send_signal(signal.SIGCONT)
+    assert fabric.vip("web")["owner"] == "b"
 
 
 def test_one_in_the_subnet_of_another_node_is_named(fabric):

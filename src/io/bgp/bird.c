@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define LINE_MAX_BYTES 1024
+#define PATIENCE 6 /* questions that wait for an answer: a busy host may keep BIRD waiting, whose sessions last three seconds at least */
 
 struct bird
 {
@@ -28,7 +29,7 @@ struct connection
     uv_pipe_t pipe;
     uv_connect_t connect;
     bool connected, anew;
-    bool waits; /* for the end of an answer */
+    unsigned waits; /* for the end of an answer, since so many questions */
     struct bird_session sessions[NEIGHBORS_MAX];
     size_t n;
     char line[LINE_MAX_BYTES];
@@ -67,7 +68,7 @@ static void take_line(struct connection *connection, const char *line)
         connection->sessions[i] = session;
     }
     if (strncmp(line, "0000 ", 5) == 0 || strncmp(line, "8003 ", 5) == 0) {
-        connection->waits = false;
+        connection->waits = 0;
         connection->bird->told(connection->bird->ud, connection->sessions);
     }
 }
@@ -101,6 +102,9 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 /* What does not fit into the socket's buffer at once is never sent: BIRD does not read. */
 static void ask(struct connection *connection)
 {
+    if (connection->waits > 0 && connection->waits++ < PATIENCE) {
+        return;
+    }
     char question[64];
     int n = snprintf(question, sizeof question, "%sshow protocols \"neighbor*\"\n", connection->anew ? "configure\n" : "");
     uv_buf_t buf = uv_buf_init(question, (unsigned)n);
@@ -109,7 +113,7 @@ static void ask(struct connection *connection)
         return;
     }
     connection->anew = false;
-    connection->waits = true;
+    connection->waits = 1;
     memset(connection->sessions, 0, sizeof connection->sessions);
 }
 
