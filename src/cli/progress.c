@@ -314,8 +314,8 @@ static void tell_node(struct progress *p, const struct vipd_value *row, const st
 
     if (now == 6) { /* as far as it had come */
         upto = vipd_get(node, "return_ms") != NULL ? 4 : vipd_get(node, "command_ms") != NULL ? 3 : 1;
-    } else if (now == 7) { /* no further than it was told */
-        upto = *shown;
+    } else if (now == 7) { /* no further than it was told, or than it is known */
+        upto = get_bool(node, "left_drained") && *shown < 3 ? 3 : *shown;
     }
     *shown = *shown >= 6 || (now < *shown && now < 5) ? (now > 0 ? now - 1 : 0) : *shown;
     for (int stage = *shown + 1; stage <= upto && stage <= 5; stage++) {
