@@ -140,9 +140,8 @@ def test_the_owner_dies_with_its_backend(say, translated):
         wait_until(lambda: look() == lost, 30, f"all of {lost} are reset, and not {told}")
 
 
-@pytest.mark.parametrize("commands", [["vip disable web"], ["service del chat", "vip del web"], ["service del chat", "vip disable web"],
-                                      ["apply -f {nothing} --force"]])  # fmt: skip
-def test_a_vip_ends_with_its_connections(say, commands, tmp_path):
+@pytest.mark.parametrize("commands", [["vip disable web"], ["service del chat", "vip del web"], ["service del chat", "vip disable web"]])
+def test_a_vip_ends_with_its_connections(say, commands):
     """It goes to nobody, who could say so later."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         redis(Host(cluster, 201, vip="10.77.1.2"), 81)
@@ -152,14 +151,34 @@ def test_a_vip_ends_with_its_connections(say, commands, tmp_path):
         a.vipctl("service", "add", "chat", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
         places = {"outside": cluster.client, "on the owner": cluster.owner("web").netns}
         waiting = {name: stack.enter_context(subscribers(netns, 81)) for name, netns in places.items()}
-        (tmp_path / "nothing").write_text("vips: {}\nservices: {}\n")
         for command in commands:
-            a.vipctl(*command.format(nothing=tmp_path / "nothing").split())
+            a.vipctl(*command.split())
         for name, process in waiting.items():
             wait_until(lambda process=process: process.poll() == 0, 10, f"{name}: all are told")
             assert len(process.stdout.readlines()) == SUBSCRIBERS, f"{name}: by a reset"
         servers = ["ip", "netns", "exec", f"{cluster.prefix}-201", "ss", "-Htn", "state", "established", "sport = :81"]
         wait_until(lambda: not subprocess.run(servers, capture_output=True, check=True).stdout, 10, "the server is told")
+
+
+@pytest.mark.alone
+def test_a_vip_that_goes_with_its_service_waits_on_a_busy_host(tmp_path):
+    """The thread that asks the clients is later there than the release would be, after which the owner's own cannot answer."""
+    with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
+        redis(Host(cluster, 201, vip="10.77.1.2"), 81)
+        a = cluster.start()["a"]
+        cluster.wait_formed()
+        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
+        a.vipctl("service", "add", "chat", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
+        waiting = stack.enter_context(subscribers(cluster.owner("web").netns, 81))
+        (tmp_path / "nothing").write_text("vips: {}\nservices: {}\n")
+        with contextlib.ExitStack() as busy:
+            for _ in range(2 * os.cpu_count()):
+                hog = spawn(["nice", "-n", "-15", "sh", "-c", "echo; while :; do :; done"], stdout=subprocess.PIPE)
+                busy.callback(hog.wait)
+                busy.callback(hog.kill)
+                hog.stdout.readline()
+            a.vipctl("apply", "-f", str(tmp_path / "nothing"), "--force")
+        wait_until(lambda: waiting.poll() == 0, 10, "all are told")
 
 
 def test_a_client_that_is_cut_off_hears_of_it_later(say):
@@ -252,7 +271,7 @@ while True:
             one.send(query)
             one.recv(512)
         except OSError: print("lost", flush=True)
-    time.sleep(0.05)
+    time.sleep(0.05)  # the client's pace
 """
 
 # A UDP port that takes everything.
