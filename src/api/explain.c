@@ -266,7 +266,10 @@ static struct value *explain_node(const struct api_call *call, const char *name)
     }
     struct value *result = api_row(call, "node %p, can_hold %d", api_node_row(call, slot), step == PLAN_CHOSEN && up);
     if (step != PLAN_CHOSEN || !up) {
-        api_fill(call, result, "because %s", step != PLAN_CHOSEN ? plan_step_text(step) : "no interface is up");
+        struct node_trouble trouble;
+        api_node_trouble(call, slot, &trouble);
+        api_fill(call, result, "because %s", step == PLAN_CHOSEN ? "no interface is up"
+                                             : step == PLAN_NOT_A_MEMBER && trouble.why != NULL ? trouble.why : plan_step_text(step));
     }
     return api_fill(call, result, "checks %p", rows);
 }

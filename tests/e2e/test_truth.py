@@ -67,7 +67,7 @@ def test_an_aborted_maintenance_tells_where_it_failed(cluster):
 def test_nothing_old_is_told_of_a_node_that_is_not_heard(cluster):
     a, c = cluster["a"], cluster["c"]
     c.link("down")
-    wait_until(lambda: a.vipctl("node", "show", "c")["status"] == "down", 30, "c is down")
+    wait_until(lambda: a.vipctl("node", "show", "c")["membership"] == "cleared", 30, "c is down, and its promises have ended")
     assert "eth0 (not known now)" in said(a, "node", "show", "c")
     assert "c is down and cannot be given VIPs: not heard" in said(a, "explain", "node", "c")
     wait_until(lambda: not c.vipctl("status")["node_quorum"], 30, "c knows that it is alone")
