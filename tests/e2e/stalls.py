@@ -1,5 +1,5 @@
 """A busy machine, for tests that are to be as green there: daemons stand still for up to half a second at any time, one alone or all
-together, as a host does that gets no processor. Chosen by STALLS, a number:
+together, as a host does that gets no processor; and so does the test before it asks them. Chosen by STALLS, a number:
 
     STALLS=1 PYTHONPATH=tests/e2e python3 -m pytest -p stalls tests/e2e/test_basic.py
 
@@ -12,7 +12,8 @@ import random
 import threading
 import time
 
-from cluster import Cluster
+import control
+from cluster import Cluster, Node
 
 FREEZER = pathlib.Path("/sys/fs/cgroup/freezer")
 GAP_S, STILL_S = (0.02, 0.6), (0.02, 0.5)
@@ -40,10 +41,26 @@ def stall(group, draw, ended):
                 (group / "freezer.state").write_text("THAWED")
 
 
+def late(ask, draw):
+    """What was true at the last question may have passed by the next."""
+    due = 0
+
+    def ask_late(*args, **kwargs):
+        nonlocal due
+        if time.monotonic() > due and draw.random() < 0.3:
+            time.sleep(draw.uniform(*STILL_S))
+            due = time.monotonic() + draw.uniform(*GAP_S)
+        return ask(*args, **kwargs)
+
+    return ask_late
+
+
 def pytest_configure(config):
+    draw = random.Random(os.environ["STALLS"])
+    Node.vipctl_raw, control.ask = late(Node.vipctl_raw, draw), late(control.ask, draw)
     group, ended = FREEZER / f"vipd-e2e-{os.getpid()}-stalls", threading.Event()
     group.mkdir()
-    thread = threading.Thread(target=stall, args=(group, random.Random(os.environ["STALLS"]), ended), daemon=True)
+    thread = threading.Thread(target=stall, args=(group, draw, ended), daemon=True)
     thread.start()
 
     def end():
