@@ -6,6 +6,7 @@
 
 #include "ownership/core.h"
 #include "placement/plan.h"
+#include "table/timing.h"
 
 #define NEVER UINT64_MAX
 #define SEND_RING 256       /* heartbeats whose send time is remembered for their acks */
@@ -162,7 +163,9 @@ struct core
     {
         uint64_t index; /* of the change of the timing that these are about */
         time_ns since, looked;
-        time_ns calm;   /* no delay has spoken against a faster one since */
+        time_ns calm[TIMING_STEPS_N]; /* no delay has spoken against that step since */
+        int step;                     /* of that timing */
+        bool slowed;                  /* the one before it was faster */
     } tune;
 
     struct /* disk.c */

@@ -21,6 +21,9 @@ static uint32_t next_calm(const struct tune_input *input)
     if (input->tuned.calm_ms == 0 || input->stood_ms >= (uint64_t)calm * TUNE_STOOD) {
         return TUNE_CALM_MS;
     }
+    if (input->slowed) {
+        return calm; /* it was no attempt that failed: delays grow step by step */
+    }
     return calm > TUNE_CALM_MAX_MS / 2 ? TUNE_CALM_MAX_MS : 2 * calm;
 }
 
@@ -37,7 +40,7 @@ bool tune_decide(const struct tune_input *input, struct timing *ret_timing, stru
         tuned.delay = input->delay;
         tuned.delay.times = 0;
         tuned.calm_ms = next_calm(input);
-    } else if (to == now && to > first && input->calm_ms >= needed_calm(&tuned) &&
+    } else if (to == now && to > first && input->calm_ms >= needed_calm(&tuned) && input->stood_ms >= TUNE_FIRST_MS &&
                input->delay.ms <= timing_bears_ms(timing_step(to - 1))) {
         to--;
         tuned.delay = to == first ? (struct delay){0} : tuned.delay;
@@ -61,17 +64,23 @@ bool tune_lead(struct core *core, time_ns now, struct actions *actions)
     if (!timing_is_auto(&table->settings)) {
         return false;
     }
-    if (core->tune.index != table->timing_change.index || now > core->tune.looked + TUNE_AWAY) {
+    bool was_away = core->tune.looked == 0 || now > core->tune.looked + TUNE_AWAY;
+    if (core->tune.index != table->timing_change.index || was_away) {
         core->tune.index = table->timing_change.index;
-        core->tune.since = core->tune.calm = now;
+        core->tune.since = now;
+        core->tune.slowed = !was_away && step > core->tune.step;
+        core->tune.step = step;
     }
     core->tune.looked = now;
     core_delay(core, now, &input.delay);
-    if (step > 0 && input.delay.ms > timing_bears_ms(timing_step(step - 1))) {
-        core->tune.calm = now;
+    for (int i = 0; i < TIMING_STEPS_N; i++) {
+        if (was_away || input.delay.ms > timing_bears_ms(timing_step(i))) {
+            core->tune.calm[i] = now;
+        }
     }
+    input.slowed = core->tune.slowed;
     input.stood_ms = (now - core->tune.since) / MS;
-    input.calm_ms = (now - core->tune.calm) / MS;
+    input.calm_ms = step > 0 ? (now - core->tune.calm[step - 1]) / MS : 0;
     if (!tune_decide(&input, &timing, &tuned)) {
         return false;
     }

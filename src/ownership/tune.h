@@ -8,7 +8,7 @@
 
 #include "table/table.h"
 
-#define TUNE_FIRST_MS 3000u       /* without a delay that speaks against it, for the next faster timing, as long as none was too fast ... */
+#define TUNE_FIRST_MS 3000u       /* on each step; and without a delay that speaks against the next, as long as none was too fast ... */
 #define TUNE_CALM_MS 60000u       /* ... then this ... */
 #define TUNE_CALM_MAX_MS 3600000u /* ... and twice as long each time that another was, up to this */
 #define TUNE_STOOD 100u           /* so many times the calm: a timing that stood for so long was not too fast */
@@ -19,6 +19,7 @@ struct tune_input
     struct timing timing;  /* in force ... */
     struct tuned tuned;    /* ... for this reason ... */
     uint64_t stood_ms;     /* ... since then, as far as this leader knows */
+    bool slowed;           /* ... in place of a faster one */
     struct delay delay;    /* the longest that any node tells of now */
     uint64_t calm_ms;      /* for so long none spoke against the next faster timing */
 };

@@ -31,7 +31,7 @@ static uint32_t decide(struct tune_input *input, uint32_t delay_ms, uint64_t cal
 
 static struct tune_input begin(const char *profile)
 {
-    return (struct tune_input){.range = timing_range_default(), .timing = *timing_profile(profile)};
+    return (struct tune_input){.range = timing_range_default(), .timing = *timing_profile(profile), .stood_ms = TUNE_FIRST_MS};
 }
 
 static void test_slower_at_once_faster_by_steps(void **state)
@@ -85,7 +85,7 @@ static void test_it_does_not_oscillate(void **state)
         input.stood_ms = (s - since) * 1000;
         if (decide(&input, hiccup ? 200 : 0, (s - calm) * 1000) != 0) {
             changes++;
-            since = calm = s;
+            since = s;
         }
     }
     assert_in_range(changes, 1, 60);
@@ -221,6 +221,36 @@ static void test_the_leader_changes_it(void **state)
     assert_int_equal(bed->table->tuned.delay.cause, DELAY_NONE);
 }
 
+/* The leader serves until the timing has that interval, and hears of no delay but `late_ms` at first. How long that takes. */
+static uint64_t ms_until(struct bed *bed, uint32_t interval_ms, uint32_t late_ms)
+{
+    time_ns begin = bed->now;
+    struct heartbeat beat = bed_beat(bed, 2);
+
+    beat.own_delay = late_ms == 0 ? (struct delay){0} : (struct delay){late_ms, DELAY_LOOP, 2, 1};
+    bed_hear(bed, &beat);
+    for (settle(bed); bed->table->timing.interval_ms != interval_ms && bed->now < begin + 10ull * TUNE_CALM_MS * MS; settle(bed)) {
+        serve(bed, 1);
+    }
+    return (bed->now - begin) / MS;
+}
+
+static void test_one_calm_is_for_all_steps(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_lead(bed);
+    serve(bed, 20);
+    set_auto(bed);
+    assert_in_range(ms_until(bed, FAST, 0), 2 * TUNE_FIRST_MS, 3 * TUNE_FIRST_MS);
+    assert_in_range(ms_until(bed, DEFAULT, 100), 0, 100); /* a host gets slower and slower */
+    assert_in_range(ms_until(bed, 200, 200), 0, 100);
+    assert_in_range(ms_until(bed, WAN, 400), 0, 100);
+    assert_in_range(ms_until(bed, FAST, 0), TUNE_CALM_MS + 3 * TUNE_FIRST_MS, TUNE_CALM_MS + 4 * TUNE_FIRST_MS);
+    assert_in_range(ms_until(bed, WAN, 400), 0, 100);
+    assert_in_range(ms_until(bed, FAST, 0), 2 * TUNE_CALM_MS, 2 * TUNE_CALM_MS + 4 * TUNE_FIRST_MS);
+}
+
 static void test_the_steps(void **state)
 {
     char why[192];
@@ -266,6 +296,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_what_is_measured, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_single_failure_is_no_delay, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_leader_changes_it, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_one_calm_is_for_all_steps, setup, teardown),
         cmocka_unit_test(test_the_steps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
