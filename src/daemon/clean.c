@@ -40,7 +40,7 @@ static int clean_addresses(void)
         (void)!gateway_flush(ROUTE_MARK);
         (void)!gateway_flush(GATEWAY_MARK);
         (void)!gateway_flush(GATEWAY_MARK_BGP);
-        netlink_close(netlink, NULL, NULL);
+        netlink_close(netlink);
     }
     uv_run(&loop, UV_RUN_DEFAULT);
     uv_loop_close(&loop);

@@ -54,7 +54,7 @@ static void on_close_timer(uv_timer_t *timer)
     requests_close(d);
     documents_close(d);
     peers_close(d->peers, NULL, NULL);
-    datagram_close(d->datagram, NULL, NULL);
+    datagram_close(d->datagram);
     storage_close(d);
     kernel_close(d);
     pump_close(d);

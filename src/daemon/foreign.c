@@ -321,7 +321,7 @@ int foreign_open(struct daemon *d)
 
 void foreign_close(struct daemon *d)
 {
-    watch_close(d->watch, NULL, NULL);
+    watch_close(d->watch);
     probe_close(d->probe);
     d->probe = NULL;
     free(d->others);

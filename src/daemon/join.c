@@ -83,7 +83,7 @@ static void on_turned_away(void *ud, const struct hello *answer, bool dialled)
     d->joined_ms = (int64_t)daemon_now_ms();
     log_write(LOG_JOINED, "cluster=%s node=%s id=%llu by=%s", d->config->cluster, d->config->node,
               (unsigned long long)d->self, answer->name);
-    control_close(d->control, NULL, NULL); /* requests.c takes its place */
+    control_close(d->control); /* requests.c takes its place */
     d->control = NULL;
     struct peers *peers = d->peers;
     d->peers = NULL;

@@ -48,12 +48,7 @@ void kernel_lease(struct daemon *d, time_ns end)
 
 static const struct link *find_link(const struct report *report, const char *name)
 {
-    for (unsigned i = 0; i < report->n_links; i++) {
-        if (!strcmp(report->links[i].name, name)) {
-            return &report->links[i];
-        }
-    }
-    return NULL;
+    return link_named(report->links, report->n_links, name);
 }
 
 /* Those that have come up are announced on, those that have gone are told of; of containers and the like nobody wants to hear. */
@@ -88,10 +83,7 @@ static void fill_alone(const struct daemon *d, struct report *report)
 
 void kernel_link_heard(struct daemon *d, const char *dev, bool answered, bool alone)
 {
-    struct link *link = NULL;
-    for (unsigned i = 0; i < d->report.n_links; i++) {
-        link = strcmp(d->report.links[i].name, dev) ? link : &d->report.links[i];
-    }
+    struct link *link = (struct link *)find_link(&d->report, dev);
     if (link && link->up && (link->answered != answered || alone != (link->alone_ms != 0))) {
         link->answered = answered;
         link->alone_ms = !alone ? 0 : link->alone_ms ? link->alone_ms : daemon_wall_ms();
@@ -458,7 +450,7 @@ void kernel_release(struct daemon *d)
 
 void kernel_close(struct daemon *d)
 {
-    announce_close(d->announce, NULL, NULL);
+    announce_close(d->announce);
     foreign_close(d);
     adopt_close(d);
     bgp_close(d);
@@ -467,7 +459,7 @@ void kernel_close(struct daemon *d)
     brought_close(d, d->left_behind);
     routes_close(d);
     link_local_end(d, d->left_behind);
-    netlink_close(d->netlink, NULL, NULL);
+    netlink_close(d->netlink);
     requester_close(d->requester);
     d->requester = NULL;
     attachment_close(d);

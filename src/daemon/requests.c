@@ -423,7 +423,7 @@ int requests_open(struct daemon *d)
 void requests_close(struct daemon *d)
 {
     struct requests *r = d->requests;
-    control_close(d->control, NULL, NULL);
+    control_close(d->control);
     d->control = NULL;
     if (!r) {
         return;

@@ -315,6 +315,16 @@ bool link_has_subnet(const struct link *link)
     return false;
 }
 
+const struct link *link_named(const struct link *links, unsigned n, const char *name)
+{
+    for (unsigned i = 0; i < n; i++) {
+        if (strcmp(links[i].name, name) == 0) {
+            return &links[i];
+        }
+    }
+    return NULL;
+}
+
 bool link_carries(const struct link *link, const struct addr *addr)
 {
     for (int i = 0; i < link->n_prefixes; i++) {

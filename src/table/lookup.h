@@ -16,6 +16,8 @@ void lookup_remove_name(struct table *table, int slot);
 void lookup_add_addr(struct table *table, int slot);
 void lookup_remove_addr(struct table *table, int slot);
 
+/* The interface of that name; NULL: there is none. */
+const struct link *link_named(const struct link *links, unsigned n, const char *name);
 /* Whether the interface has an address of a network that contains this one. */
 bool link_carries(const struct link *link, const struct addr *addr);
 /* The address that the node has by itself in the subnet of `addr`: on that interface, or on any. */

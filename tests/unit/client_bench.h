@@ -199,7 +199,7 @@ static inline void end_daemon(struct bench *bench)
         control_drop(bench->kept[i]);
     }
     bench->n_kept = 0;
-    control_close(bench->control, NULL, NULL);
+    control_close(bench->control);
     uv_close((uv_handle_t *)&bench->tick, NULL);
 }
 

@@ -35,7 +35,6 @@ struct fixture
     int frames_n;
     bool gate;
     int asked;
-    bool closed;
 };
 
 static struct fixture *fx;
@@ -91,16 +90,10 @@ static int setup(void **state)
     return 0;
 }
 
-static void on_closed(void *ud)
-{
-    fx->closed = true;
-}
-
 static int teardown(void **state)
 {
-    announce_close(fx->an, on_closed, NULL);
+    announce_close(fx->an);
     uv_run(&fx->loop, UV_RUN_DEFAULT);
-    assert_true(fx->closed);
     assert_int_equal(uv_loop_close(&fx->loop), 0);
     close(fx->capture);
     close(fx->home);

@@ -37,7 +37,6 @@ struct bench
     const void *bytes[CALLS_MAX];
     uid_t uid;
     bool echo; /* answer at once with what came */
-    bool closed;
 };
 
 static uint64_t now_ms(void)
@@ -97,23 +96,20 @@ static int setup(void **state)
     return 0;
 }
 
-static void on_closed(void *ud)
-{
-    *(bool *)ud = true;
-}
-
 static void finish(struct bench *bench)
 {
     uint64_t end = now_ms() + DEADLINE_MS;
 
     if (bench->control != NULL) {
-        control_close(bench->control, on_closed, &bench->closed);
+        control_close(bench->control);
         bench->control = NULL;
     }
-    while (!bench->closed && now_ms() < end) {
+    uv_unref((uv_handle_t *)&bench->tick);
+    while (uv_loop_alive(&bench->loop) && now_ms() < end) {
         uv_run(&bench->loop, UV_RUN_ONCE);
     }
-    assert_true(bench->closed);
+    assert_false(uv_loop_alive(&bench->loop));
+    uv_ref((uv_handle_t *)&bench->tick);
 }
 
 static int teardown(void **state)
@@ -656,7 +652,6 @@ static void test_a_stale_socket_is_replaced(void **state)
     assert_int_equal(bind(fd, (const struct sockaddr *)&at, sizeof at), 0);
     close(fd);
     assert_int_equal(access(bench->path, F_OK), 0);
-    bench->closed = false;
     assert_int_equal(control_open(&bench->control, &bench->loop, bench->path, (gid_t)-1, &ops, bench), 0);
 
     /* Someone replaces our socket: closing leaves the other one alone. */

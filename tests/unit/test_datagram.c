@@ -66,9 +66,10 @@ struct socket
     bool close_on_receipt, closed;
 };
 
-static void on_closed(void *ud)
+static void close_socket(struct socket *socket)
 {
-    ((struct socket *)ud)->closed = true;
+    datagram_close(socket->datagram);
+    socket->closed = true;
 }
 
 static void on_received(void *ud, const struct endpoint *from, const void *data, size_t len)
@@ -83,7 +84,7 @@ static void on_received(void *ud, const struct endpoint *from, const void *data,
     socket->len = len;
     memcpy(socket->data, data, len);
     if (socket->close_on_receipt) {
-        datagram_close(socket->datagram, on_closed, socket);
+        close_socket(socket);
     }
 }
 
@@ -98,8 +99,8 @@ static void start_at(struct socket *socket, struct endpoint at)
 
 static void stop(struct socket *socket)
 {
-    datagram_close(socket->datagram, on_closed, socket);
-    UNTIL(socket->closed);
+    close_socket(socket);
+    uv_run(&loop, UV_RUN_NOWAIT);
 }
 
 static void exchange(struct endpoint any_port)
@@ -238,10 +239,7 @@ static void it_may_be_closed_from_within_a_receipt(void **state)
     UNTIL(b.closed);
     assert_int_equal(b.received, 1);
     stop(&a);
-
-    struct socket none = {0};
-    datagram_close(NULL, on_closed, &none);
-    assert_true(none.closed);
+    datagram_close(NULL);
 }
 
 static void a_port_has_one_owner(void **state)

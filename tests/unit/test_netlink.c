@@ -39,7 +39,6 @@ struct fixture
     int links_calls, resync_calls, hardware_calls, filter_calls, path_calls, seen_n;
     char hardware_dev[DEV_SIZE];
     struct seen seen[SEEN_MAX];
-    bool closed;
 };
 
 static struct fixture *fx;
@@ -90,17 +89,10 @@ static void open_netlink(const char (*interfaces)[DEV_SIZE], int n)
     assert_int_equal(netlink_init(&fx->nl, &fx->loop, &config, &ops, NULL), 0);
 }
 
-static void on_closed(void *ud)
-{
-    fx->closed = true;
-}
-
 static void close_netlink(void)
 {
-    fx->closed = false;
-    netlink_close(fx->nl, on_closed, NULL);
+    netlink_close(fx->nl);
     uv_run(&fx->loop, UV_RUN_DEFAULT);
-    assert_true(fx->closed);
     fx->nl = NULL;
 }
 
@@ -203,7 +195,7 @@ static int marked_in_kernel(void)
     int n = 0;
     assert_int_equal(netlink_init(&fresh, &fx->loop, &config, &ops, NULL), 0);
     netlink_each(fresh, count_marked, &n);
-    netlink_close(fresh, NULL, NULL);
+    netlink_close(fresh);
     return n;
 }
 

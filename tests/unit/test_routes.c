@@ -79,7 +79,7 @@ static bool begin(struct daemon *d)
 static void end(struct daemon *d)
 {
     brought_close(d, false);
-    netlink_close(d->netlink, NULL, NULL);
+    netlink_close(d->netlink);
     requester_close(d->requester);
     assert_int_equal(uv_run(&d->loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&d->loop), 0);

@@ -42,7 +42,7 @@ static void begin(void)
 /* As a killed daemon: what it made stays. */
 static void end(void)
 {
-    netlink_close(netlink, NULL, NULL);
+    netlink_close(netlink);
     uv_run(&loop, UV_RUN_DEFAULT);
 }
 

@@ -35,15 +35,9 @@ struct fixture
     uint8_t mac[6];
     char dev[DEV_SIZE];
     bool close_within;
-    bool closed;
 };
 
 static struct fixture *fx;
-
-static void on_closed(void *ud)
-{
-    fx->closed = true;
-}
 
 static void foreign(void *ud, const struct addr *addr, const uint8_t mac[6], const char *dev, bool probes)
 {
@@ -56,7 +50,7 @@ static void foreign(void *ud, const struct addr *addr, const uint8_t mac[6], con
     memcpy(fx->mac, mac, 6);
     snprintf(fx->dev, sizeof(fx->dev), "%s", dev);
     if (fx->close_within) {
-        watch_close(fx->watch, on_closed, NULL);
+        watch_close(fx->watch);
         fx->watch = NULL;
     }
 }
@@ -113,9 +107,8 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    watch_close(fx->watch, on_closed, NULL);
+    watch_close(fx->watch);
     uv_run(&fx->loop, UV_RUN_DEFAULT);
-    assert_true(fx->closed);
     assert_int_equal(uv_loop_close(&fx->loop), 0);
     close(fx->wire);
     close(fx->home);
@@ -338,7 +331,6 @@ static void test_close_within_callback(void **state)
     put_arp("10.0.0.50", other_mac, false);
     put_arp("10.0.0.50", other_mac, false);
     uv_run(&fx->loop, UV_RUN_DEFAULT);
-    assert_true(fx->closed);
     assert_int_equal(fx->calls, 1);
 }
 

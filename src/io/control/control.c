@@ -29,13 +29,9 @@ static void take_waiting(struct control *control);
 
 static void handle_gone(struct control *control)
 {
-    if (--control->n_handles > 0) {
-        return;
+    if (--control->n_handles == 0) {
+        free(control);
     }
-    if (control->closed != NULL) {
-        control->closed(control->closed_ud);
-    }
-    free(control);
 }
 
 static void on_client_closed(uv_handle_t *handle)
@@ -406,23 +402,18 @@ int control_open(struct control **ret, uv_loop_t *loop, const char *path, gid_t 
     r = start(control, fd);
     r = r < 0 ? r : uv_timer_start(&control->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
     if (r < 0) {
-        control_close(control, NULL, NULL);
+        control_close(control);
         return r;
     }
     *ret = control;
     return 0;
 }
 
-void control_close(struct control *control, void (*closed)(void *ud), void *ud)
+void control_close(struct control *control)
 {
     if (control == NULL) {
-        if (closed != NULL) {
-            closed(ud);
-        }
         return;
     }
-    control->closed = closed;
-    control->closed_ud = ud;
     control->ending = true;
     control_socket_remove(&control->at);
     for (struct client *client = control->clients; client != NULL; client = client->next) {

@@ -62,9 +62,8 @@ void control_favour(struct control *control, gid_t admins);
 /* Other times than CONTROL_IDLE_MS and CONTROL_STALL_MS, for what begins from now on; looked at once a second. */
 void control_patience(struct control *control, uint64_t idle_ms, uint64_t stall_ms);
 
-/* Stop listening, remove the socket, close every connection. `closed` (may be NULL) is called from the loop when
- * nothing of it is left there. NULL is fine: closed is called at once. */
-void control_close(struct control *control, void (*closed)(void *ud), void *ud);
+/* Stop listening, remove the socket, close every connection. The loop frees it. Takes NULL. */
+void control_close(struct control *control);
 
 /* Answer; frame as control_reply_encode() makes it, length in front. It is copied. */
 void control_reply(struct control_call *call, const void *frame, size_t len);

@@ -55,8 +55,6 @@ struct control
     unsigned taken;    /* connections since ... */
     uint64_t taken_ms; /* ... this loop time */
     bool ending;  /* control_close() was called */
-    void (*closed)(void *ud);
-    void *closed_ud;
 };
 
 /* place.c */

@@ -354,23 +354,15 @@ int announce_init(struct announce **ret, uv_loop_t *loop, const struct announce_
 
 static void on_closed(uv_handle_t *handle)
 {
-    struct announce *an = handle->data;
-    void (*cb)(void *ud) = an->close_cb;
-    void *ud = an->close_ud;
-    announce_free(an);
-    if (cb != NULL) {
-        cb(ud);
-    }
+    announce_free(handle->data);
 }
 
-void announce_close(struct announce *an, void (*cb)(void *ud), void *ud)
+void announce_close(struct announce *an)
 {
     if (an == NULL) {
         return;
     }
     an->closing = true;
-    an->close_cb = cb;
-    an->close_ud = ud;
     uv_close((uv_handle_t *)&an->timer, on_closed);
 }
 

@@ -66,8 +66,8 @@ struct announce_stats
 /* -EPERM without CAP_NET_RAW, other -errno. */
 NODISCARD int announce_init(struct announce **ret, uv_loop_t *loop, const struct announce_ops *ops, void *ud);
 
-/* Announces nothing more; cb, if not NULL, is called from the loop when nothing is left. Takes NULL (calls nothing). */
-void announce_close(struct announce *announce, void (*cb)(void *ud), void *ud);
+/* Announces nothing more; the loop frees it. Takes NULL. */
+void announce_close(struct announce *announce);
 
 /* Announces addr on dev under key (0..VIPS_MAX - 1), instead of what the key announced before. The first announcement
  * has been sent when this returns. 0, ANNOUNCE_LATER, or -EINVAL for arguments out of range. Interfaces that have no

@@ -86,8 +86,6 @@ struct announce
     int devices_n;
     struct batch *batch;
     bool closing;
-    void (*close_cb)(void *ud);
-    void *close_ud;
 };
 
 void announce_forget_devices(struct announce *an); /* each is looked up once until then */

@@ -308,7 +308,7 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
     nl->last_n = netlink_links(nl, nl->last, LINKS_MAX);
     err = open_handles(nl, loop);
     if (err < 0) {
-        netlink_close(nl, NULL, NULL);
+        netlink_close(nl);
         return err;
     }
     *ret = nl;
@@ -319,23 +319,16 @@ static void on_closed(uv_handle_t *handle)
 {
     struct netlink *nl = handle->data;
     if (--nl->handles == 0) {
-        void (*cb)(void *ud) = nl->close_cb;
-        void *ud = nl->close_ud;
         netlink_free(nl);
-        if (cb != NULL) {
-            cb(ud);
-        }
     }
 }
 
-void netlink_close(struct netlink *nl, void (*cb)(void *ud), void *ud)
+void netlink_close(struct netlink *nl)
 {
     if (nl == NULL) {
         return;
     }
     nl->closing = true;
-    nl->close_cb = cb;
-    nl->close_ud = ud;
     if (nl->handles == 0) {
         netlink_free(nl);
         return;

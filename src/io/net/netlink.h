@@ -65,9 +65,8 @@ struct netlink_item
 NODISCARD int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_config *config,
                            const struct netlink_ops *ops, void *ud);
 
-/* Ends it; cb, if not NULL, is called from the loop when nothing of it is left. Takes NULL (then calls nothing).
- * Addresses stay as they are. */
-void netlink_close(struct netlink *netlink, void (*cb)(void *ud), void *ud);
+/* Ends it; the loop frees it. Takes NULL. Addresses stay as they are. */
+void netlink_close(struct netlink *netlink);
 
 /* Fills the configured interfaces in their configured order, by their own names (one that does not exist is down and has no prefix), or all
  * by name, at most max; where there are more, those with a subnet come first, and of these the oldest. Prefixes are its own addresses with

@@ -61,8 +61,6 @@ struct netlink
     bool stale;          /* a dump failed */
     struct link last[LINKS_MAX]; /* as delivered */
     int last_n;
-    void (*close_cb)(void *ud);
-    void *close_ud;
 };
 
 /* Puts what the kernel said of an address into the mirror and queues the change, if it is one. */

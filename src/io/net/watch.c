@@ -73,7 +73,6 @@ struct watch
 {
     struct ranges ranges;
     bool routers; /* VRRP is listened for */
-    uv_idle_t anchor; /* never started: its close carries the callback where no port is open */
     uv_loop_t *loop;
     struct watch_ops ops;
     void *ud;
@@ -81,10 +80,8 @@ struct watch
     struct port *ports[PORTS_MAX];
     struct worker *closer;
     struct port *closing, *closed; /* with the closer; and those that wait for it */
-    int open; /* handles that are not closed yet: the anchor, and ports, those out of `ports` included */
+    int open; /* ports that are not closed yet, those out of `ports` included; and one until watch_close() */
     uint8_t frame[FRAME_SIZE];
-    void (*close_cb)(void *ud);
-    void *close_ud;
 };
 
 /* ---- the kernel's filter ---- */
@@ -210,18 +207,8 @@ static void one_closed(struct watch *watch)
 {
     if (--watch->open == 0) {
         worker_stop(watch->closer);
-        void (*cb)(void *ud) = watch->close_cb;
-        void *ud = watch->close_ud;
         free(watch);
-        if (cb != NULL) {
-            cb(ud);
-        }
     }
-}
-
-static void anchor_closed(uv_handle_t *handle)
-{
-    one_closed(handle->data);
 }
 
 static void close_sockets(void *ud)
@@ -380,13 +367,10 @@ int watch_init(struct watch **ret, uv_loop_t *loop, const struct watch_ops *ops,
         return -ENOMEM;
     }
     int err = worker_start(&watch->closer, loop);
-    err = err < 0 ? err : uv_idle_init(loop, &watch->anchor);
     if (err < 0) {
-        worker_stop(watch->closer);
         free(watch);
         return err;
     }
-    watch->anchor.data = watch;
     watch->ranges.all = true;
     watch->open = 1;
     watch->loop = loop;
@@ -396,19 +380,17 @@ int watch_init(struct watch **ret, uv_loop_t *loop, const struct watch_ops *ops,
     return 0;
 }
 
-void watch_close(struct watch *watch, void (*cb)(void *ud), void *ud)
+void watch_close(struct watch *watch)
 {
     if (watch == NULL) {
         return;
     }
-    watch->close_cb = cb;
-    watch->close_ud = ud;
     for (int slot = 0; slot < PORTS_MAX; slot++) {
         if (watch->ports[slot] != NULL) {
             port_close(watch, slot);
         }
     }
-    uv_close((uv_handle_t *)&watch->anchor, anchor_closed);
+    one_closed(watch);
 }
 
 static struct port *port_of(const struct watch *watch, const char *name, int ifindex, uint16_t protocol)

@@ -38,8 +38,8 @@ struct watch_stats
 
 NODISCARD int watch_init(struct watch **ret, uv_loop_t *loop, const struct watch_ops *ops, void *ud);
 
-/* Stops; cb, if not NULL, is called from the loop when nothing is left. Takes NULL (calls nothing). */
-void watch_close(struct watch *watch, void (*cb)(void *ud), void *ud);
+/* Stops; the loop frees it. Takes NULL. */
+void watch_close(struct watch *watch);
 
 /* Watches exactly these interfaces, n of 0..LINKS_MAX. To be called again when interfaces came, went or were recreated:
  * those that are watched stay so without a gap. An interface that is not there or has no Ethernet address is skipped.

@@ -31,8 +31,6 @@ struct datagram
     datagram_received *received;
     void *ud;
     bool closing;
-    void (*closed)(void *ud);
-    void *closed_ud;
     struct datagram_counters counters;
     uint32_t dropped_before; /* the kernel's count, which wraps */
     struct mmsghdr headers[BATCH];
@@ -228,14 +226,9 @@ failed:;
 static void poll_closed(uv_handle_t *handle)
 {
     struct datagram *datagram = handle->data;
-    void (*closed)(void *ud) = datagram->closed;
-    void *ud = datagram->closed_ud;
 
     close(datagram->fd);
     free(datagram);
-    if (closed != NULL) {
-        closed(ud);
-    }
 }
 
 int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint *at, datagram_received *received,
@@ -260,27 +253,22 @@ int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint 
     datagram->poll.data = datagram;
     r = uv_poll_start(&datagram->poll, UV_READABLE, readable);
     if (r < 0) {
-        datagram_close(datagram, NULL, NULL);
+        datagram_close(datagram);
         return r;
     }
     *ret = datagram;
     return 0;
 }
 
-void datagram_close(struct datagram *datagram, void (*closed)(void *ud), void *ud)
+void datagram_close(struct datagram *datagram)
 {
     if (datagram == NULL) {
-        if (closed != NULL) {
-            closed(ud);
-        }
         return;
     }
     if (datagram->closing) {
         abort(); /* twice */
     }
     datagram->closing = true;
-    datagram->closed = closed;
-    datagram->closed_ud = ud;
     uv_close((uv_handle_t *)&datagram->poll, poll_closed);
 }
 

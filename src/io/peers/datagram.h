@@ -34,8 +34,8 @@ typedef void datagram_received(void *ud, const struct endpoint *from, const void
 NODISCARD int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint *at,
                             datagram_received *received, void *ud);
 
-/* received() is not called after this; closed (may be NULL) comes from the loop. NULL: calls closed at once. */
-void datagram_close(struct datagram *datagram, void (*closed)(void *ud), void *ud);
+/* received() is not called after this; the loop frees it. Takes NULL. */
+void datagram_close(struct datagram *datagram);
 
 /* Returns whether the kernel accepted the datagram; if not, it is lost, and one of the counters says why. More than PACKET_MAX bytes, or an
  * address that is not of the socket's family, count as `failed`. */
