@@ -111,11 +111,8 @@ static bool is_told_of(const struct table *table, const char *dev)
 {
     for (int slot = 0; slot < NODES_MAX; slot++) {
         const struct node *node = &table->nodes[slot];
-        bool told = false;
+        bool told = node->used && link_named(node->links, node->n_links, dev) != NULL;
 
-        for (int i = 0; node->used && i < node->n_links; i++) {
-            told |= strcmp(node->links[i].name, dev) == 0;
-        }
         for (int i = 0; node->used && i < node->n_tracked; i++) {
             told |= node->tracked[i].up && strcmp(node->tracked[i].name, dev) == 0;
         }

@@ -220,11 +220,8 @@ static void fill_as_before(const struct daemon *d, struct report *report)
     const struct node *node = self == SLOT_NONE ? NULL : &d->table->nodes[self];
 
     for (unsigned i = 0; node && i < report->n_links; i++) {
-        for (unsigned k = 0; k < node->n_links; k++) {
-            if (strcmp(report->links[i].name, node->links[k].name) == 0) {
-                report->links[i].bgp = node->links[k].bgp;
-            }
-        }
+        const struct link *before = link_named(node->links, node->n_links, report->links[i].name);
+        report->links[i].bgp = before ? before->bgp : 0;
     }
     if (node) {
         report->n_neighbors = node->n_neighbors;

@@ -59,12 +59,8 @@ static uint64_t lost_since(const struct daemon *d, const struct link *link, cons
 /* What this node has told of the interface carried the address. */
 static bool carried(const struct daemon *d, const char *dev, const struct addr *addr)
 {
-    for (unsigned i = 0; i < d->report.n_links; i++) {
-        if (!strcmp(d->report.links[i].name, dev)) {
-            return link_carries(&d->report.links[i], addr);
-        }
-    }
-    return false;
+    const struct link *link = link_named(d->report.links, d->report.n_links, dev);
+    return link && link_carries(link, addr);
 }
 
 struct search
@@ -112,11 +108,9 @@ uint64_t subnets_linger(struct daemon *d, struct link *links, int n)
     uint64_t first_ms = search.now_ms;
     brought_tidy(d, links, n); /* by what the host has itself: nothing is kept in `links` yet */
     for (int i = 0; i < n; i++) {
-        for (unsigned k = 0; k < d->report.n_links && links[i].up; k++) {
-            const struct link *before = &d->report.links[k];
-            if (before->up && !strcmp(before->name, links[i].name)) {
-                keep(&search, before, &links[i]);
-            }
+        const struct link *before = link_named(d->report.links, d->report.n_links, links[i].name);
+        if (links[i].up && before && before->up) {
+            keep(&search, before, &links[i]);
         }
     }
     for (int i = 0; i < search.n_lost; i++) {

@@ -320,15 +320,12 @@ static void look_for_node(struct reach_round *round, int self, int link, const s
 static bool look_at_link(struct reach_round *round, int self, int link)
 {
     const struct report *report = &round->d->report;
-    const struct link *at = NULL;
+    const struct link *at = link_named(report->links, report->n_links, round->d->table->nodes[self].links[link].name);
     struct own_watch *own = &round->on[link];
     unsigned ifindex = netlink_index(round->d->netlink, round->d->table->nodes[self].links[link].name);
     if (own->ifindex != ifindex) {
         *own = (struct own_watch){.ifindex = ifindex, .vip = own->vip};
         memset(round->heard[link], 0, sizeof round->heard[link]);
-    }
-    for (unsigned i = 0; i < report->n_links; i++) {
-        at = strcmp(report->links[i].name, round->d->table->nodes[self].links[link].name) ? at : &report->links[i];
     }
     if (!at || !at->up) {
         own->unknown = false;

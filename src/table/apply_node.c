@@ -5,6 +5,7 @@
 
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/lookup.h"
 #include "table/bgp.h"
 #include "table/track.h"
 #include "table/upgrade.h"
@@ -182,12 +183,9 @@ void apply_admit(const struct apply *apply)
 
 static bool up_in(const struct link *links, unsigned n, const char *name)
 {
-    for (unsigned i = 0; i < n; i++) {
-        if (strcmp(links[i].name, name) == 0) {
-            return links[i].up;
-        }
-    }
-    return false;
+    const struct link *link = link_named(links, n, name);
+
+    return link != NULL && link->up;
 }
 
 static bool same_ups(const struct link *a, unsigned n_a, const struct link *b, unsigned n_b)
