@@ -267,19 +267,11 @@ static void write_all(struct daemon *d)
 
 /* ---------------------------------------------------------------- begin and end */
 
-static void follow(struct daemon *d);
-
 static void on_round(uv_timer_t *timer)
 {
     struct daemon *d = timer->data;
     write_all(d); /* routes may have changed */
     flows_count(d);
-    if (d->services->ends_ms) {
-        follow(d);
-    }
-    if (!d->services->balance) {
-        return;
-    }
     uv_timer_start(timer, on_round, ROUND_MS + d->services->n_backends * 2, 0);
 }
 
@@ -347,6 +339,8 @@ static void open_balance(void *ud)
     s->refused = balance_open(&s->opened, ((struct daemon *)ud)->fence, &earlier) != 0;
     snprintf(s->why, sizeof s->why, "%s", s->refused ? balance_error() : "");
 }
+
+static void follow(struct daemon *d);
 
 /* There was no memory, or whatever it was. */
 static void on_again(uv_timer_t *timer)
@@ -488,7 +482,7 @@ void services_poll(struct daemon *d)
     }
     core_forwards(d->core, s->balance != NULL);
     bool changed = s->table != d->table->changed;
-    if (changed || !s->looked) {
+    if (changed || !s->looked || s->ends_ms) { /* not by a timer, which might always come while the programs are being looked at */
         follow(d);
     }
     if (s->balance && (changed || s->health != backends_changed(d))) {
