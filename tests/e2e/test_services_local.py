@@ -2,6 +2,7 @@
 it leaves; in every mode."""
 
 import contextlib
+import time
 
 import pytest
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
@@ -74,8 +75,11 @@ class Scene:
         for netns in (self.cluster["a"].netns, self.cluster["c"].netns, self.cluster.client):
             self.route(netns)
         if self.translated:
+            # The container's ports are none that a process of b may choose later (docs/design/services.md, limits). Those of processes
+            # are changed, as netfilter does with one that it has in use.
             self.b.exec("nft", "add table inet nat; add chain inet nat out { type nat hook postrouting priority 100; }; "
-                        "add rule inet nat out iifname docker0 oifname eth0 masquerade;")  # fmt: skip
+                        "add rule inet nat out iifname docker0 oifname eth0 meta l4proto { tcp, udp } masquerade to :1024-8000; "
+                        "add rule inet nat out oifname lo udp dport 53 snat to :8001-16000;")  # fmt: skip
 
     def length(self):
         return "16" if self.family == 4 else "64 nodad"
@@ -148,6 +152,10 @@ def test_clients_on_a_node(say, family, translated):
         assert "vipd_balance" in scene.b.exec("tc", "filter", "show", "dev", "lo", "ingress").stdout
         for mode in PORTS:
             scene.b.vipctl("service", "del", mode)
+        scene.b.stop()  # then all its timers run out together, and go on so
+        until = time.monotonic() + 1.1
+        wait_until(lambda: time.monotonic() > until, 10, "the time is over")
+        scene.b.cont()
         wait_until(lambda: "clsact" not in scene.b.exec("tc", "qdisc", "show", "dev", "lo").stdout, 10, "nothing is left on lo")
 
 

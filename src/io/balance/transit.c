@@ -128,6 +128,10 @@ static void adopt(void *ud, const struct masquerade *one)
     int flows = bpf_map__fd(balance->skeleton->maps.flows), replies = replies_fd(balance);
     struct flow_value flow;
     struct backend_value backend;
+    const uint32_t way = way_to(balance, &one->client.addr);
+    if (way == LO_IFINDEX) {
+        return; /* a process of this host, whose packets go on passing netfilter */
+    }
     if (bpf_map_lookup_elem(flows, &told, &flow) != 0 ||
         bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.backends), &flow.backend, &backend) != 0) {
         return;
@@ -136,7 +140,7 @@ static void adopt(void *ud, const struct masquerade *one)
     if (flow.kind != FLOW_NAT) {
         flow.kind = FLOW_TRANSIT;
     }
-    flow.ifindex = way_to(balance, &one->client.addr);
+    flow.ifindex = way;
     if (bpf_map_update_elem(replies, &answer, &back, BPF_ANY) == 0 && bpf_map_update_elem(replies, &key, &as, BPF_ANY) == 0 &&
         (flow.kind != FLOW_NAT || bpf_map_update_elem(replies, &from_backend, &back, BPF_ANY) == 0) &&
         bpf_map_update_elem(flows, &key, &flow, BPF_ANY) == 0) {
