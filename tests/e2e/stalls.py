@@ -56,7 +56,7 @@ def late(ask, draw):
 
 
 def pytest_configure(config):
-    draw = random.Random(os.environ["STALLS"])
+    draw = random.Random(os.environ["STALLS"] + os.environ.get("PYTEST_XDIST_WORKER", ""))
     Node.vipctl_raw, control.ask = late(Node.vipctl_raw, draw), late(control.ask, draw)
     group, ended = FREEZER / f"vipd-e2e-{os.getpid()}-stalls", threading.Event()
     group.mkdir()

@@ -58,7 +58,8 @@ def test_a_planned_move_loses_no_packet(say):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         a = cluster.start()["a"]
         cluster.wait_formed()
-        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
+        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a,b", "--wait")
+        a.vipctl("leader", "transfer", "c")  # its backend gets new clients from the next owner once it knows of the move: it does first
         for netns, address in [(node.netns, node.ip4) for node in cluster] + [(cluster.client, "10.77.0.250")]:
             stack.enter_context(program(netns, ECHO, address))
         nodes = ",".join(f"{node.ip4}:9000" for node in cluster)
