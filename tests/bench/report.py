@@ -28,6 +28,11 @@ def of_aim(took, floor):
     return took / (AIM * floor + LEASE_MS)
 
 
+def moves_table(rows):
+    keys = ["by", "rounds", "lost", "lost_worst", "worst_ms", "twice_ms"]
+    return ["by", "moves", "lost", "at worst", "worst ms", "twice ms"], [[r[key] for key in keys] for r in rows]
+
+
 def scale_table(rows):
     columns = ["VIPs", "add ms", "fail over ms", "drain ms", "floor: add ms", "floor: move ms", "late ms"]
     keys = ["vips", "add_ms", "failover_ms", "drain_ms", "floor_add_ms", "floor_move_ms", "late_ms"]
@@ -66,7 +71,8 @@ def services_table(rows):
 
 
 TABLES = {"outage": outage_table, "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
-          "alarms": alarms_table, "plan": plan_table, "services": services_table, "ipvs": services_table}  # fmt: skip
+          "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
+          "ipvs": services_table}  # fmt: skip
 
 
 def as_text(part, result):
