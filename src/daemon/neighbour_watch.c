@@ -155,6 +155,7 @@ void neighbour_watch_look(struct neighbour_watch *seen, struct daemon *d, const 
     const struct node *node = &d->table->nodes[self];
     if (now - seen->looked_ms > OLD_MS) {
         memset(seen->lonely, 0, sizeof seen->lonely);
+        seen->n_before = 0; /* their answers are too old to be told from none */
     }
     seen->n = node->n_links;
     for (unsigned i = 0; i < seen->n; i++) {

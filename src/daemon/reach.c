@@ -375,8 +375,8 @@ static void ask_hosts(struct reach_round *round, int self)
     const struct table *table = round->d->table;
     int link = reach_link(table, self, &round->silent);
     bool doubts = round->doubt && (int32_t)(round->doubt - round->tick) >= 0 && link != SLOT_NONE;
-    if ((!doubts && !round->n_silent) || round->tick - round->hosts_at < AGAIN) {
-        return;
+    if ((!doubts && !round->n_silent) || round->tick - round->hosts_at < AGAIN || !worker_is_free(round->d->finder)) {
+        return; /* the thread may be busy at the same moment of each second: then the next tick */
     }
     round->hosts_at = round->tick;
     struct addr asked[HOST_ASKED] = {round->silent};

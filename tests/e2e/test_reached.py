@@ -62,8 +62,11 @@ def test_an_address_that_comes_back(cluster):
     wait_until(lambda: "proto 118" not in ip("-n", node.netns, "route").stdout, SOON, "the host's own route is enough")
 
 
-def test_a_firewall_that_comes_later(cluster):
+@pytest.mark.parametrize("pause_s", [0, 10], ids=["at first", "when what was seen then is old"])
+def test_a_firewall_that_comes_later(cluster, pause_s):
     """The node answered questions before, and serves clients still: that nobody is answered any more tells nothing."""
+    until = time.monotonic() + pause_s
+    wait_until(lambda: time.monotonic() > until, SOON, "the pause is over", every=0.1)
     wait_reached(cluster, "free", True)
     wait_reached(cluster, "six", True)
     before = {name: cluster.any().vipctl("vip", "show", name)["moved"] for name in ("free", "six")}
