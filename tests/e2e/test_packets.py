@@ -1,6 +1,7 @@
 """What nodes send each other passes every path, and stops for those that do not answer."""
 
 import collections
+import itertools
 import select
 import socket
 import time
@@ -64,9 +65,8 @@ def test_who_never_answers_is_called_less_and_less():
             asked = collections.defaultdict(list)
 
             def gap(node, at):
-                """Between the last two times that it asked."""
-                times = asked[node.ip4, at]
-                return times[-1] - times[-2] if len(times) > 1 else 0
+                """The longest between two times that it asked: a heartbeat and a call may follow each other closely at any time."""
+                return max((later - earlier for earlier, later in itertools.pairwise(asked[node.ip4, at])), default=0)
 
             def seldom():
                 now = time.monotonic()
