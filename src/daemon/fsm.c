@@ -241,6 +241,12 @@ static void follow_command(struct daemon *d, const struct command *command)
     if (command->type == COMMAND_NODE_SET) {
         rename_self(d);
     }
+    for (uint32_t i = 0; command->type == COMMAND_REACHED && i < command->reached.n_items; i++) {
+        const struct reached_item *item = &command->reached.items[i];
+        if (item->silence == 0 && item->vip < VIPS_MAX && core_may_hold(d->core, item->vip, daemon_now())) {
+            kernel_announce(d, item->vip); /* what was announced before nobody heard, as where a switch's port does not forward at once */
+        }
+    }
 }
 
 static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, size_t len)

@@ -407,11 +407,6 @@ static void look_for_moves(struct reach_round *round, int self)
             round->states[i] = (struct state){.moved = table->vips[i].moved, .due = round->tick + SETTLE};
             reach_put_soon(round, i, true);
         }
-        bool silent = table->vips[i].silence != 0;
-        if (round->states[i].silent && !silent && table->vips[i].owner == self) {
-            kernel_announce(round->d, (uint16_t)i); /* what was announced before nobody heard, as where a switch's port does not forward at once */
-        }
-        round->states[i].silent = silent;
     }
 }
 

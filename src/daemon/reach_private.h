@@ -48,7 +48,6 @@ struct state /* of a VIP */
     uint8_t fails;    /* questions without an answer, up to FALL */
     bool unreachable; /* no host has the address, by the kernel */
     bool tcp_only;    /* it answers attempts at connections alone */
-    bool silent;      /* others get no answer, by the table */
     bool claimed;     /* the last to say that he has the address was no node of this cluster */
     bool compared;    /* of a routed one: a router has answered the last question from this node's own address */
     uint8_t own;      /* how often what was said of it as its owner is still to be taken back */
