@@ -37,7 +37,7 @@ def test_any(number):
 
 # Each of two processes has a cluster, and waits for its end; who comes after one that was killed does not.
 WAITS = """
-import os, pathlib, signal, pytest
+import os, pathlib, select, pytest
 from cluster import Cluster
 
 @pytest.mark.parametrize("number", range(2))
@@ -49,7 +49,8 @@ def test_waits(number):
             fresh = told.with_suffix(".new")
             fresh.write_text(f"{os.getpid()} {cluster.folder} {cluster['a'].pid}")
             fresh.rename(told)
-            signal.pause()
+            while True:  # signal.pause() misses one that comes just before it, or to another thread
+                select.select([], [], [], 0.05)
 """
 
 

@@ -191,6 +191,7 @@ def compare(configs, vips, faults, say):
             files = [f"{node.name}={node.folder / 'keepalived.conf'}" for node in pair.nodes]
             document = cluster.folder / "imported.yaml"
             document.write_text(run(VIPCTL, "import", *files).stdout)
+            wait_until(lambda: cluster["a"].vipctl_raw("diff", "-f", str(document)).returncode == 0, 15, "no node has the addresses")
             cluster["a"].vipctl("apply", "-f", str(document), "--wait")
             place_as(cluster, pair, expected[0])
             for step, wanted in enumerate(expected):

@@ -215,6 +215,8 @@ def test_an_old_copy_of_its_own_directory_is_refused():
         assert older in said and "put the newer one back" in said, said
         told = f": {older}: a backup"
         begins = f"node {node.name} is "
+        while older not in cluster.leader().log_text():  # the first one that refuses it ends it, which may be a follower
+            assert node.start().process.wait(60) == UNWANTED
         wait_until(lambda: any(text.startswith(begins) and text.endswith(told) for text in cluster.any().vipctl("status")["warnings"]),
                    30, "the others tell why it is down")  # fmt: skip
         shutil.rmtree(node.data)
