@@ -15,7 +15,7 @@ def answers(witness, vip, name):
 
 
 def watched(cluster, vips, *command):
-    """(lost pings, the longest time between two answers in ms, for how long two nodes answered) of the VIP that fares worst."""
+    """(lost pings of the VIP that loses most, for how long two nodes answered)"""
 
     def owners():
         found = [node.name for node in cluster.wait_held(*vips, timeout=DEADLINE_S)]
@@ -26,10 +26,7 @@ def watched(cluster, vips, *command):
         before, since = owners(), time.monotonic_ns() - PINGS * 1000000
         cluster.any().vipctl(*command, "--wait")
         clusters.wait_until(lambda: owners() != before, DEADLINE_S, f"{command} moves a VIP")
-        seen = [witness.of(vip) for vip in vips]
-        for one in seen:
-            one.unseen = ()  # rather too long than too short
-        found = max(one.lost_pings(since) for one in seen), max(one.ping_outage_ms(since) for one in seen), witness.double_ms()
+        found = max(witness.of(vip).lost_pings(since) for vip in vips), witness.double_ms()
     cluster.witnesses.remove(witness)
     return found
 
@@ -50,5 +47,5 @@ def measure(rounds):
             vipctl("vip", "move", other, "--to", home, "--wait")
             vipctl("vip", "set", other, "--unpin")
             found["rebalance"].append(watched(cluster, vips, "rebalance"))
-    return [{"by": way, "rounds": rounds, "lost": median(lost), "lost_worst": max(lost), "worst_ms": max(gaps), "twice_ms": max(twice)}
-            for way, (lost, gaps, twice) in ((way, zip(*each)) for way, each in found.items())]  # fmt: skip
+    return [{"by": way, "rounds": rounds, "lost": median(lost), "lost_worst": max(lost), "twice_ms": max(twice)}
+            for way, (lost, twice) in ((way, zip(*each)) for way, each in found.items())]  # fmt: skip

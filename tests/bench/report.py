@@ -29,8 +29,9 @@ def of_aim(took, floor):
 
 
 def moves_table(rows):
-    keys = ["by", "rounds", "lost", "lost_worst", "worst_ms", "twice_ms"]
-    return ["by", "moves", "lost", "at worst", "worst ms", "twice ms"], [[r[key] for key in keys] for r in rows]
+    """The median and the worst, and for how long two nodes answered, if they did."""
+    cells = [f"{r['lost']:g}, {r['lost_worst']}" + (f" ({duration(r['twice_ms'])})" if r["twice_ms"] else "") for r in rows]
+    return ["rounds", *[r["by"] for r in rows]], [[rows[0]["rounds"], *cells]]
 
 
 def scale_table(rows):
@@ -40,8 +41,8 @@ def scale_table(rows):
 
 
 def rest_table(rows):
-    columns = ["timing", "nodes", "VIPs", "ARP/s", "% of a core", "wake-ups/s", "memory MB", "its own", "packets/s"]
-    keys = ["timing", "nodes", "vips", "requests_s", "cpu_median_percent", "wakeups_s", "memory_mb", "own_mb", "packets_s"]
+    columns = ["timing", "nodes", "VIPs", "ARP/s", "% of a core", "wake-ups/s", "memory MB", "packets/s"]
+    keys = ["timing", "nodes", "vips", "requests_s", "cpu_median_percent", "wakeups_s", "memory_mb", "packets_s"]
     return columns, [[r.get(key, 0) for key in keys] for r in rows]
 
 
