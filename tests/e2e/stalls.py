@@ -21,7 +21,7 @@ GAP_S, STILL_S = (0.02, 0.6), (0.02, 0.5)
 
 def is_awake(node):
     """Not stopped by its test."""
-    with contextlib.suppress(FileNotFoundError):  # it has just ended
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
         return node.running and node.state() != "T"
     return False
 

@@ -123,7 +123,7 @@ def test_seed_26_round_49_a_node_that_ends_takes_nothing_up():
             cluster.move(vips[0], small)
         small.fill_disk()
         with cluster.witness(*vips) as witness:
-            many = [cluster.vip4(number) for number in range(250, 450)]
+            many = [cluster.vip4(number) for number in range(250, 1250)]
             bulks = itertools.cycle((["add", *many, "--disabled"], ["del", *many]))
             wait_until(lambda: other.vipctl_raw("vip", *next(bulks)) and not small.running, 60, "the full disk ends the node")
             assert not small.addresses() & bare
