@@ -108,7 +108,7 @@ def test_the_cluster_chooses(cluster, tmp_path):
         assert done.returncode == USAGE and all(word in done.stderr for word in words), done
     node.vipctl("settings", "set", "timing=auto", "timing.fastest=default")
     assert node.vipctl("settings")["timing"]["fastest"] == "default"
-    # of the node's own table; and once the timing is the slowest one, it may be said to be too fast still
+    # of the node's own table
     wait_until(lambda: "timing is auto" in node.vipctl_raw("doctor").stdout, 10, "doctor says so")
     with cluster.witness(cluster.vip4(1)) as witness:
 

@@ -1,4 +1,5 @@
 #include "api_bench.h"
+#include "table/timing.h"
 
 /* ------------------------------------------------------------------------------------------------------- reading */
 
@@ -450,6 +451,9 @@ static void test_a_timing_that_is_too_fast_is_told(void **state)
     assert_true(warned(bench, "was late 3 times within a minute: the timing is too fast for that (default)"));
     assert_false(value_as_bool(value_get(finding(bench, "timing"), "ok"), true));
     assert_non_null(strstr(text(finding(bench, "timing"), "advice"), "timing=auto"));
+    cluster->table->timing = *timing_profile("wan");
+    assert_false(warned(bench, "too fast"));
+    cluster->table->timing = *timing_profile("default");
     cluster_pass(cluster, 61000);
     assert_false(warned(bench, "too fast"));
 }
