@@ -89,8 +89,8 @@ def test_a_firewall_that_drops_echoes(cluster):
     """Attempts at a connection are answered still."""
     rules = "table inet echoes {\nchain input {\ntype filter hook input priority 0\nicmp type echo-request drop\n}\n}\n"
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "-f", "-", input=rules)
-    cluster.any().vipctl("vip", "move", "free", "--to", "b", "--wait")
-    cluster.any().vipctl("vip", "move", "free", "--to", "a", "--wait")
+    cluster.move("free", cluster["b"])
+    cluster.move("free", cluster["a"])
     wait_reached(cluster, "free", True)
     assert cluster.owner("free") is cluster["a"]
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "delete", "table", "inet", "echoes")
@@ -112,7 +112,7 @@ def test_no_route_back(cluster):
 
 def test_no_route_beyond_the_subnet(cluster):
     """Clients there get no answer from the owner, and would from the other nodes. Where no node has such a route, none is missing."""
-    cluster.any().vipctl("vip", "move", "free", "--to", "a", "--wait")
+    cluster.move("free", cluster["a"])
     wait_reached(cluster, "free", True)
     for name in "bc":
         ip("-n", cluster[name].netns, "route", "add", "default", "via", "10.77.0.250")
@@ -128,7 +128,7 @@ def test_no_route_beyond_the_subnet(cluster):
 
 def test_a_dead_link_behind_a_bridge(cluster):
     """The interface itself stays up."""
-    cluster.any().vipctl("vip", "move", "free", "--to", "a", "--wait")
+    cluster.move("free", cluster["a"])
     ip("-n", cluster.bridge, "link", "set", "p-a", "nomaster")
     wait_reached(cluster, "one", False)
     wait_reached(cluster, "six", False)
@@ -233,7 +233,7 @@ def test_two_nodes_and_a_gateway():
 def test_a_port_that_forwards_late(cluster):
     """A switch with spanning tree passes nothing for a while after the carrier has come: what was announced then nobody heard."""
     node = cluster["a"]
-    cluster.any().vipctl("vip", "move", "free", "--to", "b", "--wait")
+    cluster.move("free", cluster["b"])
     kernel.sysctl(cluster.client, ipv4__neigh__eth0__delay_first_probe_time=600)  # it does not look for the VIP itself
     wait_until(lambda: ping(cluster, "10.77.1.2"), SOON, "the client has learned where it is")
     node.carry(False)

@@ -30,6 +30,13 @@ def moves(cluster):
     return {name: cluster.any().vipctl("vip", "show", name)["moved"] for name in VIPS}
 
 
+def move_back(cluster):
+    """The node may have found meanwhile that nobody answers it, and takes a moment to hear that this is over."""
+    for name in VIPS:
+        cluster.move(name, cluster["a"])
+    wait_until(lambda: all(row["owner"] == "a" and row["reached"] for row in map(cluster.vip, VIPS)), SOON, "they are reached", every=0.1)
+
+
 def test_an_interface_gets_another_name(cluster):
     """No VIP moves: the interface is as fit as before, for IPv6, too, whose settings have the new name a moment later."""
     node, before = cluster["a"], moves(cluster)
@@ -81,7 +88,7 @@ def test_containers_that_have_addresses_of_neighbours(cluster):
     wait_until(lambda: answers(cluster, "four"), SOON, "it answers")
     assert "unreached" in [row["kind"] for row in cluster.any().rows("history", "--vip", "four")]
     remove_containers(node)
-    cluster.any().vipctl("vip", "move", "four", "--to", "a", "--wait")
+    move_back(cluster)
 
 
 def test_a_gateway_that_does_not_answer(cluster):
@@ -103,8 +110,7 @@ def test_a_wrong_entry_of_the_gateway(cluster):
         wait_until(lambda at=name: cluster.owner(at) in (cluster["b"], cluster["c"]), SOON, f"another node has {name}")
         wait_until(lambda at=name: answers(cluster, at), SOON, f"{name} answers")
     ip_batch([f"neigh del {gateway} dev eth0" for gateway in gateways], node.netns)
-    for name in VIPS:
-        cluster.any().vipctl("vip", "move", name, "--to", "a", "--wait")
+    move_back(cluster)
 
 
 def test_an_interface_in_a_bridge_that_has_no_address(cluster):
@@ -116,8 +122,7 @@ def test_an_interface_in_a_bridge_that_has_no_address(cluster):
         wait_until(lambda at=name: answers(cluster, at), SOON, f"{name} answers")
     ip_batch(["link set eth0 nomaster", "link del br9"], node.netns)
     wait_until(lambda: cluster.can_hold("a"), SOON, "a can hold them again")
-    for name in VIPS:
-        cluster.any().vipctl("vip", "move", name, "--to", "a", "--wait")
+    move_back(cluster)
 
 
 def test_a_wrong_entry_for_the_vip_on_one_node(cluster):
