@@ -47,8 +47,7 @@ static inline int bed_make(int n)
     int r = bed_run("ip -batch - <<END\nlink add br0 type bridge forward_delay 0 mcast_snooping 0\nlink set br0 up\n%sEND\n", ports);
     for (int i = 0; r == 0 && i < n; i++) {
         bed_enter(bed_hosts[i]);
-        r = bed_run("sysctl -qw net.ipv6.conf.eth0.accept_dad=0 && " /* else its link-local address asks for no neighbour in the first seconds */
-                    "ip -batch - <<END\nlink set lo up\naddr add 10.9.0.%d/24 dev eth0\naddr add fd09::%d/64 dev eth0 nodad\n"
+        r = bed_run("ip -batch - <<END\nlink set lo up\naddr add 10.9.0.%d/24 dev eth0\naddr add fd09::%d/64 dev eth0 nodad\n"
                     "link set eth0 up\nEND\n", i + 1, i + 1);
     }
     return r ? -1 : 0;

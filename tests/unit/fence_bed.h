@@ -36,11 +36,17 @@ static inline uint64_t bed_now(void)
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
-/* The calling thread enters a network namespace of its own, and gets a descriptor of it; -errno. */
+/* The calling thread enters a network namespace of its own, and gets a descriptor of it; -errno. Its interfaces detect no duplicate
+ * addresses: that takes up to three seconds, in which a router asks for no neighbour, and calls it unreachable. */
 static inline int bed_new_namespace(void)
 {
     if (unshare(CLONE_NEWNET) != 0) {
         return -errno;
+    }
+    int dad = open("/proc/sys/net/ipv6/conf/default/accept_dad", O_WRONLY | O_CLOEXEC);
+    if (dad >= 0) {
+        (void)!write(dad, "0", 1);
+        (void)close(dad);
     }
     int fd = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     return fd < 0 ? -errno : fd;
