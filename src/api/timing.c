@@ -62,7 +62,7 @@ void api_timing_doctor(const struct api_call *call)
 
     core_delay(call->core, call->now, &delay);
     timing_text(&table->timing, text);
-    bool too_long = delay.ms > 2 * timing_bears_ms(&table->timing); /* they may have been counted with a faster one */
+    bool too_long = delay.ms > timing_limit_ms(&table->timing); /* they may have been counted with a faster one */
     if (delay.times >= STRAINED && too_long && !(is_auto && table->timing.interval_ms < table->settings.range.slowest_ms)) {
         api_wrong(call, "timing", "look at what else keeps that host busy; vipctl settings set timing=auto chooses one that these hosts bear",
                   "%s, and was late %u times within a minute: the timing is too fast for that (%s)", delay_text(call, &delay, ""), delay.times, text);

@@ -42,7 +42,7 @@ static void note(struct core *core, struct delay kept[2], time_ns took, enum del
     if (took > (cause == DELAY_LOOP ? LATE_MAX : DELAY_MAX) || is_single_failure(core, took)) {
         return;
     }
-    if (took / MS > 2 * timing_bears_ms(&core->table->timing) && kept[0].times < UINT8_MAX) {
+    if (took / MS > timing_limit_ms(&core->table->timing) && kept[0].times < UINT8_MAX) {
         kept[0].times++;
     }
     if (took / MS > kept[0].ms) {

@@ -81,9 +81,14 @@ bool timing_range_is_possible(const struct timing_range *range, char ret_why[192
 }
 
 /* A node is missed after `suspect`, of which one interval passes anyway. */
+uint32_t timing_limit_ms(const struct timing *timing)
+{
+    return timing->suspect_ms - timing->interval_ms;
+}
+
 uint32_t timing_bears_ms(const struct timing *timing)
 {
-    return (timing->suspect_ms - timing->interval_ms) / 2;
+    return timing_limit_ms(timing) / 2;
 }
 
 const struct timing *timing_profile(const char *name)

@@ -27,7 +27,8 @@ bool timing_is_auto(const struct settings *settings);
 struct timing_range timing_range_default(void);
 /* Both 0, or intervals of two steps, the faster one first. */
 bool timing_range_is_possible(const struct timing_range *range, char ret_why[192]);
-/* For how long a node, or its messages, may be late so that nobody takes it for dead, with as much to spare. */
+/* For how long a node, or its messages, may be late so that nobody takes it for dead; and that with as much to spare. */
+uint32_t timing_limit_ms(const struct timing *timing);
 uint32_t timing_bears_ms(const struct timing *timing);
 
 #define TIMING_TEXT_SIZE NAME_SIZE
