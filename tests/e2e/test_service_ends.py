@@ -140,15 +140,21 @@ def test_the_owner_dies_with_its_backend(say, translated):
         wait_until(lambda: look() == lost, 30, f"all of {lost} are reset, and not {told}")
 
 
+def start_chat(cluster):
+    """The VIP web, with the service chat to one server; a node to ask."""
+    redis(Host(cluster, 201, vip="10.77.1.2"), 81)
+    a = cluster.start()["a"]
+    cluster.wait_formed()
+    a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
+    a.vipctl("service", "add", "chat", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
+    return a
+
+
 @pytest.mark.parametrize("commands", [["vip disable web"], ["service del chat", "vip del web"], ["service del chat", "vip disable web"]])
 def test_a_vip_ends_with_its_connections(say, commands):
     """It goes to nobody, who could say so later."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        redis(Host(cluster, 201, vip="10.77.1.2"), 81)
-        a = cluster.start()["a"]
-        cluster.wait_formed()
-        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        a.vipctl("service", "add", "chat", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
+        a = start_chat(cluster)
         places = {"outside": cluster.client, "on the owner": cluster.owner("web").netns}
         waiting = {name: stack.enter_context(subscribers(netns, 81)) for name, netns in places.items()}
         for command in commands:
@@ -164,11 +170,7 @@ def test_a_vip_ends_with_its_connections(say, commands):
 def test_a_vip_that_goes_with_its_service_waits_on_a_busy_host(tmp_path):
     """The thread that asks the clients is later there than the release would be, after which the owner's own cannot answer."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        redis(Host(cluster, 201, vip="10.77.1.2"), 81)
-        a = cluster.start()["a"]
-        cluster.wait_formed()
-        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        a.vipctl("service", "add", "chat", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
+        a = start_chat(cluster)
         waiting = stack.enter_context(subscribers(cluster.owner("web").netns, 81))
         (tmp_path / "nothing").write_text("vips: {}\nservices: {}\n")
         with contextlib.ExitStack() as busy:
@@ -185,11 +187,7 @@ def test_a_client_that_is_cut_off_hears_of_it_later(say):
     """... when the VIP has left already."""
     rules = "table inet own {\n chain in {\n type filter hook input priority 0\n ip saddr 10.77.1.1 drop\n }\n}\n"
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        redis(Host(cluster, 201, vip="10.77.1.2"), 81)
-        a = cluster.start()["a"]
-        cluster.wait_formed()
-        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
-        a.vipctl("service", "add", "chat", "--vip", "web", "--port", "81", "--to", f"{FIRST}:81", "--wait")
+        a = start_chat(cluster)
         waiting = stack.enter_context(subscribers(cluster.watcher, 81))
         kernel.inside(cluster.watcher, lambda: subprocess.run(["nft", "-f", "-"], input=rules, text=True, check=True))
         a.vipctl("vip", "disable", "web", "--wait")

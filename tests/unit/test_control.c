@@ -477,6 +477,14 @@ static void test_too_many_clients_at_work(void **state)
     UNTIL(bench, control_stats(bench->control).clients == 0);
 }
 
+static void need_root(void)
+{
+    if (geteuid() != 0) {
+        print_message("skipped: becoming another user needs root\n");
+        skip();
+    }
+}
+
 /* A user who may only read has every place that it can get, with requests that are never whole: root is served at once. */
 static void test_root_always_has_a_place(void **state)
 {
@@ -484,10 +492,7 @@ static void test_root_always_has_a_place(void **state)
     int fds[CONTROL_CLIENTS_MAX], at_work[CONTROL_USER_MAX];
     char back[5];
 
-    if (geteuid() != 0) {
-        print_message("skipped: becoming another user needs root\n");
-        skip();
-    }
+    need_root();
     assert_int_equal(chmod(bench->dir, 0755) | chmod(bench->path, 0666), 0);
     assert_int_equal(seteuid(65534), 0);
     for (int i = 0; i < CONTROL_USER_MAX; i++) {
@@ -526,9 +531,7 @@ static void test_root_makes_room_for_nobody(void **state)
     int at_work[CONTROL_CLIENTS_MAX];
     char back[5];
 
-    if (geteuid() != 0) {
-        skip();
-    }
+    need_root();
     assert_int_equal(chmod(bench->dir, 0755) | chmod(bench->path, 0666), 0);
     for (int i = 0; i < CONTROL_CLIENTS_MAX - 1; i++) {
         assert_int_equal(seteuid(i < CONTROL_USER_MAX ? 65534 : 65533), 0);
@@ -564,9 +567,7 @@ static void test_administrators_have_places_too(void **state)
     int fds[CONTROL_CLIENTS_MAX];
     char back[5];
 
-    if (geteuid() != 0) {
-        skip();
-    }
+    need_root();
     control_favour(bench->control, admins);
     assert_int_equal(chmod(bench->dir, 0755) | chmod(bench->path, 0666), 0);
     for (int i = 0; i < CONTROL_CLIENTS_MAX; i++) {
