@@ -67,7 +67,6 @@ bool notice_has_test(const struct table *table, const struct receiver *receiver,
 
 #define NOTICE_ID_SIZE 160
 #define NOTICE_TITLE_SIZE 256
-#define NOTICE_BYTES_MAX 65536
 
 #define NOTICE_ITEMS_MAX 24
 /* One thing that a message tells: an event, or several VIPs that went the same way. */

@@ -136,8 +136,7 @@ struct maintenance_command
 };
 
 #define MAINTENANCE_TIME_MAX_MS 86400000u /* of settle, drain and return */
-#define MAINTENANCE_BEAT_MS 5000u  /* a runner gives a sign of life so often */
-#define MAINTENANCE_LOST_MS 20000u /* ... and is lost after so long without one */
+#define MAINTENANCE_LOST_MS 20000u        /* a runner is lost after so long without a sign of life; cli/runner.c gives four in that time */
 
 /* The table of states: whether a step may go from one to the other. */
 bool maintenance_may(enum step_state from, enum step_state to);

@@ -22,7 +22,6 @@ enum service_mode
     SERVICE_NAT = 0, /* backends see the VIP as the client */
     SERVICE_DIRECT,  /* backends have the VIP, too, and answer clients themselves; same link, same port */
 };
-#define SERVICE_MODES_N 2
 
 /* What a backend's health check does. */
 enum service_check_kind

@@ -13,7 +13,6 @@
 
 #define BIRD_CONFIG_SIZE 4096
 #define BIRD_PATH_SIZE 108 /* of its control socket */
-#define BIRD_NAME_SIZE 16
 
 /* What the configuration follows from. */
 struct bird_config
