@@ -25,18 +25,20 @@ for port in range(1024, 65536):
         one.sendto(b"q", ("10.77.1.1", 53))
 """
 
-# How many of 40 questions are answered.
+QUESTIONS = 1000  # so many that some of them meet a port which an earlier one took
+
+# How many questions in a row are answered, once the server has worked through what it was sent before.
 ASK = """
-import socket
-answered = 0
-for _ in range(40):
+import socket, sys
+def is_answered(host, patience_s):
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
-        one.settimeout(0.5)
-        one.connect(("10.77.1.1", 53))
+        one.settimeout(patience_s)
+        one.connect((host, 53))
         one.send(b"question")
-        try: answered += one.recv(100) == b"question"
-        except OSError: pass
-print(answered)
+        try: return one.recv(100) == b"question"
+        except OSError: return False
+assert any(is_answered(sys.argv[1], 1) for _ in range(30))
+print(next((i for i in range(int(sys.argv[2])) if not is_answered("10.77.1.1", 10)), sys.argv[2]))
 """
 
 
@@ -58,6 +60,6 @@ def test_one_client_does_not_close_a_service(say):
             return next(int(line.split()[1]) for line in lines if line.startswith("vipd_service_flows_known"))
 
         wait_until(lambda: known() > 64000, 10, "the owner has seen all of that")
-        answered = int(output(cluster.client, ASK))
-        say(f"{answered} of 40 questions were answered")
-        assert answered == 40
+        answered = int(output(cluster.client, ASK, SERVERS[0], str(QUESTIONS)))
+        say(f"{answered} of {QUESTIONS} questions were answered")
+        assert answered == QUESTIONS

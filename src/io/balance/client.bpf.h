@@ -57,7 +57,7 @@ static __always_inline bool take_port(struct work *work)
     __u32 port = bpf_ntohs(work->packet.source_port);
     port = transit ? TRANSIT_PORT(port) : port;
 #pragma unroll
-    for (int i = 0; i < PORT_TRIES; i++) {
+    for (int i = 0; i < PORT_TRIES + GREEDY_TRIES; i++) {
         work->reply.target_port = bpf_htons((__u16)port);
         if (bpf_map_update_elem(&replies, &work->reply, &work->origin, BPF_NOEXIST) == 0) {
             return true;
@@ -70,11 +70,14 @@ static __always_inline bool take_port(struct work *work)
             bpf_map_delete_elem(&flows, &work->inner); /* what that client sends yet would be answered to this one */
             return true;
         }
+        if (taken && i >= PORT_TRIES && take_from_greedy(work)) {
+            return true;
+        }
         port += i >= PORT_TRIES / 2 ? work->now_s / PORT_TURN_S : 0;
         port = PORT_FIRST + (__u32)(slot_mix(WORD(work->packet.source[0]) + WORD(work->packet.source[1]) + port) % (65536 - PORT_FIRST));
         port = transit ? TRANSIT_PORT(port) : port;
     }
-    return take_from_greedy(work);
+    return false;
 }
 
 static __always_inline struct backend_value *choose(struct work *work, const struct service_value *service)

@@ -4,6 +4,7 @@
 #define FAMILY_INET 2
 #define FAMILY_INET6 10
 #define PORT_TRIES 8
+#define GREEDY_TRIES 4 /* after those: a client above its share gives up its port */
 #define PORT_REST_S 60
 #define PORT_TURN_S 8 /* a client sends its SYN several times meanwhile */
 #define PORT_FIRST 1024
