@@ -74,6 +74,7 @@ static __always_inline bool take_port(struct work *work)
             return true;
         }
         port += i >= PORT_TRIES / 2 ? work->now_s / PORT_TURN_S : 0;
+        port += i >= PORT_TRIES - 1 ? (__u32)work->packet.source_port << 16 : 0; /* else flows that met at one port go on to the same ones */
         port = PORT_FIRST + (__u32)(slot_mix(WORD(work->packet.source[0]) + WORD(work->packet.source[1]) + port) % (65536 - PORT_FIRST));
         port = transit ? TRANSIT_PORT(port) : port;
     }
