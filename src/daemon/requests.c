@@ -152,12 +152,12 @@ static void poll_call(struct daemon *d, struct call *call, uint64_t now)
         }
     }
     poll_unconfirmed(d, call, now);
-    if (call->state == CALL_WAITING) {
-        poll_waiting(d, call, now);
-    }
     if (call->state == CALL_READY && now >= call->retry_at_ms) {
         call->crowded = false;
         dispatch(d, call);
+    }
+    if (call->state == CALL_WAITING) {
+        poll_waiting(d, call, now);
     }
     if (call->state == CALL_FOLLOWING) {
         call_poll_events(d, call, now);
