@@ -134,7 +134,7 @@ struct api_scratch
     uint64_t taken[VIPS_MAX / 64];
     struct cluster_document document;
     char kept[KEPT_BYTES_MAX];
-    struct table sandbox; /* nodes, VIPs, groups and checks of the table, to try moves on */
+    struct table sandbox; /* a copy of the table, to try moves on */
 };
 
 /* What the loss of each single node would mean, by the planner; made bit by bit, and good as long as what it rests on is. */

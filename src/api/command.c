@@ -34,6 +34,7 @@ bool api_vip_add(const struct api_call *call, struct command *command)
     command->type = COMMAND_VIP_ADD;
     command->vip_add.vips = specs;
     command->vip_add.n_vips = n;
+    api_choose_owners(call, command);
     return n > 0;
 }
 

@@ -117,7 +117,7 @@ struct value *api_maintenance_plan(const struct api_call *call)
             break;
         }
     }
-    api_copy_for_plan(&call->scratch->sandbox, call->table);
+    table_copy(&call->scratch->sandbox, call->table);
     core_fitness(call->core, call->now, &input);
     for (int i = 0; i < planned; i++) {
         api_push(call, rows, plan_node(call, &input, turns.nodes[i], &room));

@@ -216,8 +216,6 @@ api_answer api_explain, api_plan, api_doctor, api_wait, api_diff, api_export, ap
 struct value *api_groups_split(const struct table *table, struct value_arena *arena, const struct value *of);
 /* `warnings` into a result, where there are any. */
 void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings);
-/* trial.c: what the planner looks at; a copy, in which moves are made as if they had been. */
-void api_copy_for_plan(struct table *to, const struct table *from);
 /* api.c: into the result of a change, or of what only judges one. */
 void api_put_effects(struct value_arena *arena, struct value *result, const struct api_effects *effects);
 api_answer api_history, api_events;
@@ -229,6 +227,9 @@ struct value *api_history_of(const struct api_call *call, const char *subject, u
 const struct value *api_vips_argument(const struct api_call *call, uint32_t max);
 /* Begins a COMMAND_VIP_SET of the only VIP that the request names; its slot, or SLOT_NONE after the refusal. */
 int api_begin_vip_set(const struct api_call *call, struct command *command);
+
+/* trial.c: gives a COMMAND_VIP_ADD its owners, if the planner would move nothing else then. */
+void api_choose_owners(const struct api_call *call, struct command *command);
 
 /* Each turns one change into a command; false after the refusal. */
 api_translate api_vip_add, api_vip_set, api_vip_del, api_vip_move, api_vip_able, api_drain, api_settings_set, api_rebalance;

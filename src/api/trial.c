@@ -66,23 +66,6 @@ static void assume_tracked(struct table *after)
     }
 }
 
-void api_copy_for_plan(struct table *to, const struct table *from)
-{
-    to->timing = from->timing;
-    to->settings = from->settings;
-    to->voters = from->voters;
-    to->n_vips = from->n_vips;
-    to->vips_end = from->vips_end;
-    to->required = from->required;
-    to->everywhere = from->everywhere;
-    to->checks_index = from->checks_index;
-    memcpy(to->nodes, from->nodes, sizeof to->nodes);
-    memcpy(to->vips, from->vips, (size_t)from->vips_end * sizeof to->vips[0]);
-    table_copy_texts(to, from);
-    memcpy(to->groups, from->groups, sizeof to->groups);
-    memcpy(to->checks, from->checks, sizeof to->checks);
-}
-
 struct api_effects api_trial(const struct api_view *view, const struct command *command, struct value_arena *arena, struct outcome *ret)
 {
     const struct api_call call = API_UNASKED(view, arena);
@@ -104,4 +87,35 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
     }
     free(copy);
     return effects;
+}
+
+#define TRIED_VIPS_MAX 1000 /* a copy of a larger table and its plan take longer than the log entry that they save */
+
+void api_choose_owners(const struct api_call *call, struct command *command)
+{
+    struct table *after = &call->scratch->sandbox;
+    struct plan_input input = api_plan_now(call->view);
+    struct outcome outcome;
+
+    if (call->table->format < 5 || call->table->vips_end > TRIED_VIPS_MAX || command->vip_add.n_vips > ADD_OWNERS_MAX) {
+        return;
+    }
+    table_copy(after, call->table);
+    table_apply(after, after->applied + 1, command, &outcome);
+    input.table = after;
+    input.patient = true;
+    uint32_t n = outcome.code == OUTCOME_DONE ? plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX) : 0;
+    for (uint32_t i = 0; i < n; i++) {
+        const struct move *move = &call->scratch->moves[i];
+        uint32_t k = 0;
+        while (k < command->vip_add.n_vips && table_vip_by_addr(after, &command->vip_add.vips[k].address.addr) != move->vip) {
+            k++;
+        }
+        if (k == command->vip_add.n_vips) {
+            return;
+        }
+        command->vip_add.owners[k] = (uint8_t)(move->to + 1);
+    }
+    command->vip_add.planned = call->table->changed;
+    command->vip_add.n_owners = (uint8_t)command->vip_add.n_vips;
 }

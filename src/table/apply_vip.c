@@ -163,6 +163,7 @@ void apply_vip_take_back(const struct apply *apply)
 void apply_vip_add(const struct apply *apply)
 {
     const struct command *command = apply->command;
+    uint32_t n_owners = command->vip_add.planned == apply->table->changed ? command->vip_add.n_owners : 0;
     uint32_t n = 0;
 
     while (n < command->vip_add.n_vips && add(apply, &command->vip_add.vips[n])) {
@@ -176,6 +177,12 @@ void apply_vip_add(const struct apply *apply)
         int slot = table_vip_by_addr(apply->table, &command->vip_add.vips[i].address.addr);
 
         apply_history(apply, HISTORY_VIP_ADD, REASON_NEW, SLOT_NONE, SLOT_NONE, apply->table->vips[slot].name);
+    }
+    for (uint32_t i = 0; i < n && i < n_owners; i++) {
+        struct move move = {.to = (int8_t)(command->vip_add.owners[i] - 1), .moved = apply->index, .reason = REASON_NEW};
+
+        move.vip = (uint16_t)table_vip_by_addr(apply->table, &command->vip_add.vips[i].address.addr);
+        (void)apply_moves(apply, &move, 1);
     }
     if (n > 0) {
         apply_revised(apply);

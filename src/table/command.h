@@ -10,6 +10,8 @@
 #include "table/limits.h"
 #include "table/table.h"
 
+#define ADD_OWNERS_MAX 64 /* of new VIPs that one entry names */
+
 enum command_type
 {
     COMMAND_FOUND = 1, /* founds the cluster: the first command of a log */
@@ -249,6 +251,9 @@ struct command
         {
             uint32_t n_vips;
             const struct vip_spec *vips; /* all or none */
+            uint64_t planned;            /* the table's `changed` when the owners were chosen: in another table they are void */
+            uint8_t n_owners;
+            uint8_t owners[ADD_OWNERS_MAX]; /* of the first VIPs: the node's slot + 1, 0 = the leader chooses later */
         } vip_add;
         struct
         {

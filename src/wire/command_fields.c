@@ -125,6 +125,8 @@ static const struct field SPEC_ITEM[] = {
 
 static const struct field VIP_ADD[] = {
     {POINTER(command, vip_add.vips, vip_add.n_vips, VIPS_MAX, SPEC_ITEM)},
+    {UINT(command, vip_add.planned), .since = 5},
+    {BYTES(command, vip_add.owners, vip_add.n_owners), .since = 5},
     {0},
 };
 

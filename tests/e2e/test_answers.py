@@ -6,8 +6,10 @@ import json
 import os
 import pathlib
 import socket
+import statistics
 import subprocess
 import time
+import timeit
 
 import pytest
 
@@ -270,3 +272,25 @@ def test_large_questions_take_little_memory(cluster):
             assert client.recv(4)  # an answer begins
     assert during - before < 100, f"{before} MB before, {during} MB with 60 questions"
     cluster.wait_formed()
+
+
+def test_a_new_vip_has_its_owner_with_its_entry(cluster):
+    added = cluster.any().vipctl("vip", "add", cluster.vip4(7), cluster.vip4(8), "--wait")
+    names = [row["name"] for row in added["vips"]]
+    for name in names:
+        add, move = cluster.any().vipctl("history", "--vip", name)
+        assert (add["kind"], move["kind"], move["reason"], move["index"]) == ("vip-add", "move", "new", add["index"])
+    assert len({cluster.owner(name) for name in names}) == 2
+    cluster.any().vipctl("vip", "del", *names, "--wait")
+
+
+def test_a_wait_ends_without_the_next_heartbeat():
+    """It takes a round trip more than the change alone, not an interval. A new cluster has more to wake up for: hence so many."""
+
+    def median_s(*words):
+        return statistics.median(timeit.repeat(lambda: node.vipctl("vip", "enable", "web", *words), number=1, repeat=41))
+
+    with Cluster(3, profile="wan") as slow:
+        node = started(slow).leader()
+        interval_s = node.vipctl("settings")["timing"]["interval_ms"] / 1000
+        assert median_s("--wait") < median_s() + interval_s / 5

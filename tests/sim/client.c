@@ -437,6 +437,9 @@ static bool fill(struct sim_node *node, int s)
         c->type = COMMAND_VIP_ADD;
         c->vip_add.n_vips = 1;
         c->vip_add.vips = &node->spec;
+        c->vip_add.planned = node->table->changed; /* any owner is safe, also one that is fenced */
+        c->vip_add.n_owners = address % 3 == 2;
+        c->vip_add.owners[0] = (uint8_t)(to + 1);
         return true;
     }
     if (kind == OP_MAINTAIN) {

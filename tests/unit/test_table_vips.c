@@ -46,6 +46,29 @@ static void a_virtual_mac_address_has_many_spellings(void **state)
 
 /* ------------------------------------------------------------------ VIPs */
 
+static void new_vips_get_their_owners_only_in_the_table_of_the_plan(void **state)
+{
+    struct command command = command_of(COMMAND_VIP_ADD);
+    const uint8_t owners[] = {2, 0, UINT8_MAX};
+
+    specs[0] = spec_of("10.0.0.50/24");
+    specs[1] = spec_of("10.0.0.51/24");
+    specs[2] = spec_of("10.0.0.52/24");
+    command.vip_add.vips = specs;
+    command.vip_add.n_vips = command.vip_add.n_owners = 3;
+    command.vip_add.planned = table.changed;
+    memcpy(command.vip_add.owners, owners, sizeof owners);
+    assert_int_equal(apply(&command), OUTCOME_DONE);
+    assert_true(table.vips[0].owner == 1 && table.vips[0].fresh && table.vips[0].prev == SLOT_NONE);
+    assert_true(table.vips[1].owner == SLOT_NONE && table.vips[2].owner == SLOT_NONE);
+
+    specs[0] = spec_of("10.0.0.53/24");
+    command.vip_add.n_vips = 1;
+    command.request = 0;
+    assert_int_equal(apply(&command), OUTCOME_DONE);
+    assert_true(table.vips[3].used && table.vips[3].owner == SLOT_NONE);
+}
+
 static void found_by_name_and_address(void **state)
 {
     struct vip_spec spec = spec_of("2001:db8::50/64");
@@ -418,6 +441,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(a_virtual_mac_address_is_one_vips),
         T(a_virtual_mac_address_has_many_spellings),
+        T(new_vips_get_their_owners_only_in_the_table_of_the_plan),
         T(found_by_name_and_address),
         T(refused_vips),
         T(all_or_none),
