@@ -1,7 +1,7 @@
 /* The addresses of the VIPs that this node holds: added and removed as the core asks, and renewed, so that they go away by themselves if this
  * process never comes back. */
 
-#include "daemon/addresses.h"
+#include "daemon/daemon.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -26,7 +26,7 @@ bool adopt_has(const struct daemon *d, const struct addr *addr)
     return d->earlier && bsearch(addr, d->earlier, d->n_earlier, sizeof *addr, compare);
 }
 
-static void forget(struct daemon *d)
+void adopt_forget(struct daemon *d)
 {
     free(d->earlier);
     d->earlier = NULL;
@@ -42,7 +42,7 @@ static void say_removed(void *ud, const struct addr *addr, const char *dev)
 
 static int remove_all(struct daemon *d)
 {
-    forget(d);
+    adopt_forget(d);
     int rv = netlink_flush_marked(d->netlink, say_removed, d); /* N4: the lock proves that the earlier process is gone */
     if (rv < 0) {
         log_write(LOG_FATAL, "what=\"removing what an earlier run left\" error=\"%s\"", strerror(-rv));
@@ -141,17 +141,4 @@ void adopt_take(struct daemon *d, struct event *event)
     }
     event->disk.earlier = d->earlier;
     event->disk.n_earlier = n;
-}
-
-void adopt_taken(struct daemon *d)
-{
-    forget(d);
-}
-
-void adopt_close(struct daemon *d)
-{
-    forget(d);
-    if (d->adopt_timer.data) {
-        timer_close(&d->adopt_timer);
-    }
 }

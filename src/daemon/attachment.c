@@ -34,7 +34,6 @@ struct place
 
 struct attachment
 {
-    void (*changed)(struct daemon *d);
     bool again, anew;
     bool begins; /* the first round, for which the loop waits */
     unsigned n_kept; /* programs that the service manager has */
@@ -278,7 +277,7 @@ static void on_round(void *ud)
     bool changed = take(d), again = d->attachment->again;
     d->attachment->again = false;
     if (changed) {
-        d->attachment->changed(d);
+        kernel_links_changed(d);
     }
     if (again) {
         attachment_round(d, false);
@@ -342,14 +341,9 @@ bool attachment_serves(const struct daemon *d)
     return d->attachment && d->attachment->serves;
 }
 
-int attachment_open(struct daemon *d, void (*changed)(struct daemon *d))
+void attachment_open(struct daemon *d)
 {
-    d->attachment = calloc(1, sizeof *d->attachment);
-    if (!d->attachment) {
-        return -ENOMEM;
-    }
-    d->attachment->changed = changed;
-    return 0;
+    d->attachment = parts_memory(d, sizeof *d->attachment);
 }
 
 void attachment_close(struct daemon *d)
@@ -357,7 +351,6 @@ void attachment_close(struct daemon *d)
     worker_stop(d->watchman);
     if (d->attachment) {
         free(d->attachment->visited);
-        free(d->attachment);
         d->attachment = NULL;
     }
 }

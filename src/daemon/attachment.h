@@ -9,8 +9,7 @@
 /* Before the process gives up its privileges: the programs of an earlier run that the service manager has kept. */
 void attachment_inherit(void);
 
-/* changed: what can carry VIPs is another than before. -ENOMEM */
-NODISCARD int attachment_open(struct daemon *d, void (*changed)(struct daemon *d));
+void attachment_open(struct daemon *d);
 void attachment_close(struct daemon *d);
 
 /* Puts it everywhere before it returns: the first time, when the table's VIPs are known to it. */
@@ -18,7 +17,7 @@ void attachment_begin(struct daemon *d);
 /* The same, beside the loop, on all interfaces, as there are new programs to put there. */
 void attachment_anew(struct daemon *d);
 /* Puts it where it is not yet, beside the loop, and sees to it that it still is on what carries VIPs; `look`: and on a few others.
- * Tells who opened it when that makes a difference to what can carry VIPs. */
+ * Calls kernel_links_changed() when that makes a difference to what can carry VIPs. */
 void attachment_round(struct daemon *d, bool look);
 
 /* Whether it is in force on the interface, as far as the last round went; true without a fence. */

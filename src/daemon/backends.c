@@ -7,7 +7,6 @@
  * the leader is not reached: the next second brings another report, and what it knows of a silent node it forgets. */
 
 #include "daemon/backends_private.h"
-#include "daemon/direct.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -236,7 +235,8 @@ static struct watched *start(struct daemon *d, int service, const struct endpoin
     watched->d = d;
     watched->service = service;
     watched->at = *at;
-    timer_open(d, &watched->timer, watched);
+    (void)uv_timer_init(&d->loop, &watched->timer);
+    watched->timer.data = watched;
     return watched;
 }
 
@@ -425,35 +425,21 @@ void backends_counted(struct daemon *d, int service, const struct endpoint *at, 
 
 /* ------------------------------------------------------------------ begin and end */
 
-int backends_open(struct daemon *d)
+void backends_open(struct daemon *d)
 {
-    d->backends = calloc(1, sizeof *d->backends);
-    if (!d->backends) {
-        return -ENOMEM;
-    }
+    d->backends = parts_memory(d, sizeof *d->backends);
     d->backends->seen = UINT64_MAX;
     timer_open(d, &d->backends->timer, d);
-    uv_idle_init(&d->loop, &d->backends->telling);
-    d->backends->telling.data = d;
-    return 0;
+    idle_open(d, &d->backends->telling);
 }
 
 void backends_close(struct daemon *d)
 {
-    if (!d->backends) {
-        return;
-    }
-    for (int i = 0; i < SERVICES_MAX; i++) {
+    for (int i = 0; d->backends && i < SERVICES_MAX; i++) {
         follow(d, i, NULL);
     }
-    timer_close(&d->backends->timer);
-    uv_close((uv_handle_t *)&d->backends->telling, NULL);
-}
-
-void backends_free(struct daemon *d)
-{
     for (int i = 0; d->backends && i < NODES_MAX; i++) {
         free(d->backends->heard[i]);
+        d->backends->heard[i] = NULL;
     }
-    free(d->backends);
 }

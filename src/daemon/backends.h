@@ -7,9 +7,8 @@
 #include "api/service.h"
 #include "daemon/daemon.h"
 
-int backends_open(struct daemon *d);
+void backends_open(struct daemon *d);
 void backends_close(struct daemon *d);
-void backends_free(struct daemon *d);
 void backends_poll(struct daemon *d); /* after each turn of the pump */
 
 /* There is a new leader (0), or this node that may lead is connected anew: what it was told before it may not know, so it is told at once. */

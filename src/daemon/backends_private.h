@@ -4,7 +4,7 @@
 /* Between backends.c (the checks, as the table wants them) and backends_report.c (what the leader and clients are told of them). */
 
 #include "daemon/backends.h"
-#include "daemon/direct_probe.h"
+#include "daemon/direct.h"
 #include "ownership/damping.h"
 
 /* One backend. */

@@ -38,7 +38,6 @@ struct file
 
 struct bgp
 {
-    void (*changed)(struct daemon *d); /* what bgp_fill() has to say */
     struct bird *bird;
     uv_timer_t timer;
     unsigned round;
@@ -194,7 +193,7 @@ static void on_told(void *ud, const struct bird_session sessions[NEIGHBORS_MAX])
         snprintf(neighbor->why, sizeof neighbor->why, "%s", !sessions ? "BIRD does not run" : sessions[i].why);
     }
     if (first || !neighbors_equal(before, bgp->n, bgp->neighbors, bgp->n)) {
-        bgp->changed(d);
+        kernel_links_changed(d);
     }
 }
 
@@ -273,39 +272,25 @@ void bgp_table_changed(struct daemon *d)
     } else {
         uv_timer_stop(&bgp->timer);
         bgp->n = 0;
-        bgp->changed(d);
+        kernel_links_changed(d);
     }
 }
 
-int bgp_open(struct daemon *d, void (*changed)(struct daemon *d))
+int bgp_open(struct daemon *d)
 {
     char socket[PATH_MAX];
-    struct bgp *bgp = d->bgp = calloc(1, sizeof *bgp);
+    struct bgp *bgp = d->bgp = parts_memory(d, sizeof *bgp);
 
-    if (!bgp) {
-        return -ENOMEM;
-    }
-    bgp->changed = changed;
     snprintf(bgp->file.path, sizeof bgp->file.path, "%.1023s/bgp/bird.conf", d->config->data);
     snprintf(socket, sizeof socket, "%.1023s/bgp/bird.ctl", d->config->data);
-    int err = bird_open(&bgp->bird, &d->loop, socket, on_told, d);
     timer_open(d, &bgp->timer, d);
-    return err;
-}
-
-static void on_closed(uv_handle_t *timer)
-{
-    free(timer->data);
+    return bird_open(&bgp->bird, &d->loop, socket, on_told, d);
 }
 
 void bgp_close(struct daemon *d)
 {
-    struct bgp *bgp = d->bgp;
-
-    if (bgp) {
+    if (d->bgp) {
+        bird_close(d->bgp->bird);
         d->bgp = NULL;
-        bird_close(bgp->bird);
-        bgp->timer.data = bgp;
-        uv_close((uv_handle_t *)&bgp->timer, on_closed);
     }
 }

@@ -5,8 +5,7 @@
 
 #include "daemon/daemon.h"
 
-/* changed(d): a session has begun or ended, so a new report is due. */
-NODISCARD int bgp_open(struct daemon *d, void (*changed)(struct daemon *d));
+NODISCARD int bgp_open(struct daemon *d);
 void bgp_close(struct daemon *d);
 /* The cluster may have another AS number. */
 void bgp_table_changed(struct daemon *d);

@@ -20,7 +20,6 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "daemon/addresses.h"
 #include "io/net/gateway.h"
 #include "io/net/requester.h"
 #include "io/net/route.h"
@@ -595,12 +594,12 @@ static void remember(void *ud, const struct route *route)
 
 int brought_open(struct daemon *d)
 {
-    d->brought = calloc(1, sizeof *d->brought);
+    d->brought = parts_memory(d, sizeof *d->brought);
     int err = gateway_flush(GATEWAY_MARK); /* an earlier run's, which knew its VIPs: this one has yet to learn them */
     if (err) {
         log_write(LOG_NETLINK, "what=routes error=\"%s\"", strerror(-err));
     }
-    return d->brought ? route_each(true, remember, d->brought) : -ENOMEM;
+    return route_each(true, remember, d->brought);
 }
 
 void brought_close(struct daemon *d, bool leave)
@@ -608,6 +607,5 @@ void brought_close(struct daemon *d, bool leave)
     for (int i = 0; d->brought && !leave && i < d->brought->n; i++) {
         (void)!delete(d, d->brought->of[i].path);
     }
-    free(d->brought);
     d->brought = NULL;
 }

@@ -289,7 +289,7 @@ static void on_answer(void *ud, const void *frame, size_t len)
             call_finish(d, call, &NONE);
         }
     }
-    d->ops->calls(d);
+    requests_poll(d);
 }
 
 bool call_aside(struct daemon *d, struct call *call, const struct api_view *view, call_maker *make, call_taker *take)

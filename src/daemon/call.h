@@ -158,9 +158,8 @@ struct api_view call_view(struct daemon *d, struct call *call, bool local);
 /* ---------------------------------------------------------------- reports.c: what nodes say of themselves */
 
 struct reports;
-int reports_open(struct daemon *d);
-void reports_close(struct requests *requests);
-void reports_free(struct requests *requests);
+void reports_open(struct daemon *d);
+void reports_close(struct reports *reports);
 void reports_tell(struct daemon *d); /* the leader, if there is something new */
 void reports_take(struct daemon *d, const struct call *call); /* another node's */
 

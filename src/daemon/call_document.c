@@ -65,7 +65,7 @@ static void on_read(void *ud)
     d->readings = reading->next;
     forget(reading);
     read_next(d);
-    d->ops->calls(d);
+    requests_poll(d);
 }
 
 void documents_close(struct daemon *d)

@@ -9,7 +9,6 @@
 #include "base/log.h"
 #include "daemon/admission.h"
 #include "daemon/backends.h"
-#include "daemon/receive.h"
 #include "daemon/services.h"
 #include "wire/report.h"
 

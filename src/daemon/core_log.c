@@ -1,6 +1,6 @@
 /* ACT_LOG: what the core reports to people. A row for each message says which one of the log it is, and which fields it has. */
 
-#include "daemon/core_log.h"
+#include "daemon/daemon.h"
 
 #include <string.h>
 

@@ -45,6 +45,7 @@ static void on_close_timer(uv_timer_t *timer)
 {
     struct daemon *d = timer->data;
     d->closed = true;
+    parts_close(d);
     health_close(d);
     reach_close(d);
     backends_close(d);
@@ -57,20 +58,32 @@ static void on_close_timer(uv_timer_t *timer)
     datagram_close(d->datagram);
     storage_close(d);
     kernel_close(d);
-    pump_close(d);
-    keys_close(d);
+    explicit_bzero(&d->keys, sizeof d->keys);
     credentials_close(d);
     uv_update_time(&d->loop); /* the disk may have taken its time */
     uv_timer_start(timer, on_overdue, END_MS, 0);
     uv_unref((uv_handle_t *)timer);
 }
 
-static void end(struct daemon *d)
+void daemon_stop(struct daemon *d, int status)
 {
+    d->exit_status = status > d->exit_status ? status : d->exit_status;
+    if (d->stopping) {
+        return;
+    }
+    d->stopping = true;
     kernel_release(d);
     notify_stopping();
     /* not at once: the actions of this step, with the last heartbeat among them, are carried out first */
     uv_timer_start(&d->close_timer, on_close_timer, 0, 0);
+}
+
+void daemon_fatal(struct daemon *d, const char *what)
+{
+    if (!d->stopping) {
+        log_write(LOG_FATAL, "what=\"%s\"", what);
+    }
+    daemon_stop(d, 1);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -138,27 +151,12 @@ static void on_hangup(uv_signal_t *handle, int number)
 
 /* ---------------------------------------------------------------- begin */
 
-static int open_memory(struct daemon *d)
-{
-    d->table = calloc(1, sizeof *d->table);
-    d->core = calloc(1, core_size());
-    d->scratch = malloc(COMMAND_SCRATCH_BYTES);
-    d->command_bytes = malloc(COMMAND_BYTES_MAX);
-    return d->table && d->core && d->scratch && d->command_bytes ? 0 : -ENOMEM;
-}
-
 /* A new one: a node that joins has one of nobody's until it knows its id. */
-static int open_core(struct daemon *d)
+static void open_core(struct daemon *d)
 {
-    struct core *core = calloc(1, core_size());
-    if (!core) {
-        return -ENOMEM;
-    }
-    free(d->core);
-    d->core = core;
+    d->core = parts_memory(d, core_size());
     core_init(d->core, d->self, d->run, d->table, daemon_now());
     core_lived(d->core, store_alive_ms(d->store));
-    return 0;
 }
 
 /* Until the very end: without its handler a signal that comes again would kill what is still at work. */
@@ -173,12 +171,12 @@ static void listen_to(struct daemon *d, uv_signal_t *handle, int number, uv_sign
 static void open_loop(struct daemon *d)
 {
     uv_loop_init(&d->loop);
-    timer_open(d, &d->close_timer, d);
+    uv_timer_init(&d->loop, &d->close_timer); /* it outlasts the parts */
+    d->close_timer.data = d;
     listen_to(d, &d->term, SIGTERM, on_signal);
     listen_to(d, &d->intr, SIGINT, on_signal);
     listen_to(d, &d->again, SIGUSR2, on_restart);
     listen_to(d, &d->hup, SIGHUP, on_hangup);
-    keys_open(d);
     pump_open(d);
 }
 
@@ -195,13 +193,17 @@ static uint64_t founder_id(const struct config *config)
 /* From where this node knows who it is. */
 static int open_member(struct daemon *d)
 {
-    static int (*const OPEN[])(struct daemon *d) = {
-        open_core,     hooks_open,  resets_open, notices_open,  kernel_open,
-        channels_open, health_open, reach_open,  backends_open, services_open,
-    };
-    int rv = 0;
-    for (size_t i = 0; !rv && i < sizeof OPEN / sizeof OPEN[0]; i++) {
-        rv = OPEN[i](d);
+    open_core(d);
+    hooks_open(d);
+    resets_open(d);
+    notices_open(d);
+    int rv = kernel_open(d);
+    rv = rv ? rv : channels_open(d);
+    if (!rv) {
+        health_open(d);
+        reach_open(d);
+        backends_open(d);
+        services_open(d);
     }
     if (!rv && d->founded) {
         rv = fsm_start(d, d->loaded);
@@ -225,8 +227,7 @@ static void give_up(struct daemon *d, int error)
     daemon_stop(d, error == -EOPNOTSUPP || error == -ENOPROTOOPT ? DAEMON_UNFIT : 1);
 }
 
-/* With the start, once a node that joins knows its id. */
-static void go_on(struct daemon *d)
+void daemon_begin(struct daemon *d)
 {
     int rv = open_member(d);
     if (rv) {
@@ -300,8 +301,8 @@ static int open_parts(struct daemon *d)
         return -EBADMSG;
     }
     if (d->config->n_join) {
-        rv = open_core(d);
-        return rv ? rv : join_begin(d);
+        open_core(d);
+        return join_begin(d);
     }
     d->self = founder_id(d->config);
     return open_member(d);
@@ -310,30 +311,26 @@ static int open_parts(struct daemon *d)
 static void free_memory(struct daemon *d)
 {
     consensus_free(d->consensus);
-    requests_free(d);
-    free(d->health);
-    backends_free(d);
-    services_free(d);
-    hooks_free(d);
-    resets_free(d);
-    notices_free(d);
     free(d->table);
-    free(d->core);
-    free(d->scratch);
-    free(d->command_bytes);
+    parts_free(d);
     free(d);
 }
 
 int daemon_run(struct config *config)
 {
     struct daemon *d = calloc(1, sizeof *d);
-    if (!d || open_memory(d)) {
+    struct table *table = calloc(1, sizeof *table);
+    if (!d || !table) {
         log_write(LOG_FATAL, "what=\"no memory\"");
         free(d);
+        free(table);
         return 1;
     }
-    static const struct daemon_ops OPS = {.pump = pump_run, .stop = end, .joined = go_on, .calls = requests_poll};
-    d->ops = &OPS;
+    d->table = table;
+    d->core = parts_memory(d, core_size());
+    d->scratch = parts_memory(d, COMMAND_SCRATCH_BYTES);
+    d->command_bytes = parts_memory(d, COMMAND_BYTES_MAX);
+    d->keys = config->keys;
     d->config = d->own = config;
     d->run = daemon_random();
     d->host = host_id();

@@ -6,8 +6,7 @@
  * Adapters call back from the loop. What they report becomes an event: daemon_event() steps the core with it, and the core's actions are
  * carried out. Events that arise meanwhile are queued, so no function is called again while it runs.
  *
- * Most parts have x_open(), which returns 0 or -errno, and x_close(), after which handles of the loop may still be closing. Where there is
- * x_free(), it is called when the loop has ended. */
+ * A part has x_open(), which returns 0 or -errno if it can fail. It has x_close() if something of it is at work or in the kernel at the end. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -87,18 +86,8 @@ enum verdict
 };
 #define VERDICTS_N 4
 
-/* Who sees to events and to the end of the node: daemon.c, or a test. */
-struct daemon_ops
-{
-    void (*pump)(struct daemon *d); /* there are events */
-    void (*stop)(struct daemon *d); /* the node ends: once */
-    void (*calls)(struct daemon *d);  /* a client's request can go on */
-    void (*joined)(struct daemon *d); /* the node knows its id: the start goes on */
-};
-
 struct daemon
 {
-    const struct daemon_ops *ops;
     const struct config *config;
     struct config *own; /* the same, for rename_self() */
     uv_loop_t loop;
@@ -110,6 +99,11 @@ struct daemon
     struct core *core;
     struct actions actions;
     struct report report;
+
+    /* parts.c */
+    void *parts[32];
+    uv_handle_t *handles[CHECKS_MAX + 32];
+    unsigned n_parts, n_handles;
 
     /* pump.c */
     struct event_queue urgent, queue; /* results of actions come before anything else (N3) */
@@ -245,17 +239,14 @@ static inline int own_slot(const struct daemon *d)
     return table_node_by_id(d->table, d->self);
 }
 
-/* Its callback finds `data` in timer->data. */
-static inline void timer_open(struct daemon *d, uv_timer_t *timer, void *data)
-{
-    (void)uv_timer_init(&d->loop, timer); /* cannot fail */
-    timer->data = data;
-}
-
-static inline void timer_close(uv_timer_t *timer)
-{
-    uv_close((uv_handle_t *)timer, NULL);
-}
+/* parts.c */
+void *parts_memory(struct daemon *d, size_t size); /* zeros, until the loop has ended; without memory the process ends */
+/* A handle of the loop that is closed before any x_close(). Its callback finds `data` in handle->data. */
+void parts_handle(struct daemon *d, void *handle, void *data);
+void timer_open(struct daemon *d, uv_timer_t *timer, void *data);
+void idle_open(struct daemon *d, uv_idle_t *idle); /* its data is d */
+void parts_close(struct daemon *d);
+void parts_free(struct daemon *d);
 
 /* now.c */
 time_ns daemon_now(void);      /* CLOCK_BOOTTIME */
@@ -264,8 +255,11 @@ time_ns daemon_worked(void);   /* processor time of this thread */
 int64_t daemon_wall_ms(void);  /* Unix */
 uint64_t daemon_random(void);  /* not 0 */
 
-/* main.c: run until told to stop; the exit status. */
-int daemon_run(struct config *config);
+/* daemon.c */
+int daemon_run(struct config *config); /* until told to stop; the exit status */
+void daemon_begin(struct daemon *d);   /* the rest of the start, once a node that joins knows its id */
+void daemon_stop(struct daemon *d, int status); /* the node ends, its VIPs first; `status` is the exit status */
+void daemon_fatal(struct daemon *d, const char *what);
 
 /* Exit statuses. */
 #define DAEMON_UNFIT 5 /* this host lacks what vipd needs, however often it is started */
@@ -274,17 +268,15 @@ int daemon_run(struct config *config);
 /* pump.c */
 void daemon_event(struct daemon *d, struct event *event);   /* now, or queued behind what is being executed */
 void daemon_result(struct daemon *d, struct event *event);  /* of an action: before everything else */
-void daemon_stop(struct daemon *d, int status); /* the node ends, its VIPs first; `status` is the exit status */
-void daemon_fatal(struct daemon *d, const char *what);
 void pump_open(struct daemon *d);
-void pump_close(struct daemon *d);
-void pump_run(struct daemon *d); /* takes the events that there are */
 /* The index of the entry that it becomes; 0: it was not taken. */
 uint64_t raft_propose(struct daemon *d, const struct command *command);
 void raft_arm(struct daemon *d); /* whenever Raft may want to be called at another time */
 
+/* core_log.c: ACT_LOG: writes the message into the log, and counts it for the metrics. */
+void core_log_write(struct daemon *d, const struct action *action);
+
 /* fsm.c */
-extern const struct consensus_ops FSM_OPS;
 int fsm_start(struct daemon *d, const struct consensus_state *state);
 void fsm_configure(struct daemon *d, uint64_t id, enum configure_role role); /* ACT_CONFIGURE */
 void fsm_progress(struct daemon *d); /* has V2's target been reached? */
@@ -302,7 +294,6 @@ bool format_fits(struct daemon *d, const struct hello *hello, char reason[HELLO_
 /* The peer's cluster is this node's, and is beyond what it reads: it ends. */
 bool format_outgrown(struct daemon *d, const struct hello *hello);
 int storage_open(struct daemon *d, const struct consensus_state **ret, char error[STORE_TEXT_SIZE]);
-void storage_write(struct daemon *d, struct consensus_job *job);
 void storage_look(struct daemon *d); /* at the disk, and leaves a trace there while there is a majority */
 void storage_close(struct daemon *d);
 uint64_t storage_pinned(const struct daemon *d, uint64_t id); /* identity on record in the data directory, 0 = none */
@@ -329,6 +320,8 @@ uint64_t members_close(const struct daemon *d);
 void members_quiet(struct daemon *d); /* whenever that changes */
 
 /* datagrams.c */
+void datagrams_received(void *ud, const struct endpoint *from, const void *data, size_t len);
+void datagrams_allow(void *ud); /* the kernel drops what has none of the sessions that there are: whenever these change */
 void members_heartbeat(struct daemon *d, uint64_t to, const struct heartbeat *heartbeat);
 void members_answer(struct daemon *d, uint64_t to, const struct answer *answer);
 void members_report(struct daemon *d, uint64_t leader);
@@ -338,11 +331,10 @@ void members_mark_flows(struct daemon *d, int node, const struct flows_mark *mar
 
 /* adopt.c */
 int adopt_open(struct daemon *d);
-void adopt_close(struct daemon *d);
 void adopt_links_changed(struct daemon *d); /* before it has caught up */
 bool adopt_has(const struct daemon *d, const struct addr *addr);
 void adopt_take(struct daemon *d, struct event *event); /* into the first EV_DISK that has caught up, as it is stepped */
-void adopt_taken(struct daemon *d);
+void adopt_forget(struct daemon *d); /* after that step, and at the end */
 
 /* join.c */
 #define JOIN_WELCOME "the reason is that it now knows its id"
@@ -390,8 +382,6 @@ bool credentials_invited(const struct daemon *d, const struct invitation *invita
 bool credentials_report(const struct daemon *d, const struct report *report); /* whether it has the credential that its node proved */
 
 /* keys.c: the cluster's keys of this node. The outcomes are for people; a text in error is a clause. */
-void keys_open(struct daemon *d);
-void keys_close(struct daemon *d);
 /* The file's keys take the place of all; the file as it is now. SIGHUP. */
 void keys_reload(struct daemon *d);
 /* What the file holds is accepted, too. -EINVAL: it would be a third key. */
@@ -419,6 +409,11 @@ void tracked_fill(const struct daemon *d, struct report *report);
 bool tracked_differ(const struct daemon *d, const struct command *command);
 
 /* addresses.c */
+void addresses_open(struct daemon *d);
+/* Of fewer VIPs each address lives shorter: the next round of renewals comes in time for that. */
+void addresses_renew_in_time(struct daemon *d);
+/* What VIPs need from the host has changed: a round begins at once, or follows the one that is under way. It gives each the routes and rules that it lacks. */
+void renewal_soon(struct daemon *d);
 void kernel_interfaces_changed(struct daemon *d); /* VIPs may belong on other interfaces now: moves them with a round of renewals */
 /* ACT_ADDR_ADD and ACT_ADDR_DEL: carries out the first ones of the list together; returns how many. */
 unsigned kernel_addresses(struct daemon *d, const struct action *list, unsigned n);
@@ -440,7 +435,7 @@ int foreign_users(const struct daemon *d, uint16_t vip, uint32_t *at, struct ann
 void foreign_doubt(struct daemon *d, uint16_t vip); /* whether another host has a VIP that is held here, too: asks once */
 
 /* reach.c: asks VIPs of other nodes as a client does */
-int reach_open(struct daemon *d);
+void reach_open(struct daemon *d);
 void reach_close(struct daemon *d);
 void reach_ride(struct daemon *d); /* in the turn of a heartbeat */
 void reach_claimed(struct daemon *d, int vip, const uint8_t mac[MAC_SIZE]); /* another host says that it has the VIP's address */
@@ -448,32 +443,29 @@ void reach_claimed(struct daemon *d, int vip, const uint8_t mac[MAC_SIZE]); /* a
 void reach_heard_of(struct daemon *d, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
 
 /* health.c */
-int health_open(struct daemon *d);
+void health_open(struct daemon *d);
 void health_close(struct daemon *d);
 void health_poll(struct daemon *d); /* after each turn of the pump */
 const char *health_detail(const struct daemon *d, int check); /* of its last result */
 void health_own(const struct daemon *d, struct api_check *ret); /* CHECKS_MAX of them */
 
 /* hooks.c */
-int hooks_open(struct daemon *d);
+void hooks_open(struct daemon *d);
 void hooks_close(struct daemon *d); /* hooks that were asked for still run, for a few seconds */
-void hooks_free(struct daemon *d);
 void hooks_ask(struct daemon *d, const struct action *action); /* ACT_HOOK */
 void hooks_describe(const struct daemon *d, struct api_hooks *ret);
 void hooks_look(struct daemon *d); /* whether the programs can be run, so that it is known when somebody asks */
 
 /* notices.c: notifications, which the leader delivers */
-int notices_open(struct daemon *d);
+void notices_open(struct daemon *d);
 void notices_close(struct daemon *d);
-void notices_free(struct daemon *d);
 void notices_poll(struct daemon *d); /* after each turn of the pump */
 /* What became of a message that another node sent as the leader before. */
 void notices_reported(struct daemon *d, uint64_t from, const struct control_request *request);
 
 /* resets.c: connections of VIPs that move away */
-int resets_open(struct daemon *d);
+void resets_open(struct daemon *d);
 void resets_close(struct daemon *d);
-void resets_free(struct daemon *d);
 void resets_ask(struct daemon *d, const struct action *action); /* ACT_RESET */
 void resets_poll(struct daemon *d); /* after each turn of the pump */
 uint64_t resets_count(const struct daemon *d); /* connections reset since the start */
@@ -482,7 +474,6 @@ const char *resets_trouble(const struct daemon *d); /* why they cannot be reset 
 /* requests.c */
 int requests_open(struct daemon *d);
 void requests_close(struct daemon *d);
-void requests_free(struct daemon *d);
 void requests_forwarded(struct daemon *d, uint64_t from, const void *data, size_t len);
 /* A request that waits for no answer, to another node; false: it did not go out. */
 bool requests_tell(struct daemon *d, uint64_t to, const struct control_request *request);

@@ -6,7 +6,6 @@
 
 #include "base/log.h"
 #include "daemon/daemon.h"
-#include "daemon/receive.h"
 #include "daemon/services.h"
 #include "wire/heartbeat.h"
 #include "wire/report.h"

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "daemon/direct_probe.h"
 #include "daemon/services.h"
 
 const struct addr *direct_own(const struct daemon *d, const struct addr *addr)

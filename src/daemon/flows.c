@@ -192,10 +192,8 @@ void flows_count(struct daemon *d)
     if (!worker_is_free(s->counter) || now_ms < s->count_after_ms) {
         return;
     }
-    free(s->counts);
-    s->counts = calloc(SERVICES_MAX * BACKENDS_MAX, sizeof *s->counts); /* what is not touched takes no memory */
     s->n_counts = 0;
-    for (int i = 0; s->counts && i < d->table->services_end; i++) {
+    for (int i = 0; i < d->table->services_end; i++) {
         const struct service *service = &d->table->services[i];
         for (int k = 0; service->name[0] && k < service_n_known(service); k++) {
             const struct backend *backend = &service->backends[k];
@@ -203,11 +201,9 @@ void flows_count(struct daemon *d)
                                                               .drains = k < service->n_backends && backend->draining};
         }
     }
-    if (s->counts) {
-        s->count_of = d->table->applied;
-        s->count_began_ms = now_ms;
-        worker_run(s->counter, count, on_counted, d);
-    }
+    s->count_of = d->table->applied;
+    s->count_began_ms = now_ms;
+    worker_run(s->counter, count, on_counted, d);
 }
 
 /* ----------------------------------------------------------------

@@ -311,10 +311,7 @@ int foreign_open(struct daemon *d)
 {
     static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own};
     static const struct probe_ops PROBE = {.wanted = probe_wanted, .over = on_probed};
-    d->others = calloc(1, sizeof *d->others);
-    if (!d->others) {
-        return -ENOMEM;
-    }
+    d->others = parts_memory(d, sizeof *d->others);
     int rv = watch_init(&d->watch, &d->loop, &WATCH, d);
     return rv ? rv : probe_init(&d->probe, &d->loop, &PROBE, d);
 }
@@ -324,6 +321,4 @@ void foreign_close(struct daemon *d)
     watch_close(d->watch);
     probe_close(d->probe);
     d->probe = NULL;
-    free(d->others);
-    d->others = NULL;
 }

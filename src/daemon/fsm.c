@@ -422,7 +422,7 @@ static void on_disk(void *ud, uint64_t last_term, uint64_t last_index)
 static void on_persist(void *ud, struct consensus_job *job)
 {
     struct daemon *d = ud;
-    storage_write(d, job);
+    store_thread_write(d->writer, job);
 }
 
 static bool on_send(void *ud, uint64_t to, const void *frame, size_t len)
@@ -450,7 +450,7 @@ static void on_fatal(void *ud, int error, const char *what)
     daemon_fatal(d, what);
 }
 
-const struct consensus_ops FSM_OPS = {
+static const struct consensus_ops FSM_OPS = {
     .persist = on_persist,
     .send = on_send,
     .apply = on_apply,
@@ -478,9 +478,7 @@ int fsm_start(struct daemon *d, const struct consensus_state *state)
         .heartbeat_ms = timing->interval_ms,
     };
     replica_start(&d->replica, state, timing);
-    uv_timer_init(&d->loop, &d->room_timer);
-    uv_unref((uv_handle_t *)&d->room_timer);
-    d->room_timer.data = d;
+    timer_open(d, &d->room_timer, d);
     fsm_take_room_for_earlier(d, state);
     int rv = consensus_new(&options, &FSM_OPS, d, &d->consensus);
     if (rv) {

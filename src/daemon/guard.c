@@ -301,8 +301,4 @@ void guard_close(struct daemon *d)
         log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
     }
     d->fence = NULL;
-    if (d->fence_timer.data) {
-        timer_close(&d->fence_timer);
-        timer_close(&d->known_timer);
-    }
 }

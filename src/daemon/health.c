@@ -125,25 +125,20 @@ void health_own(const struct daemon *d, struct api_check *ret)
     }
 }
 
-int health_open(struct daemon *d)
+void health_open(struct daemon *d)
 {
-    d->health = calloc(1, sizeof *d->health);
-    if (!d->health) {
-        return -ENOMEM;
-    }
+    d->health = parts_memory(d, sizeof *d->health);
     d->health->seen = UINT64_MAX;
     for (int i = 0; i < CHECKS_MAX; i++) {
         struct watched *watched = &d->health->watched[i];
         watched->d = d;
         timer_open(d, &watched->timer, watched);
     }
-    return 0;
 }
 
 void health_close(struct daemon *d)
 {
     for (int i = 0; d->health && i < CHECKS_MAX; i++) {
         stop(&d->health->watched[i]);
-        uv_close((uv_handle_t *)&d->health->watched[i].timer, NULL);
     }
 }

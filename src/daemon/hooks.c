@@ -83,14 +83,14 @@ struct hooks
     struct look looks[LOOKS_MAX];
     uv_idle_t next; /* a timer that starts itself anew would run again before anything is heard */
     uv_timer_t end_timer;
-    struct job *queue; /* a ring */
+    struct job queue[HOOKS_QUEUED_MAX]; /* a ring */
     unsigned head, n;
     unsigned n_awaited; /* of those that wait, how many the core waits for */
     struct running running[HOOKS_RUNNING_MAX];
     unsigned n_running;
     uint8_t pending[VIPS_MAX]; /* jobs of a VIP that wait or run, up to 255 */
     uint64_t in_use[VIPS_MAX / 64]; /* VIPs one of whose jobs runs */
-    struct record *records; /* [VIPS_MAX][HOOK_RUNS_N] */
+    struct record records[VIPS_MAX][HOOK_RUNS_N];
     struct failure failures[HOOKS_FAILURES_MAX];
     uint64_t n_failures;
     struct
@@ -129,7 +129,7 @@ static void tell_core(struct hooks *h, const struct job *job, uint16_t error)
 
 static void record(struct hooks *h, const struct job *job, bool failed, uint32_t took_ms, const char *detail)
 {
-    struct record *record = &h->records[job->event.vip * HOOK_RUNS_N + job->event.point];
+    struct record *record = &h->records[job->event.vip][job->event.point];
     *record = (struct record){.at_ms = daemon_wall_ms(), .addr = job->event.address.addr, .took_ms = took_ms, .failed = failed};
     if (failed) {
         record->failure = ++h->n_failures;
@@ -303,7 +303,7 @@ static void finish(struct hooks *h)
 {
     if (!uv_is_closing((uv_handle_t *)&h->next)) {
         uv_close((uv_handle_t *)&h->next, NULL);
-        timer_close(&h->end_timer);
+        uv_close((uv_handle_t *)&h->end_timer, NULL);
     }
 }
 
@@ -402,7 +402,7 @@ void hooks_ask(struct daemon *d, const struct action *action)
 static bool last(const void *ud, int vip, enum hook_point point, struct api_hook *ret)
 {
     const struct hooks *h = ud;
-    const struct record *record = &h->records[vip * HOOK_RUNS_N + (int)point];
+    const struct record *record = &h->records[vip][point];
     if (!record->at_ms || !addr_equal(&record->addr, &h->d->table->vips[vip].address.addr)) {
         return false;
     }
@@ -505,26 +505,14 @@ void hooks_describe(const struct daemon *d, struct api_hooks *ret)
 
 /* ---------------------------------------------------------------- begin and end */
 
-int hooks_open(struct daemon *d)
+/* Its handles outlast those of other parts: hooks_close(). */
+void hooks_open(struct daemon *d)
 {
-    struct hooks *h = calloc(1, sizeof *h);
-    if (!h) {
-        return -ENOMEM;
-    }
+    struct hooks *h = d->hooks = parts_memory(d, sizeof *h);
     h->d = d;
-    h->queue = calloc(HOOKS_QUEUED_MAX, sizeof *h->queue);
-    h->records = calloc((size_t)VIPS_MAX * HOOK_RUNS_N, sizeof *h->records);
-    if (!h->queue || !h->records) {
-        free(h->queue);
-        free(h->records);
-        free(h);
-        return -ENOMEM;
-    }
     uv_idle_init(&d->loop, &h->next);
     uv_timer_init(&d->loop, &h->end_timer);
     h->next.data = h->end_timer.data = h;
-    d->hooks = h;
-    return 0;
 }
 
 static void give_up(struct hooks *h)
@@ -579,13 +567,4 @@ void hooks_close(struct daemon *d)
     }
     uv_timer_start(&h->end_timer, on_end, HOOKS_END_MS, 0);
     plan_next(h);
-}
-
-void hooks_free(struct daemon *d)
-{
-    if (d->hooks) {
-        free(d->hooks->queue);
-        free(d->hooks->records);
-        free(d->hooks);
-    }
 }

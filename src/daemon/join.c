@@ -29,7 +29,7 @@ static void on_closed(void *ud)
 {
     struct daemon *d = ud;
     if (!d->stopping) {
-        d->ops->joined(d);
+        daemon_begin(d);
     }
 }
 
@@ -107,37 +107,9 @@ static void on_refused(void *ud, const char *who, const char *reason, uint32_t t
     }
 }
 
-static void on_nothing(void *ud, uint64_t id, const struct hello *hello)
-{
-    (void)ud;
-    (void)id;
-    (void)hello;
-}
-
-static void on_lost(void *ud, uint64_t id, const char *why)
-{
-    (void)ud;
-    (void)id;
-    (void)why;
-}
-
-static void on_message(void *ud, uint64_t id, enum channel channel, const void *data, size_t len)
-{
-    (void)ud;
-    (void)id;
-    (void)channel;
-    (void)data;
-    (void)len;
-}
-
 int join_begin(struct daemon *d)
 {
-    static const struct peers_ops OPS = {.connected = on_nothing,
-                                         .disconnected = on_lost,
-                                         .message = on_message,
-                                         .admit = on_admit,
-                                         .refused = on_refused,
-                                         .turned_away = on_turned_away};
+    static const struct peers_ops OPS = {.admit = on_admit, .refused = on_refused, .turned_away = on_turned_away};
     struct peers_config config = members_config(d, HELLO_JOINING);
     struct hello hello;
     members_hello(d, &hello);

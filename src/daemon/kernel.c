@@ -14,7 +14,6 @@
 #include "daemon/brought.h"
 #include "daemon/carrier.h"
 #include "daemon/daemon.h"
-#include "daemon/addresses.h"
 #include "daemon/guard.h"
 #include "daemon/attachment.h"
 #include "daemon/link_local.h"
@@ -369,28 +368,23 @@ int kernel_open(struct daemon *d)
         return rv;
     }
     check_own_address(d);
-    rv = routes_open(d);
-    rv = rv ? rv : brought_open(d);
+    routes_open(d);
+    attachment_open(d);
+    rv = brought_open(d);
     rv = rv ? rv : link_local_begin(d);
-    rv = rv ? rv : bgp_open(d, kernel_links_changed);
+    rv = rv ? rv : bgp_open(d);
     if (rv) {
         log_write(LOG_FATAL, "what=routes error=\"%s\"", strerror(-rv));
         return rv;
     }
-    rv = attachment_open(d, kernel_links_changed);
-    rv = rv ? rv : guard_open(d);
-    if (rv) {
-        return rv;
-    }
-    rv = adopt_open(d);
+    rv = guard_open(d);
+    rv = rv ? rv : adopt_open(d);
     if (rv) {
         return rv;
     }
     guard_earlier_gone(d);
     rv = announcements_open(d);
-    if (!rv) {
-        rv = foreign_open(d);
-    }
+    rv = rv ? rv : foreign_open(d);
     if (rv) {
         log_write(LOG_FATAL, "what=\"packet sockets\" error=\"%s\"", strerror(-rv));
         return rv;
@@ -452,7 +446,7 @@ void kernel_close(struct daemon *d)
 {
     announce_close(d->announce);
     foreign_close(d);
-    adopt_close(d);
+    adopt_forget(d);
     bgp_close(d);
     worker_stop(d->renewer);
     worker_stop(d->finder);
@@ -465,11 +459,4 @@ void kernel_close(struct daemon *d)
     attachment_close(d);
     services_close(d);
     guard_close(d);
-    if (d->linger_timer.data) {
-        timer_close(&d->linger_timer);
-    }
-    if (d->renew_timer.data) {
-        timer_close(&d->back_timer);
-        timer_close(&d->renew_timer);
-    }
 }

@@ -98,13 +98,3 @@ void keys_drop(struct daemon *d)
     take(d, &keys);
     explicit_bzero(&keys, sizeof keys);
 }
-
-void keys_open(struct daemon *d)
-{
-    d->keys = d->config->keys;
-}
-
-void keys_close(struct daemon *d)
-{
-    explicit_bzero(&d->keys, sizeof d->keys);
-}

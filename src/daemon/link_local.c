@@ -20,7 +20,7 @@ struct link_local
 {
     uv_poll_t poll;
     uv_timer_t timer;
-    int fd, handles;
+    int fd;
     bool listens;
     bool wanted;
     int result, told; /* of link_local_set(); not 0: there may be copies */
@@ -94,29 +94,15 @@ static void on_heard(uv_poll_t *poll, int status, int events)
 
 int link_local_begin(struct daemon *d)
 {
-    struct link_local *link_local = calloc(1, sizeof *link_local);
-    if (!link_local) {
-        return -ENOMEM;
-    }
+    struct link_local *link_local = parts_memory(d, sizeof *link_local);
     link_local->fd = link_local_open();
     if (link_local->fd < 0 || uv_poll_init(&d->loop, &link_local->poll, link_local->fd)) {
-        int rv = link_local->fd < 0 ? link_local->fd : -EIO;
-        free(link_local);
-        return rv;
+        return link_local->fd < 0 ? link_local->fd : -EIO;
     }
-    uv_timer_init(&d->loop, &link_local->timer);
-    link_local->poll.data = link_local->timer.data = d;
+    parts_handle(d, &link_local->poll, d);
+    timer_open(d, &link_local->timer, d);
     d->link_local = link_local;
     return uv_poll_start(&link_local->poll, UV_READABLE, on_heard);
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    struct link_local *link_local = handle->data;
-    if (++link_local->handles == 2) {
-        close(link_local->fd);
-        free(link_local);
-    }
 }
 
 void link_local_end(struct daemon *d, bool leave)
@@ -129,7 +115,5 @@ void link_local_end(struct daemon *d, bool leave)
         (void)!link_local_set(false);
     }
     d->link_local = NULL;
-    link_local->poll.data = link_local->timer.data = link_local;
-    uv_close((uv_handle_t *)&link_local->poll, on_closed);
-    uv_close((uv_handle_t *)&link_local->timer, on_closed);
+    close(link_local->fd);
 }

@@ -228,11 +228,6 @@ static void ask(void *ud)
     (void)!neighbours_ask_again(d->silent, d->n_silent); /* the kernel goes on asking by itself */
 }
 
-static void asked(void *ud)
-{
-    (void)ud;
-}
-
 void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests)
 {
     uint64_t now = daemon_now_ms(), least = SILENT_INTERVALS * (rests ? REST_INTERVALS : 1u) * d->table->timing.interval_ms;
@@ -249,5 +244,5 @@ void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests)
             d->silent[d->n_silent++] = node->at.addr;
         }
     }
-    worker_run(d->finder, ask, asked, d);
+    worker_run(d->finder, ask, NULL, d);
 }

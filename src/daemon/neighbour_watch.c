@@ -257,13 +257,7 @@ enum neighbour_state neighbour_watch_on(const struct neighbour_watch *seen, int 
     return seen->lonely[link] == 0 ? HOST_THERE : alone ? HOST_GONE : HOST_UNKNOWN;
 }
 
-int neighbour_watch_open(struct neighbour_watch **ret)
+struct neighbour_watch *neighbour_watch_open(struct daemon *d)
 {
-    *ret = calloc(1, sizeof **ret);
-    return *ret ? 0 : -ENOMEM;
-}
-
-void neighbour_watch_close(struct neighbour_watch *seen)
-{
-    free(seen);
+    return parts_memory(d, sizeof(struct neighbour_watch));
 }

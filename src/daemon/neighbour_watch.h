@@ -8,8 +8,7 @@
 
 struct neighbour_watch;
 
-NODISCARD int neighbour_watch_open(struct neighbour_watch **ret); /* -ENOMEM */
-void neighbour_watch_close(struct neighbour_watch *seen);
+struct neighbour_watch *neighbour_watch_open(struct daemon *d);
 
 /* Looks again, beside the loop, at most once a second; `silent`, HOST_ASKED of them at most, and where nobody was heard the gateway and neighbours
  * of before, the kernel is made to ask for anew. say(ud, addr) is called from the loop for each of these: something has to be sent to it. */

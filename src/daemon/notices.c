@@ -253,20 +253,15 @@ static void find_program(struct notices *n)
     }
 }
 
-int notices_open(struct daemon *d)
+void notices_open(struct daemon *d)
 {
-    struct notices *n = calloc(1, sizeof *n);
-    if (!n) {
-        return -ENOMEM;
-    }
+    struct notices *n = d->notices = parts_memory(d, sizeof *n);
     n->d = d;
     for (int i = 0; i < RECEIVERS_MAX; i++) {
         n->sending[i].notices = n;
     }
     find_program(n);
-    d->notices = n;
     d->notices_told = (struct api_notices){.ud = n, .state = state};
-    return 0;
 }
 
 /* A message that is under way would hold up the end for seconds, and the next run would come after the lease. Whoever leads then sends it again. */
@@ -276,9 +271,4 @@ void notices_close(struct daemon *d)
         child_abandon(d->notices->sending[i].child);
         d->notices->sending[i].child = NULL;
     }
-}
-
-void notices_free(struct daemon *d)
-{
-    free(d->notices);
 }

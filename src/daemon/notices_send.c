@@ -130,10 +130,6 @@ static void on_ended(void *ud, const struct child_result *result)
     failed(s, receiver, receiver->way == RECEIVER_EXEC || (result->end == CHILD_EXITED && result->code == EXIT_REFUSED), why);
 }
 
-static void on_gone(void *ud)
-{
-}
-
 void notices_reported(struct daemon *d, uint64_t from, const struct control_request *request)
 {
     const char *name = value_get_string(request->args, "name", "");
@@ -191,7 +187,7 @@ static void put_order(const struct sending *s, const struct notice *notice, stru
 
 static int start(struct sending *s, const struct notice *notice, struct buffer *input)
 {
-    static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
+    static const struct child_ops OPS = {.ended = on_ended};
     const struct notices *n = s->notices;
     const struct receiver *receiver = notice->receiver;
     char path[PATH_MAX], words[5][NOTICE_TITLE_SIZE + 32];

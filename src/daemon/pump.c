@@ -9,15 +9,13 @@
 
 #include "base/log.h"
 #include "daemon/backends.h"
-#include "daemon/core_log.h"
 #include "daemon/daemon.h"
 #include "daemon/services.h"
 #include "io/net/requester.h"
 #include "io/process/priority.h"
 #include "wire/command.h"
 
-/* ----------------------------------------------------------------
- * What every part of the daemon can cause: events for the core, and the end of the node. The main file (daemon.c) says who sees to them. */
+static void pump_run(struct daemon *d);
 
 static void put(struct event_queue *queue, const struct event *event)
 {
@@ -34,7 +32,7 @@ static void take_in(struct daemon *d, struct event_queue *queue, const struct ev
     }
     put(queue, event);
     if (!d->pumping) {
-        d->ops->pump(d);
+        pump_run(d);
     }
 }
 
@@ -46,23 +44,6 @@ void daemon_event(struct daemon *d, struct event *event)
 void daemon_result(struct daemon *d, struct event *event)
 {
     take_in(d, &d->urgent, event);
-}
-
-void daemon_stop(struct daemon *d, int status)
-{
-    d->exit_status = status > d->exit_status ? status : d->exit_status;
-    if (!d->stopping) {
-        d->stopping = true;
-        d->ops->stop(d);
-    }
-}
-
-void daemon_fatal(struct daemon *d, const char *what)
-{
-    if (!d->stopping) {
-        log_write(LOG_FATAL, "what=\"%s\"", what);
-    }
-    daemon_stop(d, 1);
 }
 
 /* ----------------------------------------------------------------
@@ -114,8 +95,6 @@ static void raft_ride(struct daemon *d)
         tick(d, at > now ? at : now);
     }
 }
-
-/* ---------------------------------------------------------------- the pump */
 
 /* ---------------------------------------------------------------- actions */
 
@@ -311,7 +290,7 @@ static void step(struct daemon *d, struct event *event)
     }
     core_step(d->core, event, &d->actions);
     if (catches_up) {
-        adopt_taken(d);
+        adopt_forget(d);
     }
     /* the list is walked to its end even when the node stops in the middle: the last heartbeat is in it */
     for (unsigned i = 0; i < d->actions.n;) {
@@ -319,7 +298,7 @@ static void step(struct daemon *d, struct event *event)
     }
 }
 
-void pump_run(struct daemon *d)
+static void pump_run(struct daemon *d)
 {
     struct event event;
     d->pumping = true;
@@ -401,23 +380,14 @@ static void on_turn_end(uv_prepare_t *prepare)
 
 void pump_open(struct daemon *d)
 {
-    uv_timer_init(&d->loop, &d->core_timer);
-    uv_idle_init(&d->loop, &d->core_now);
+    timer_open(d, &d->core_timer, d);
+    timer_open(d, &d->raft_timer, d);
+    idle_open(d, &d->core_now);
     uv_prepare_init(&d->loop, &d->turn_end);
     d->turn_end.data = d;
     uv_prepare_start(&d->turn_end, on_turn_end);
     uv_unref((uv_handle_t *)&d->turn_end);
-    d->core_now.data = d;
-    uv_timer_init(&d->loop, &d->raft_timer);
-    d->core_timer.data = d->raft_timer.data = d;
     d->actions.deadline = UINT64_MAX;
     clock_init(&d->clock);
     arm(d);
-}
-
-void pump_close(struct daemon *d)
-{
-    timer_close(&d->core_timer);
-    uv_close((uv_handle_t *)&d->core_now, NULL);
-    timer_close(&d->raft_timer);
 }

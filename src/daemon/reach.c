@@ -466,49 +466,33 @@ void reach_ride(struct daemon *d)
 
 /* ---------------------------------------------------------------- begin and end */
 
-int reach_open(struct daemon *d)
+void reach_open(struct daemon *d)
 {
-    struct reach_round *round = calloc(1, sizeof *round);
-    if (!round) {
-        return -ENOMEM;
-    }
-    int rv = neighbour_watch_open(&round->seen);
-    if (rv) {
-        free(round);
-        return rv;
-    }
-    rv = echo_open(&round->echo);
+    struct reach_round *round = parts_memory(d, sizeof *round);
+    int rv = echo_open(&round->echo);
     if (rv) {
         log_write(LOG_NETLINK, "what=echo error=\"%s\"", strerror(-rv)); /* the node does without: it asks nobody */
-        neighbour_watch_close(round->seen);
-        free(round);
-        return 0;
+        return;
     }
     round->d = d;
+    round->seen = neighbour_watch_open(d);
     round->secret = daemon_random();
     d->reach = round;
     timer_open(d, &round->timer, round);
     uv_timer_start(&round->timer, on_tick, TICK_MS, TICK_MS);
-    return 0;
 }
 
-static void on_closed(uv_handle_t *handle)
+void reach_close(struct daemon *d)
 {
-    struct reach_round *round = handle->data;
+    struct reach_round *round = d->reach;
+    if (!round) {
+        return;
+    }
     for (int i = 0; i < TCP_PROBES_MAX; i++) {
         if (round->tcp_probes[i].open) {
             tcp_probe_end(round->tcp_probe_fds[i]);
         }
     }
     echo_close(round->echo);
-    neighbour_watch_close(round->seen);
-    free(round);
-}
-
-void reach_close(struct daemon *d)
-{
-    if (d->reach) {
-        uv_close((uv_handle_t *)&d->reach->timer, on_closed);
-        d->reach = NULL;
-    }
+    d->reach = NULL;
 }

@@ -90,32 +90,20 @@ static const struct value *report_of(const void *ud, int node)
     return !gone && r->of[node].id == d->table->nodes[node].id ? r->of[node].args : NULL;
 }
 
-int reports_open(struct daemon *d)
+void reports_open(struct daemon *d)
 {
-    struct reports *r = d->requests->reports = calloc(1, sizeof *r);
-    if (!r) {
-        return -1;
-    }
+    struct reports *r = d->requests->reports = parts_memory(d, sizeof *r);
     r->d = d;
     d->requests->report_of = report_of;
     timer_open(d, &r->timer, r);
     uv_timer_start(&r->timer, on_look, LOOK_MS, LOOK_MS);
-    return 0;
 }
 
-void reports_close(struct requests *requests)
+void reports_close(struct reports *reports)
 {
-    if (requests->reports) {
-        timer_close(&requests->reports->timer);
+    for (int i = 0; i < NODES_MAX; i++) {
+        value_arena_close(&reports->of[i].arena);
+        reports->of[i].args = NULL;
     }
-}
-
-void reports_free(struct requests *requests)
-{
-    struct reports *r = requests ? requests->reports : NULL;
-    for (int i = 0; r && i < NODES_MAX; i++) {
-        value_arena_close(&r->of[i].arena);
-    }
-    free(r ? r->told : NULL);
-    free(r);
+    free(reports->told);
 }

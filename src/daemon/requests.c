@@ -203,7 +203,7 @@ static void sweep(struct daemon *d)
         free(call->bytes);
         free(call);
     }
-    if (r->n < before && !uv_is_active((uv_handle_t *)&r->rest) && !uv_is_closing((uv_handle_t *)&r->rest)) {
+    if (r->n < before && !uv_is_active((uv_handle_t *)&r->rest)) {
         uv_timer_start(&r->rest, on_rest, REST_MS, 0); /* not for each answer: its pages would have to be made anew for the next */
     }
 }
@@ -397,19 +397,13 @@ static void on_request(void *ud, struct control_call *local, const void *bytes, 
 int requests_open(struct daemon *d)
 {
     static const struct control_ops OPS = {.request = on_request};
-    d->requests = calloc(1, sizeof *d->requests);
-    if (!d->requests) {
-        return -ENOMEM;
-    }
-    uv_timer_init(&d->loop, &d->requests->timer);
-    uv_timer_init(&d->loop, &d->requests->rest);
-    uv_idle_init(&d->loop, &d->requests->turn);
-    d->requests->timer.data = d->requests->rest.data = d->requests->turn.data = d;
+    d->requests = parts_memory(d, sizeof *d->requests);
+    timer_open(d, &d->requests->timer, d);
+    timer_open(d, &d->requests->rest, d);
+    idle_open(d, &d->requests->turn);
     d->requests->access.control = access_group(d->config->control_group);
     d->requests->access.admin = access_group(d->config->admin_group);
-    if (reports_open(d)) {
-        return -ENOMEM;
-    }
+    reports_open(d);
     int rv = control_open(&d->control, &d->loop, d->config->control, d->requests->access.control, &OPS, d);
     if (!rv) {
         control_favour(d->control, d->requests->access.admin);
@@ -436,17 +430,8 @@ void requests_close(struct daemon *d)
         call->state = CALL_DONE;
     }
     sweep(d);
-    reports_close(r);
+    reports_close(r->reports);
     aside_abandon(r->answering[0].aside);
     aside_abandon(r->answering[1].aside);
     r->answering[0].aside = r->answering[1].aside = NULL;
-    timer_close(&r->timer);
-    uv_close((uv_handle_t *)&r->rest, NULL);
-    uv_close((uv_handle_t *)&r->turn, NULL);
-}
-
-void requests_free(struct daemon *d)
-{
-    reports_free(d->requests);
-    free(d->requests);
 }

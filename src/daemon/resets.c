@@ -27,8 +27,9 @@ struct resets
     struct worker *worker; /* NULL: they cannot be reset here */
     struct connections_result result;
     char trouble[160];
-    struct asked *waiting, *at_work; /* VIPS_MAX each */
-    struct addr *addrs;
+    struct asked *waiting, *at_work; /* one of the lists each */
+    struct asked lists[2][VIPS_MAX];
+    struct addr addrs[VIPS_MAX];
     uint32_t n_waiting, n_at_work;
     time_ns begun;
     uint64_t count;
@@ -112,27 +113,18 @@ const char *resets_trouble(const struct daemon *d)
     return d->resets && d->resets->trouble[0] ? d->resets->trouble : NULL;
 }
 
-int resets_open(struct daemon *d)
+void resets_open(struct daemon *d)
 {
-    struct resets *r = calloc(1, sizeof *r);
-    if (!r) {
-        return -ENOMEM;
-    }
-    d->resets = r;
+    struct resets *r = d->resets = parts_memory(d, sizeof *r);
     r->d = d;
-    r->waiting = calloc(VIPS_MAX, sizeof *r->waiting);
-    r->at_work = calloc(VIPS_MAX, sizeof *r->at_work);
-    r->addrs = calloc(VIPS_MAX, sizeof *r->addrs);
-    if (!r->waiting || !r->at_work || !r->addrs) {
-        return -ENOMEM;
-    }
+    r->waiting = r->lists[0];
+    r->at_work = r->lists[1];
     int rv = connections_can_reset();
     rv = rv ? rv : worker_start(&r->worker, &d->loop);
     if (rv) {
         snprintf(r->trouble, sizeof r->trouble, "%s",
                  rv == -EOPNOTSUPP ? "this kernel has no CONFIG_INET_DIAG_DESTROY, or could not load the module tcp_diag when vipd started" : strerror(-rv));
     }
-    return 0;
 }
 
 void resets_close(struct daemon *d)
@@ -140,15 +132,5 @@ void resets_close(struct daemon *d)
     if (d->resets) {
         worker_stop(d->resets->worker);
         d->resets->worker = NULL;
-    }
-}
-
-void resets_free(struct daemon *d)
-{
-    if (d->resets) {
-        free(d->resets->waiting);
-        free(d->resets->at_work);
-        free(d->resets->addrs);
-        free(d->resets);
     }
 }

@@ -129,10 +129,9 @@ void routes_links_changed(struct daemon *d, const struct link *links, int n)
 
 /* ---------------------------------------------------------------- begin and end */
 
-int routes_open(struct daemon *d)
+void routes_open(struct daemon *d)
 {
-    d->routes = calloc(1, sizeof *d->routes);
-    return d->routes ? 0 : -ENOMEM;
+    d->routes = parts_memory(d, sizeof *d->routes);
 }
 
 void routes_close(struct daemon *d)
@@ -142,6 +141,5 @@ void routes_close(struct daemon *d)
             (void)pass_over(d, d->routes->passed_over[i], false);
         }
     }
-    free(d->routes);
     d->routes = NULL;
 }

@@ -5,7 +5,7 @@
 
 #include "daemon/daemon.h"
 
-NODISCARD int routes_open(struct daemon *d);
+void routes_open(struct daemon *d);
 void routes_close(struct daemon *d);
 
 /* Subnets that interfaces have lost since the last report, with VIPs in them, stay in `links` for a while: in how many ms to look again, or 0. */

@@ -493,35 +493,21 @@ void services_poll(struct daemon *d)
     }
 }
 
-int services_open(struct daemon *d)
+void services_open(struct daemon *d)
 {
-    d->services = calloc(1, sizeof *d->services);
-    if (!d->services) {
-        return -ENOMEM;
-    }
+    d->services = parts_memory(d, sizeof *d->services);
     timer_open(d, &d->services->timer, d);
     timer_open(d, &d->services->news_timer, d);
     uint64_t before = 0;
     if (d->fence && store_get_u64(d->store, REMEMBERED, &before) == 0 && before) {
         start(d);
     }
-    return 0;
 }
 
 void services_close(struct daemon *d)
 {
     if (d->services) {
         stop(d, d->services->balance && !d->left_behind);
-        timer_close(&d->services->timer);
-        timer_close(&d->services->news_timer);
-    }
-}
-
-void services_free(struct daemon *d)
-{
-    if (d->services) {
-        free(d->services->counts);
-        free(d->services);
     }
 }
 

@@ -9,10 +9,8 @@
 /* Before privileges are given up: whose tables of flows this run goes on with. */
 void services_inherit(void);
 
-/* -ENOMEM */
-NODISCARD int services_open(struct daemon *d);
+void services_open(struct daemon *d);
 void services_close(struct daemon *d); /* before the fence goes */
-void services_free(struct daemon *d);
 
 /* The table is known: they are there before this node holds anything. */
 void services_caught_up(struct daemon *d);

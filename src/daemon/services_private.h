@@ -73,7 +73,7 @@ struct services
     char adopted[192];      /* what failed; "": nothing */
 
     struct worker *counter; /* reads the flow table beside the loop */
-    struct balance_count *counts;
+    struct balance_count counts[SERVICES_MAX * BACKENDS_MAX];
     size_t n_counts, n_flows;
     struct balance_silent silent;
     struct balance_stats stats;

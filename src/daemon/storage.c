@@ -46,11 +46,6 @@ int storage_open(struct daemon *d, const struct consensus_state **ret, char erro
     return 0;
 }
 
-void storage_write(struct daemon *d, struct consensus_job *job)
-{
-    store_thread_write(d->writer, job);
-}
-
 void storage_look(struct daemon *d)
 {
     store_thread_look(d->writer, core_has_quorum(d->core, daemon_now()), &d->disk);

@@ -28,7 +28,7 @@ static void dead_udp_ports_of_a_host_stay_down(void **state)
     d->table = calloc(1, sizeof *d->table);
     assert_non_null(d->table);
     assert_int_equal(uv_loop_init(&d->loop), 0);
-    assert_int_equal(backends_open(d), 0);
+    backends_open(d);
     d->backends->end = PORTS_N;
     for (int i = 0; i < PORTS_N; i++) {
         d->table->services[i] = (struct service){.name = "udp", .protocol = SERVICE_UDP, .check = {.kind = SERVICE_CHECK_PORT, .fall = 3, .rise = 2}};
@@ -55,9 +55,10 @@ static void dead_udp_ports_of_a_host_stay_down(void **state)
         assert_int_equal(watched[i].damping.verdict, DAMPING_PASSES);
         d->backends->services[i].n = 0;
     }
+    parts_close(d);
     backends_close(d);
     run_loop_out(&d->loop);
-    backends_free(d);
+    parts_free(d);
     free(d->table);
     free(d);
 }

@@ -84,6 +84,7 @@ static void end(struct daemon *d)
     assert_int_equal(uv_run(&d->loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&d->loop), 0);
     uv_sem_destroy(&lock);
+    parts_free(d);
 }
 
 /* As with a new lease of DHCP, on a busy host. */

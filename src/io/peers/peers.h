@@ -51,6 +51,7 @@ struct peers_config
 #define PEERS_QUEUE_SLACK ((size_t)17 << 20)
 
 /* Called from the loop only, or from peers_unset() (disconnected). Each may call any function below. */
+/* Who admits nobody needs none of the first three. */
 struct peers_ops
 {
     /* The connection may be used. The hello (valid during the call, and from peers_info()) is of this run of the peer;

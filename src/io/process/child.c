@@ -35,7 +35,7 @@ static void forget_one(struct child *child)
     if (--child->open > 0) {
         return;
     }
-    if (!child->abandoned) {
+    if (!child->abandoned && child->ops.gone) {
         child->ops.gone(child->ud);
     }
     free(child);

@@ -38,7 +38,7 @@ struct child_ops
     /* Once, when it has ended, or is given up. Then its output is no longer read. */
     void (*ended)(void *ud, const struct child_result *result);
     /* Once, later than ended(): the process is gone and the child's memory is freed. A process that cannot even be killed
-     * (it waits for a dead disk) keeps this from coming. */
+     * (it waits for a dead disk) keeps this from coming. May be NULL. */
     void (*gone)(void *ud);
 };
 

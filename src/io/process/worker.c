@@ -41,7 +41,9 @@ static void when_woken(struct wake *back)
 
     worker->busy = false;
     uv_unref((uv_handle_t *)&back->poll);
-    worker->done(worker->ud);
+    if (worker->done) {
+        worker->done(worker->ud);
+    }
 }
 
 static void forget(uv_handle_t *handle)

@@ -23,7 +23,7 @@ void worker_stop(struct worker *worker);
 /* Whether done() of the last job has been called, or is being. */
 bool worker_is_free(const struct worker *worker);
 
-/* work() in the thread, then done() in the loop. Only when it is free. */
+/* work() in the thread, then done(), which may be NULL, in the loop. Only when it is free. */
 void worker_run(struct worker *worker, void (*work)(void *ud), void (*done)(void *ud), void *ud);
 
 /* Waits up to `ms` for the job under way, -1: however long it takes. Whether it is over: then done() has been called. */
