@@ -95,27 +95,28 @@ void api_choose_owners(const struct api_call *call, struct command *command)
 {
     struct table *after = &call->scratch->sandbox;
     struct plan_input input = api_plan_now(call->view);
+    struct move *moves = call->scratch->moves;
+    uint32_t n_vips = command->vip_add.n_vips;
     struct outcome outcome;
 
-    if (call->table->format < 5 || call->table->vips_end > TRIED_VIPS_MAX || command->vip_add.n_vips > ADD_OWNERS_MAX) {
+    if (call->table->format < 5 || call->table->vips_end > TRIED_VIPS_MAX || n_vips > ADD_OWNERS_MAX) {
         return;
     }
     table_copy(after, call->table);
     table_apply(after, after->applied + 1, command, &outcome);
     input.table = after;
     input.patient = true;
-    uint32_t n = outcome.code == OUTCOME_DONE ? plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX) : 0;
-    for (uint32_t i = 0; i < n; i++) {
-        const struct move *move = &call->scratch->moves[i];
+    uint32_t n = outcome.code == OUTCOME_DONE ? plan_moves(&input, &call->scratch->plan, moves, VIPS_MAX) : 0;
+    for (const struct move *move = moves; move < moves + n; move++) {
         uint32_t k = 0;
-        while (k < command->vip_add.n_vips && table_vip_by_addr(after, &command->vip_add.vips[k].address.addr) != move->vip) {
+        while (k < n_vips && table_vip_by_addr(after, &command->vip_add.vips[k].address.addr) != move->vip) {
             k++;
         }
-        if (k == command->vip_add.n_vips) {
+        if (k == n_vips) {
             return;
         }
         command->vip_add.owners[k] = (uint8_t)(move->to + 1);
     }
     command->vip_add.planned = call->table->changed;
-    command->vip_add.n_owners = (uint8_t)command->vip_add.n_vips;
+    command->vip_add.n_owners = (uint8_t)n_vips;
 }
