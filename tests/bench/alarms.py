@@ -134,14 +134,17 @@ def live_through(troubles, minutes, profiles=PROFILES):
                 settle(cluster)
             before = [counted(cluster) for cluster in all_of_them]
             long_s = CONTROL_S if trouble == CONTROL else minutes * 60
-            with trouble_of(trouble, all_of_them):
+            with trouble_of(trouble, all_of_them), stops.watched() as stopped_for:
                 time.sleep(long_s)  # the length of the measurement
             for profile, cluster, first in zip(profiles, all_of_them, before):
                 settle(cluster)
                 now = counted(cluster)
                 more = {kind: n - first.get(kind, 0) for kind, n in now.items()}
                 rows.append({"trouble": trouble, "profile": profile, "minutes": long_s / 60,
-                             "moves": more.get("move", 0), "fences": more.get("fence", 0)})  # fmt: skip
+                             "moves": more.get("move", 0), "fences": more.get("fence", 0),
+                             "machine_stopped_ms": round(stopped_for.longest_ms(), 1)})  # fmt: skip
+                if rows[-1]["moves"] and trouble != CONTROL:
+                    print(f"a needless move: {rows[-1]}\n{stopped_for.text()}\n{cluster.tails()}", flush=True)
     return rows
 
 

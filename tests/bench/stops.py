@@ -1,6 +1,7 @@
 """When the machine itself stood still. A virtual machine cannot tell, and counts that time as work of the program that was stopped."""
 
 import contextlib
+import datetime
 import os
 import subprocess
 
@@ -31,6 +32,12 @@ class Stops:
 
     def longest_ms(self):
         return max((end - begin for stops in self.by_processor for begin, end in stops), default=0.0) * 1000
+
+    def text(self, n=5):
+        """The longest ones, with the time of day as the daemons' logs have it."""
+        each = sorted(((end - begin, begin, cpu) for cpu, stops in enumerate(self.by_processor) for begin, end in stops), reverse=True)
+        return "\n".join(f"{datetime.datetime.fromtimestamp(begin):%T.%f}: processor {cpu} stood still for {took * 1000:.0f} ms"
+                         for took, begin, cpu in each[:n])  # fmt: skip
 
     def within_ms(self, begin, end):
         """For how long a program that ran on one processor from `begin` to `end` can have been stopped."""
