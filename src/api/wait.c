@@ -101,11 +101,11 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
     return true;
 }
 
-/* A change of attributes or a document may ask a VIP to move, which is the leader's next thought. */
-static bool is_thought_over(const struct api_view *view, const char *until, int slot, char why[WHY_SIZE])
+/* A change of attributes or a document may ask a VIP to move, or change what its owner's kernel has of it. */
+static bool is_carried_out(const struct api_view *view, const char *until, uint64_t index, int slot, char why[WHY_SIZE])
 {
-    snprintf(why, WHY_SIZE, "%.63s may be about to move", view->table->vips[slot].name);
-    return (strcmp(until, "vip.set") != 0 && strcmp(until, "apply") != 0) || !core_may_move(view->core, slot);
+    snprintf(why, WHY_SIZE, "%.63s may be about to move, or its node does not have the change yet", view->table->vips[slot].name);
+    return (strcmp(until, "vip.set") != 0 && strcmp(until, "apply") != 0) || !core_change_pending(view->core, slot, index);
 }
 
 static bool vips_settled(const struct api_view *view, const struct value *args, const struct value *vips,
@@ -123,7 +123,7 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
             if (!deleted_settled(view, name, why)) {
                 return false;
             }
-        } else if (!gone && (!vip_settled(view, slot, to, why) || !is_thought_over(view, until, slot, why))) {
+        } else if (!gone && (!vip_settled(view, slot, to, why) || !is_carried_out(view, until, value_get_uint(args, "index", 0), slot, why))) {
             return false;
         }
     }
@@ -190,7 +190,7 @@ static bool any_moves(const struct api_view *view)
 static bool settled(const struct api_view *view, const struct control_request *request, char why[WHY_SIZE])
 {
     const struct value *vips = value_get(request->args, "vips");
-    const char *node = value_get_string(request->args, "node", NULL);
+    const char *node = value_get_string(request->args, "node", NULL), *until = value_get_string(request->args, "until", "");
 
     if (view->local) {
         return not_yet("no quorum: there is no leader to ask");
@@ -207,17 +207,14 @@ static bool settled(const struct api_view *view, const struct control_request *r
     if (value_get(request->args, "service") != NULL) {
         return api_service_settled(view, request->args, why, WHY_SIZE);
     }
-    if (strncmp(value_get_string(request->args, "until", ""), "maintenance.", 12) == 0) {
+    if (strncmp(until, "maintenance.", 12) == 0) {
         return api_maintenance_settled(view, why, WHY_SIZE);
     }
-    if (strcmp(value_get_string(request->args, "until", ""), "rebalance") == 0) {
+    if (strcmp(until, "rebalance") == 0) {
         snprintf(why, WHY_SIZE, "the loads are being evened out");
         return view->table->rebalance == 0 && !any_moves(view);
     }
-    if (value_get(request->args, "until") != NULL) {
-        return true; /* settings: they are real once applied */
-    }
-    return all_settled(view, why);
+    return until[0] != '\0' || all_settled(view, why); /* settings are real once applied */
 }
 
 bool api_awaits_removal(const struct table *table, const struct control_request *request, uint64_t id)

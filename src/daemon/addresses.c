@@ -52,12 +52,12 @@ static void note_lifetime(struct daemon *d)
     }
 }
 
-/* Collects up to a batch of held addresses from `*slot` on. */
-static int collect(struct daemon *d, uint32_t *slot)
+/* Collects up to a batch of held addresses from `*slot` on, below `end`. */
+static int collect(struct daemon *d, uint32_t *slot, uint32_t end)
 {
     time_ns now = daemon_now();
     int n = 0;
-    for (; *slot < (uint32_t)d->table->vips_end && n < BATCH_MAX; ++*slot) {
+    for (; *slot < end && n < BATCH_MAX; ++*slot) {
         const struct vip *vip = &d->table->vips[*slot];
         const struct link *link = core_link_for(d->core, (int)*slot);
         if (!vip->used || !link || !core_may_hold(d->core, (int)*slot, now) ||
@@ -104,6 +104,16 @@ static void announce_moved(struct daemon *d, int n)
     }
 }
 
+/* Gives a batch of held VIPs the interface, routes and rules that the table says; how many are in `items` then. */
+static int correct(struct daemon *d, uint32_t *slot, uint32_t end)
+{
+    int n = collect(d, slot, end);
+    take_over(d, n);
+    announce_moved(d, n);
+    note_lifetime(d);
+    return n;
+}
+
 static void on_renew(uv_timer_t *timer);
 
 static void on_renewed(void *ud)
@@ -117,13 +127,10 @@ static void on_renew(uv_timer_t *timer)
 {
     struct daemon *d = timer->data;
     d->renew_again = d->renew_again && d->renew_at != 0;
-    int n = collect(d, &d->renew_at);
+    int n = correct(d, &d->renew_at, (uint32_t)d->table->vips_end);
     if (d->renew_at >= (uint32_t)d->table->vips_end) {
         d->renew_at = 0;
     }
-    take_over(d, n);
-    announce_moved(d, n);
-    note_lifetime(d);
     if (n == 0 || !netlink_renew(d->netlink, items, n, valid_s(d), on_renewed, d)) {
         on_renewed(d);
     }
@@ -141,6 +148,15 @@ void kernel_interfaces_changed(struct daemon *d)
 {
     brought_tidy(d, NULL, 0);
     renewal_soon(d);
+}
+
+void kernel_vips_changed(struct daemon *d, uint32_t first, uint32_t end)
+{
+    kernel_interfaces_changed(d);
+    if (d->replica.caught_up && !d->stopping) {
+        kernel_table_changed(d); /* the fence first */
+        (void)correct(d, &first, end);
+    }
 }
 
 void addresses_open(struct daemon *d)

@@ -415,6 +415,8 @@ void addresses_renew_in_time(struct daemon *d);
 /* What VIPs need from the host has changed: a round begins at once, or follows the one that is under way. It gives each the routes and rules that it lacks. */
 void renewal_soon(struct daemon *d);
 void kernel_interfaces_changed(struct daemon *d); /* VIPs may belong on other interfaces now: moves them with a round of renewals */
+/* The same after an entry that changed VIPs of these slots: the first batch at once, before a heartbeat says that the entry is applied. */
+void kernel_vips_changed(struct daemon *d, uint32_t first, uint32_t end);
 /* ACT_ADDR_ADD and ACT_ADDR_DEL: carries out the first ones of the list together; returns how many. */
 unsigned kernel_addresses(struct daemon *d, const struct action *list, unsigned n);
 int announcements_open(struct daemon *d);

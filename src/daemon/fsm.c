@@ -153,19 +153,23 @@ static void table_moved(struct daemon *d)
 
 #define IN_KERNEL (VIP_SET_DEV | VIP_SET_ROUTE | VIP_SET_RULE | VIP_SET_SOURCE | VIP_SET_VMAC | VIP_SET_BGP)
 
-/* Whether the command gives a VIP that is there already another interface, other routes or rules. */
-static bool changes_dev(const struct command *command)
+/* VIPs that are there already get another interface, other routes or rules. */
+static void follow_settings(struct daemon *d, const struct command *command)
 {
-    if (command->type == COMMAND_VIP_SET) {
-        return (command->vip_set.set & IN_KERNEL) != 0;
+    uint32_t first = VIPS_MAX, last = 0;
+    if (command->type == COMMAND_VIP_SET && (command->vip_set.set & IN_KERNEL) != 0) {
+        first = last = command->vip_set.vip;
     }
     for (uint32_t i = 0; command->type == COMMAND_APPLY && i < command->apply.n_vips; i++) {
-        uint32_t set = command->apply.vips[i].set;
-        if ((set & VIP_SET_ALL) != VIP_SET_ALL && (set & IN_KERNEL) != 0) {
-            return true;
+        const struct vip_item *item = &command->apply.vips[i];
+        if ((item->set & VIP_SET_ALL) != VIP_SET_ALL && (item->set & IN_KERNEL) != 0) {
+            first = item->slot < first ? item->slot : first;
+            last = item->slot > last ? item->slot : last;
         }
     }
-    return false;
+    if (first <= last && last < VIPS_MAX) {
+        kernel_vips_changed(d, first, last + 1);
+    }
 }
 
 /* Whether the command changes nothing that the kernel has of VIPs: only how it is decided where they are. */
@@ -232,9 +236,7 @@ static void apply_command(struct daemon *d, uint64_t index, const struct command
 /* What a command that was done means for this node besides that. */
 static void follow_command(struct daemon *d, const struct command *command)
 {
-    if (changes_dev(command)) {
-        kernel_interfaces_changed(d);
-    }
+    follow_settings(d, command);
     if (tracked_differ(d, command)) {
         kernel_links_changed(d);
     }

@@ -216,8 +216,9 @@ uint32_t core_probe_ms(const struct timing *timing, const struct vip *vip);
 /* Whether a client's `--wait` for entry `index` is over: every VIP moved at or after... up to now is held, or cannot be.
  * vip SLOT_NONE: all VIPs; node >= 0: that the node holds nothing (drain). */
 bool core_settled(const struct core *core, int vip, int node, time_ns now);
-/* On the leader: whether it may be about to move the VIP. What has changed is not planned yet, or what it planned not applied. */
-bool core_may_move(const struct core *core, int vip);
+/* On the leader: whether the change at `index` may yet have an effect on the VIP. It is not planned yet, what was planned is not applied, or the
+ * VIP's owner has not applied it. */
+bool core_change_pending(const struct core *core, int vip, uint64_t index);
 
 struct plan_scratch;
 /* Whether a maintenance of the node would be unsafe now: it is not up, no majority of the voters or no node for a VIP would be

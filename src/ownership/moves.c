@@ -161,11 +161,12 @@ bool moves_purge(struct core *core, struct actions *actions)
     return true;
 }
 
-bool core_may_move(const struct core *core, int vip)
+bool core_change_pending(const struct core *core, int vip, uint64_t index)
 {
+    int owner = core->table->vips[vip].owner;
     bool planned = false;
     for (uint32_t i = 0; i < core->lead.n_planned && !planned; i++) {
         planned = core->lead.planned[i].vip == vip;
     }
-    return planned || core->lead.plan_dirty || !leader_ready(core);
+    return planned || core->lead.plan_dirty || !leader_ready(core) || (owner != SLOT_NONE && core->hearing[owner].applied < index);
 }

@@ -109,9 +109,9 @@ def test_routes_come_and_go_with_it(cluster):
         return node.exec("ip", "route", "get", "198.51.100.1").stdout
 
     assert a.vipctl_raw("vip", "set", "v3", "--route", "default via 2001:db8::1").returncode == 2
-    a.vipctl("vip", "set", "v3", "--route", "default via 10.77.0.251", "--source", "yes")
+    a.vipctl("vip", "set", "v3", "--route", "default via 10.77.0.251", "--source", "yes", "--wait")
     owner = cluster[owners(cluster)["v3"]]
-    wait_until(lambda: "via 10.77.0.251" in way(owner) and f"src {address} " in way(owner), SOON, "the route is set")
+    assert "via 10.77.0.251" in way(owner) and f"src {address} " in way(owner)
     owner.exec("ip", "route", "del", "default", "via", "10.77.0.251")
     wait_until(lambda: "via 10.77.0.251" in way(owner), SOON, "it is put back")
     a.vipctl("vip", "move", "v3", "--wait")

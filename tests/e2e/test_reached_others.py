@@ -80,6 +80,7 @@ def test_an_interface_that_is_down(cluster):
         return "Unicast reply" in run(*asked, check=False).stdout
 
     cluster.any().vipctl("vip", "set", "two", "--dev", "lan1", "--wait")
+    assert "10.77.1.2" in node.addresses("lan1")
     wait_until(answers, SOON, "it answers")
     ip("-n", node.netns, "link", "set", "lan1", "down")
     wait_until(lambda: cluster.vip("two")["state"] == "unheld", SOON, "nobody holds it")

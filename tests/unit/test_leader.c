@@ -448,16 +448,17 @@ static void test_what_may_move(void **state)
     bed_move(bed, vip, 2);
     bed_applied(bed);
     bed_heard(bed, 1);
+    assert_true(core_change_pending(bed->core, vip, bed->table->applied));
     bed_heard(bed, 2);
-    assert_false(core_may_move(bed->core, vip));
+    assert_false(core_change_pending(bed->core, vip, bed->table->applied));
     bed_drain(bed, 2, true);
     bed_applied(bed);
     assert_true(proposes(bed, COMMAND_MOVE));
-    assert_true(core_may_move(bed->core, vip));
+    assert_true(core_change_pending(bed->core, vip, 0));
     commit(bed);
     assert_int_not_equal(bed->table->vips[vip].owner, 2);
     bed_applied(bed);
-    assert_false(core_may_move(bed->core, vip));
+    assert_false(core_change_pending(bed->core, vip, 0));
 }
 
 static void test_a_deleted_vip_is_purged_when_it_is_settled(void **state)
