@@ -21,8 +21,8 @@
 
 #include "base/log.h"
 #include "io/bgp/bird.h"
-#include "io/net/gateway.h"
 #include "io/net/requester.h"
+#include "io/net/route.h"
 #include "table/bgp.h"
 #include "table/lookup.h"
 
@@ -116,18 +116,6 @@ static void configure(struct daemon *d)
 
 /* ---------------------------------------------------------------- its neighbors */
 
-struct way
-{
-    uint8_t family;
-    struct next_hop hop;
-};
-
-static int ask_way(void *arg)
-{
-    struct way *way = arg;
-    return gateway_first(way->family, &way->hop);
-}
-
 /* Those that the node's file names, each by the interface in whose subnet it is. */
 static unsigned named(const struct daemon *d, struct neighbor ret[NEIGHBORS_MAX])
 {
@@ -145,7 +133,7 @@ static unsigned named(const struct daemon *d, struct neighbor ret[NEIGHBORS_MAX]
     return config->n;
 }
 
-/* By default the host's default gateways, of IPv4 and IPv6. */
+/* By default the host's default gateways, of IPv4 and IPv6: half of the places are for each. */
 static void look(struct daemon *d)
 {
     struct bgp *bgp = d->bgp;
@@ -153,16 +141,14 @@ static void look(struct daemon *d)
     unsigned n = named(d, found);
 
     for (uint8_t family = 4; family <= 6 && d->config->bgp.n == 0; family += 2) {
-        struct way way = {.family = family};
-        int err = requester_ask(d->requester, ask_way, &way, sizeof way);
+        struct gateways gateways = {.family = family};
+        int err = requester_ask(d->requester, route_gateways, &gateways, sizeof gateways);
         if (err == REQUESTER_BUSY || err == REQUESTER_LATE) {
             return; /* not known: as before */
         }
-        if (err == 0) {
-            found[n].at = (struct endpoint){.addr = way.hop.via, .port = BGP_PORT};
-            found[n].dev[0] = '\0';
-            (void)if_indextoname((unsigned)way.hop.ifindex, found[n].dev);
-            n++;
+        for (int i = 0; err == 0 && i < gateways.n && i < NEIGHBORS_MAX / 2; i++) {
+            found[n].at = (struct endpoint){.addr = gateways.hops[i].via, .port = BGP_PORT};
+            (void)if_indextoname((unsigned)gateways.hops[i].ifindex, found[n++].dev);
         }
     }
     for (unsigned i = 0; i < n; i++) { /* what is known of a session stays so */

@@ -66,7 +66,6 @@ static void backoff_note(struct backoff *backoff, const char *what)
 /* ---------------------------------------------------------------- the list */
 
 #define PATHS_MAX 768 /* routes and rules of VIPs on one node */
-#define TABLE_MAIN 254
 #define LET_GO (2000 * MS)
 
 struct path /* compared as bytes */
@@ -157,20 +156,9 @@ static void resolve(const struct daemon *d, const char *dev, struct gateway *gat
     }
 }
 
-struct default_route
-{
-    int32_t ifindex;
-    uint8_t family;
-    struct addr via;
-};
+_Static_assert(GATEWAYS_MAX <= VIP_HOPS_MAX, "a route has room for them");
 
-static int ask_default(void *arg)
-{
-    struct default_route *route = arg;
-    return gateway_default(route->ifindex, route->family, &route->via);
-}
-
-/* The route that `source` alone stands for; the host's gateway is looked for once. */
+/* The route that `source` alone stands for; the host's gateways are looked for once. */
 static bool find_default(const struct daemon *d, struct path *path)
 {
     const struct brought *brought = d->brought;
@@ -185,12 +173,14 @@ static bool find_default(const struct daemon *d, struct path *path)
     path->found = 1;
     route->scope = VIP_SCOPE_UNSAID;
     route->source = path->vip;
-    route->n_hops = 1;
-    route->hops[0].weight = 1;
-    struct default_route asked = {.ifindex = path->gateway.ifindex[0], .family = path->vip.family};
-    int err = requester_ask(d->requester, ask_default, &asked, sizeof asked);
-    route->hops[0].via = asked.via;
-    return err == 0;
+    struct gateways asked = {.family = path->vip.family, .ifindex = path->gateway.ifindex[0]};
+    int n = requester_ask(d->requester, route_gateways, &asked, sizeof asked) == 0 ? asked.n : 0;
+    for (int i = 0; i < n; i++) {
+        route->hops[i].via = asked.hops[i].via;
+        route->hops[i].weight = 1;
+        path->gateway.ifindex[route->n_hops++] = asked.ifindex;
+    }
+    return n > 0;
 }
 
 /* The subnet of the VIP and of that own address of the interface; NULL: they are in none together. */
@@ -232,7 +222,7 @@ static void each_of_host(struct daemon *d, const struct vip *vip, const struct l
         path.rule.from.addr = path.vip;
         cb(d, vip, &path, ud);
         path.rule.to = *subnet;
-        path.rule.table = TABLE_MAIN;
+        path.rule.table = ROUTE_TABLE_MAIN;
         path.rule.priority--;
         cb(d, vip, &path, ud);
     }
@@ -584,12 +574,13 @@ const char *brought_lack(const struct daemon *d, char ret[BROUGHT_TEXT_SIZE])
     return NULL;
 }
 
-static void remember(void *ud, const struct route *route)
+static bool remember(void *ud, const struct route *route)
 {
     struct brought *brought = ud;
     if (brought->n < PATHS_MAX) {
         make_subnet(route->ifindex, &route->subnet, &brought->of[brought->n++].path);
     }
+    return true;
 }
 
 int brought_open(struct daemon *d)
@@ -599,7 +590,8 @@ int brought_open(struct daemon *d)
     if (err) {
         log_write(LOG_NETLINK, "what=routes error=\"%s\"", strerror(-err));
     }
-    return route_each(true, remember, d->brought);
+    err = route_each(4, ROUTE_TABLE_MAIN, ROUTE_MARK, remember, d->brought);
+    return err ? err : route_each(6, ROUTE_TABLE_MAIN, ROUTE_MARK, remember, d->brought);
 }
 
 void brought_close(struct daemon *d, bool leave)

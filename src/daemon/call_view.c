@@ -33,30 +33,14 @@ static uint64_t heard(const struct daemon *d)
     return nodes;
 }
 
-struct own_link
-{
-    const struct addr *own;
-    char dev[DEV_SIZE];
-};
-
-static void look_for_link(void *ud, const struct addr *addr, const char *dev, bool marked)
-{
-    struct own_link *link = ud;
-    if (!marked && addr_equal(addr, link->own)) {
-        snprintf(link->dev, sizeof link->dev, "%s", dev);
-    }
-}
-
 /* The interface with the address at which this node listens, if that is down. */
 static const char *dead_link(const struct daemon *d, char ret[DEV_SIZE])
 {
-    struct own_link link = {.own = &d->config->listen.addr};
     if (!d->netlink || core_has_quorum(d->core, daemon_now())) {
         return NULL; /* the others are heard by it */
     }
-    netlink_each(d->netlink, look_for_link, &link);
-    memcpy(ret, link.dev, DEV_SIZE);
-    return link.dev[0] && !netlink_is_up(d->netlink, link.dev) ? ret : NULL;
+    snprintf(ret, DEV_SIZE, "%s", netlink_dev_of(d->netlink, &d->config->listen.addr));
+    return ret[0] && !netlink_is_up(d->netlink, ret) ? ret : NULL;
 }
 
 static void look_at_refusals(const struct daemon *d, const char *ret[NODES_MAX])

@@ -123,28 +123,12 @@ static void write_message(const struct daemon *d, enum log_id id, enum fields fi
     }
 }
 
-struct place
-{
-    const struct addr *of;
-    char *ret;
-};
-
-static void find_place(void *ud, const struct addr *addr, const char *dev, bool marked)
-{
-    const struct place *place = ud;
-    (void)marked;
-    if (addr_equal(addr, place->of)) {
-        snprintf(place->ret, DEV_SIZE, "%s", dev);
-    }
-}
-
 static void note_intruder(struct daemon *d, int slot)
 {
     const struct vip *vip = &d->table->vips[slot];
-    struct place place = {.of = &vip->address.addr, .ret = d->intruder.dev};
     char text[ADDR_TEXT_MAX];
 
-    netlink_each(d->netlink, find_place, &place);
+    snprintf(d->intruder.dev, sizeof d->intruder.dev, "%s", netlink_dev_of(d->netlink, &vip->address.addr));
     d->intruder.family = vip->address.addr.family;
     d->intruder.at_ms = daemon_wall_ms();
     snprintf(d->intruder.what, sizeof d->intruder.what, "%s, the address of VIP %s, on %s", addr_format(&vip->address.addr, text), vip->name, d->intruder.dev);

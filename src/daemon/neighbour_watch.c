@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "io/net/gateway.h"
 #include "io/net/neighbours.h"
+#include "io/net/route.h"
 #include "table/vmac.h"
 
 #define LOOK_MS 800 /* whoever wants it each second gets it */
@@ -73,10 +73,12 @@ static void add(struct neighbour_watch *seen, const struct addr *addr)
 static void add_gateways(struct neighbour_watch *seen)
 {
     for (unsigned i = 0; i < seen->n; i++) {
-        struct addr gateway;
-        if (!hears(&seen->next, seen->ifindex[i], RENEW_MS) && (gateway_default((int)seen->ifindex[i], 4, &gateway) == 0 ||
-                                                              gateway_default((int)seen->ifindex[i], 6, &gateway) == 0)) {
-            add(seen, &gateway);
+        struct gateways found = {.family = 4, .ifindex = (int)seen->ifindex[i]};
+        for (; found.family <= 6 && found.n == 0 && !hears(&seen->next, seen->ifindex[i], RENEW_MS); found.family += 2) {
+            (void)!route_gateways(&found);
+        }
+        if (found.n > 0) {
+            add(seen, &found.hops[0].via);
         }
     }
 }

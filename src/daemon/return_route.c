@@ -1,13 +1,12 @@
 #include "daemon/return_route.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "io/net/device.h"
 #include "io/net/requester.h"
 #include "io/net/sockaddr.h"
-#include "io/net/sysctl.h"
 #include "table/lookup.h"
 
 bool return_route_exists(const struct addr *vip, const struct addr *to)
@@ -72,21 +71,9 @@ bool return_route_strays(const struct daemon *d, const struct node *self, const 
     return leaves_elsewhere(d, self, vip, to) && leaves_elsewhere(d, self, vip, &beside);
 }
 
-/* What counts of a switch of IPv4 that there is for all interfaces and for each. */
-static char greater_of(const char *name, const char *dev)
-{
-    const char *const of[] = {"all", dev};
-    char path[96], greater = '0', value = '0';
-    for (int i = 0; i < 2; i++) {
-        snprintf(path, sizeof path, "/proc/sys/net/ipv4/conf/%s/%s", of[i], name);
-        greater = sysctl_read(path, &value) == 0 && value > greater ? value : greater;
-    }
-    return greater;
-}
-
 bool host_answers_arp(const struct daemon *d, const char *dev, const struct addr *vip, bool is_beside)
 {
-    char ignores = vip->family == 4 ? greater_of("arp_ignore", dev) : '0';
+    int ignores = vip->family == 4 ? device_switch_in_effect(dev, "arp_ignore") : '0';
     return netlink_has_arp(d->netlink, dev) && ignores != '3' && ignores != '8' && (ignores != '2' || is_beside);
 }
 
@@ -105,7 +92,7 @@ static int ask(void *arg)
 bool host_accepts_packet(const struct daemon *d, const char *dev, const struct addr *from, const struct addr *vip, bool if_unknown)
 {
     struct passage passage = {.from = *from, .vip = *vip, .ifindex = (int)netlink_index(d->netlink, dev)};
-    if (vip->family != 4 || greater_of("rp_filter", dev) != '1') {
+    if (vip->family != 4 || device_switch_in_effect(dev, "rp_filter") != '1') {
         return true;
     }
     int err = requester_ask(d->requester, ask, &passage, sizeof passage);

@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "daemon/brought.h"
+#include "io/net/device.h"
 #include "io/net/requester.h"
 #include "io/net/route.h"
-#include "io/net/sysctl.h"
 #include "io/process/priority.h"
 #include "table/lookup.h"
 
@@ -27,9 +27,8 @@ struct routes
 
 static void look(void *ud)
 {
-    struct routes *routes = ud;
-    memset(&routes->seen, 0, sizeof routes->seen);
-    routes->read = route_each(false, route_keep, &routes->seen) == 0 && host_rules_read(&routes->rules) == 0;
+    struct routes *routes = ((const struct daemon *)ud)->routes;
+    routes->read = route_read_list(&routes->seen) == 0 && host_rules_read(&routes->rules) == 0;
 }
 
 static void looked(void *ud)
@@ -42,20 +41,16 @@ static void looked(void *ud)
     brought_spare(d); /* a subnet's route may have come by what was known of its interface a moment too long */
 }
 
-static void look_for(void *ud)
-{
-    const struct daemon *d = ud;
-    look(d->routes);
-}
-
 void routes_look(struct daemon *d)
 {
     if (d->routes && !d->stopping && worker_is_free(d->finder)) {
-        worker_run(d->finder, look_for, looked, d);
+        worker_run(d->finder, look, looked, d);
     }
 }
 
 /* ---------------------------------------------------------------- interfaces without a carrier */
+
+#define PASSING "ignore_routes_with_linkdown"
 
 struct passing
 {
@@ -65,13 +60,10 @@ struct passing
 
 static int write_passing(void *arg)
 {
-    static const char *const FAMILIES[] = {"ipv4", "ipv6"};
     const struct passing *passing = arg;
     priority_lower();
-    for (int i = 0; i < 2; i++) {
-        char path[96];
-        snprintf(path, sizeof path, "/proc/sys/net/%s/conf/%s/ignore_routes_with_linkdown", FAMILIES[i], passing->dev);
-        (void)!sysctl_write(path, passing->value); /* gone, or read-only in a container: then as the host has it */
+    for (int family = 4; family <= 6; family += 2) {
+        (void)!device_set_switch(family, passing->dev, PASSING, passing->value); /* gone, or read-only in a container: then as the host has it */
     }
     priority_restore();
     return 0;
@@ -83,13 +75,6 @@ static bool pass_over(struct daemon *d, const char *dev, bool on)
     struct passing passing = {.value = on ? '1' : '0'};
     snprintf(passing.dev, sizeof passing.dev, "%s", dev);
     return requester_ask(d->requester, write_passing, &passing, sizeof passing) != REQUESTER_BUSY;
-}
-
-static bool was_set_by_host(const char *dev)
-{
-    char path[96], value = '0';
-    snprintf(path, sizeof path, "/proc/sys/net/ipv4/conf/%s/ignore_routes_with_linkdown", dev);
-    return sysctl_read(path, &value) < 0 || value != '0';
 }
 
 /* Whether another interface that is up has a subnet of this one, too. */
@@ -119,7 +104,8 @@ void routes_links_changed(struct daemon *d, const struct link *links, int n)
 {
     for (int i = 0; i < n; i++) {
         char *set = find(d->routes, links[i].name), *room = find(d->routes, "");
-        if (!set && room && !links[i].up && has_twin(links, n, i) && !was_set_by_host(links[i].name) && pass_over(d, links[i].name, true)) {
+        if (!set && room && !links[i].up && has_twin(links, n, i) && device_switch(4, links[i].name, PASSING) == '0' &&
+            pass_over(d, links[i].name, true)) {
             snprintf(room, DEV_SIZE, "%s", links[i].name);
         } else if (set && links[i].up && pass_over(d, links[i].name, false)) {
             set[0] = 0;

@@ -326,3 +326,13 @@ def test_no_router_no_vip(fabric):
     assert shown["as"] == AS and {row["state"] for row in shown["rows"]} == {"down"} and all(row["why"] for row in shown["rows"])
     fabric.start_bird(fabric.client, fabric.folder / "router.conf", fabric.folder / "router.ctl")
     wait_until(lambda: fabric.answered(VIP), 60, "the client gets answers")
+
+
+def test_each_gateway_of_the_default_route_is_a_router():
+    with Cluster(1) as alone:
+        node = alone["a"]
+        ip_batch(["route add default nexthop via 10.77.0.250 nexthop via 10.77.0.251"], node.netns)
+        alone.start().wait_formed()
+        node.vipctl("settings", "set", f"bgp.as={AS}")
+        wait_until(lambda: len(node.vipctl("bgp")["rows"]) == 2, 30, "it has two routers")
+        assert all(router in node.vipctl_raw("bgp").stdout for router in ("10.77.0.250", "10.77.0.251"))

@@ -122,6 +122,12 @@ def test_routes_come_and_go_with_it(cluster):
     wait_until(lambda: "via 10.77.0.250" in way(owner) and f"src {address} " in way(owner), SOON, "the host's gateway, from the VIP")
     a.vipctl("vip", "set", "v3", "--source", "no")
     wait_until(lambda: address not in way(owner), SOON, "the host speaks by itself")
+    owner.exec(*"ip route replace default nexthop via 10.77.0.250 dev eth0 nexthop via 10.77.0.252 dev eth0".split())
+    a.vipctl("vip", "set", "v3", "--source", "yes", "--wait")
+    own = owner.exec("ip", "route", "show", "proto", "119").stdout
+    assert f"src {address} " in own and "via 10.77.0.250 " in own and "via 10.77.0.252 " in own
+    a.vipctl("vip", "set", "v3", "--source", "no", "--wait")
+    owner.exec(*"ip route replace default via 10.77.0.250 dev eth0".split())
 
 
 def test_rules_and_tables_come_and_go_with_it(cluster):

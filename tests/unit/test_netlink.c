@@ -768,7 +768,7 @@ static void test_subnets_by_route(void **state)
     struct addr vip = address("10.5.0.50"), vip6 = address("2001:db8:5::50"), routed = address("10.6.0.50");
     sh("ip addr flush dev v0; ip addr add 10.5.0.1/32 dev v0; ip route add 10.5.0.0/24 dev v0; ip route add 10.6.0.0/24 via 10.5.0.2;"
        "ip -6 route add 2001:db8:5::/64 dev v0; ip route add default dev v0");
-    assert_int_equal(route_each(false, route_keep, &routes), 0);
+    assert_int_equal(route_read_list(&routes), 0);
     netlink_take_routes(fx->nl, &routes);
     assert_int_equal(netlink_sync(fx->nl), 0);
     int n = netlink_links(fx->nl, links, LINKS_MAX), i = 0;

@@ -3,45 +3,9 @@
 #include "io/net/announce_private.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/if_ether.h>
 #include <net/if.h>
-#include <net/if_arp.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
-
-static bool forwards_ipv6(const char *dev)
-{
-    char path[96], value = '0';
-    snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/forwarding", dev);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        if (read(fd, &value, 1) != 1) {
-            value = '0';
-        }
-        close(fd);
-    }
-    return value != '0';
-}
-
-static void look_up(const struct announce *an, struct device *device)
-{
-    struct ifreq request = {0};
-    memcpy(request.ifr_name, device->name, DEV_SIZE);
-    if (ioctl(an->fd, SIOCGIFINDEX, &request) < 0) {
-        device->err = -errno;
-        return;
-    }
-    device->ifindex = request.ifr_ifindex;
-    if (ioctl(an->fd, SIOCGIFHWADDR, &request) < 0) {
-        device->err = -errno;
-        return;
-    }
-    device->ethernet = request.ifr_hwaddr.sa_family == ARPHRD_ETHER;
-    memcpy(device->mac, request.ifr_hwaddr.sa_data, ARP_ND_MAC_SIZE);
-}
 
 void announce_forget_devices(struct announce *an)
 {
@@ -61,7 +25,7 @@ static struct device *device_named(struct announce *an, const char *name)
     struct device *device = &an->devices[an->devices_n++];
     *device = (struct device){0};
     memcpy(device->name, name, DEV_SIZE);
-    look_up(an, device);
+    device->err = device_address(an->fd, name, &device->is);
     return device;
 }
 
@@ -70,7 +34,7 @@ static void put(struct batch *batch, const struct device *device, uint8_t family
 {
     int m = batch->messages_n++, item = batch->n - 1;
     batch->to[m] = (struct sockaddr_ll){.sll_family = AF_PACKET,
-                                        .sll_ifindex = device->ifindex,
+                                        .sll_ifindex = device->is.ifindex,
                                         .sll_protocol = htons(family == 4 ? ETH_P_ARP : ETH_P_IPV6),
                                         .sll_halen = ARP_ND_MAC_SIZE};
     memcpy(batch->to[m].sll_addr, batch->frames[m], ARP_ND_MAC_SIZE);
@@ -83,13 +47,13 @@ static void gather_announcement(const struct announce *an, const struct vip_entr
 {
     struct batch *batch = an->batch;
     if (vip->addr.family == 6) {
-        put(batch, device, 6, arp_nd_build_na(batch->frames[batch->messages_n], device->mac, &vip->addr, device->router));
+        put(batch, device, 6, arp_nd_build_na(batch->frames[batch->messages_n], device->is.mac, &vip->addr, device->router));
         return;
     }
     int turn = vip->left > 0 ? (vip->burst.count - vip->left) % 2 : 0;
     for (int reply = 0; reply < 2; reply++) {
         if (an->per_s == 0 || reply == turn) {
-            put(batch, device, 4, arp_nd_build_arp(batch->frames[batch->messages_n], device->mac, &vip->addr, reply));
+            put(batch, device, 4, arp_nd_build_arp(batch->frames[batch->messages_n], device->is.mac, &vip->addr, reply));
         }
     }
 }
@@ -103,7 +67,7 @@ static void gather_questions(struct announce *an, uint16_t key, const struct dev
     int n = an->ops.users == NULL ? 0 : an->ops.users(an->ud, key, &an->vips[key].users_at, users);
     for (int i = 0; i < n; i++) {
         uint8_t *frame = batch->frames[batch->messages_n];
-        size_t size = arp_nd_build_question(frame, device->mac, vip, &users[i].addr);
+        size_t size = arp_nd_build_question(frame, device->is.mac, vip, &users[i].addr);
         if (memcmp(users[i].mac, UNKNOWN, sizeof(UNKNOWN)) != 0) {
             memcpy(frame, users[i].mac, sizeof(UNKNOWN));
         }
@@ -118,7 +82,7 @@ void announce_gather(struct announce *an, uint16_t key, int parts)
     struct device *device = device_named(an, vip->dev);
     if (vip->addr.family == 6 && !device->router_known) {
         char own[IF_NAMESIZE]; /* it may be named by an alternative one */
-        device->router = if_indextoname((unsigned)device->ifindex, own) != NULL && forwards_ipv6(own);
+        device->router = if_indextoname((unsigned)device->is.ifindex, own) != NULL && device_switch(6, own, "forwarding") > '0';
         device->router_known = true;
     }
     int item = batch->n++;
@@ -126,7 +90,7 @@ void announce_gather(struct announce *an, uint16_t key, int parts)
     batch->items[item].parts = parts;
     batch->items[item].err = device->err;
     batch->items[item].frames = 0;
-    if (device->err < 0 || !device->ethernet) {
+    if (device->err < 0 || !device->is.ethernet) {
         return;
     }
     if (parts & ANNOUNCES) {

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "io/net/announce.h"
+#include "io/net/device.h"
 #include "wire/arp_nd.h"
 
 #define BATCH 32 /* VIPs of one system call */
@@ -40,10 +41,8 @@ struct vip_entry
 struct device
 {
     char name[DEV_SIZE];
-    int ifindex;
-    bool ethernet;
+    struct device_address is;
     bool router, router_known; /* read for IPv6 alone */
-    uint8_t mac[ARP_ND_MAC_SIZE];
     int err; /* of the look-up */
 };
 

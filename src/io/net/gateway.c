@@ -8,7 +8,6 @@
 #include "io/net/rtnetlink.h"
 
 #define METRIC_IPV6 1 /* before every route that somebody sets without one, or by DHCP and router advertisements */
-#define READ_MAX 4096 /* routes that are looked at: the default ones come first */
 
 static size_t size_of(uint8_t family)
 {
@@ -217,56 +216,6 @@ int gateway_rule_delete(const struct vip_rule *rule, uint8_t family)
 {
     int err = change_rule(rule, family, RTM_DELRULE, 0);
     return err == -ESRCH || err == -ENODEV || err == -ENOENT ? 0 : err;
-}
-
-/* ------------------------------------------------------------------ reading */
-
-/* A default route that is the host's own and has a gateway by that interface ends it. */
-static bool look_at(void *ud, const struct nlmsghdr *header)
-{
-    const struct rtmsg *message = NLMSG_DATA(header);
-    const struct rtattr *at[RTA_MAX + 1];
-    struct next_hop *wanted = ud, hop = {.ifindex = 0};
-
-    if (header->nlmsg_type != RTM_NEWROUTE || message->rtm_type != RTN_UNICAST || message->rtm_dst_len != 0 ||
-        message->rtm_protocol == GATEWAY_MARK || (message->rtm_flags & RTM_F_CLONED) != 0) {
-        return true;
-    }
-    rtnl_attributes(header, at, RTA_MAX + 1);
-    (void)rtnl_read(at[RTA_OIF], &hop.ifindex, sizeof hop.ifindex);
-    if (rtnl_read_addr(at[RTA_GATEWAY], &hop.via) && (wanted->ifindex == 0 || wanted->ifindex == hop.ifindex)) {
-        *wanted = hop;
-    }
-    return wanted->via.family == 0;
-}
-
-static int find_gateway(uint8_t family, int ifindex, struct next_hop *ret)
-{
-    struct next_hop hop = {.ifindex = ifindex};
-    struct rtnl_message request = rtnl_message(RTM_GETROUTE, 0);
-    uint32_t table = RT_TABLE_MAIN;
-
-    request.route.rtm_family = family == 6 ? AF_INET6 : AF_INET;
-    rtnl_put(&request, RTA_TABLE, &table, sizeof table);
-    int err = rtnl_list(&request, READ_MAX, look_at, &hop);
-    if (err == 0 && hop.via.family == 0) {
-        return -ENOENT;
-    }
-    *ret = err == 0 ? hop : *ret;
-    return err;
-}
-
-int gateway_default(int ifindex, uint8_t family, struct addr *ret)
-{
-    struct next_hop hop = {.via = *ret};
-    int err = find_gateway(family, ifindex, &hop);
-    *ret = hop.via;
-    return err;
-}
-
-int gateway_first(uint8_t family, struct next_hop *ret)
-{
-    return find_gateway(family, 0, ret);
 }
 
 int gateway_flush(uint8_t mark)

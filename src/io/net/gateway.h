@@ -25,11 +25,6 @@ NODISCARD int gateway_delete(const struct gateway *gateway); /* one that has the
 NODISCARD int gateway_rule_add(const struct vip_rule *rule, uint8_t family);
 NODISCARD int gateway_rule_delete(const struct vip_rule *rule, uint8_t family);
 
-/* The gateway of the host's own default route by that interface: 0, -ENOENT, or another -errno. */
-NODISCARD int gateway_default(int ifindex, uint8_t family, struct addr *ret);
-/* Likewise of the first default route, by whatever interface. */
-NODISCARD int gateway_first(uint8_t family, struct next_hop *ret);
-
 /* Removes all that have that mark, from every table: 0, or the first -errno. */
 NODISCARD int gateway_flush(uint8_t mark);
 

@@ -11,39 +11,26 @@
 
 struct search
 {
-    uint32_t table;
     bool only_default;
     int32_t ifindex;
 };
 
-static bool look_at(void *ud, const struct nlmsghdr *header)
+/* Of the main table's default route with several hops nobody knows by which interface an answer leaves. */
+static bool look_at(void *ud, const struct route *route)
 {
     struct search *search = ud;
-    const struct rtmsg *message = NLMSG_DATA(header);
-    const struct rtattr *at[RTA_MAX + 1];
-    uint32_t table = message->rtm_table;
-    int32_t ifindex = 0;
+    bool counts = search->only_default ? route_is_default(route) && route->hop == 0
+                                       : route_is_default(route) || (!route->direct && route->protocol != GATEWAY_MARK);
 
-    if (header->nlmsg_type != RTM_NEWROUTE || message->rtm_type != RTN_UNICAST || message->rtm_protocol == GATEWAY_MARK ||
-        (message->rtm_flags & RTM_F_CLONED) != 0 || (search->only_default && message->rtm_dst_len != 0)) {
-        return true;
-    }
-    rtnl_attributes(header, at, RTA_MAX + 1);
-    (void)rtnl_read(at[RTA_OIF], &ifindex, sizeof ifindex);
-    (void)rtnl_read(at[RTA_TABLE], &table, sizeof table);
-    bool is_found = table == search->table && (at[RTA_GATEWAY] != NULL || at[RTA_VIA] != NULL || message->rtm_dst_len == 0);
-    search->ifindex = is_found ? ifindex : 0;
+    search->ifindex = counts ? route->ifindex : 0;
     return search->ifindex == 0;
 }
 
 static int32_t leads_by(uint32_t table, uint8_t family, bool only_default)
 {
-    struct rtnl_message request = rtnl_message(RTM_GETROUTE, 0);
-    struct search search = {.table = table, .only_default = only_default};
+    struct search search = {.only_default = only_default};
 
-    request.route.rtm_family = family == 6 ? AF_INET6 : AF_INET;
-    rtnl_put(&request, RTA_TABLE, &table, sizeof table);
-    return rtnl_list(&request, HOST_RULES_READ_MAX, look_at, &search) == 0 ? search.ifindex : 0; /* -ENOENT: no such table */
+    return route_each(family, table, 0, look_at, &search) == 0 ? search.ifindex : 0; /* -ENOENT: no such table */
 }
 
 /* ------------------------------------------------------------------ rules */

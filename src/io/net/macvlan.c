@@ -36,7 +36,7 @@ static int create(unsigned parent, const char *name, const uint8_t mac[6])
 }
 
 /* Before it is up: without these it would answer for the host's other addresses, too, and have an IPv6 address of its own. */
-static int configure(unsigned ifindex, uint32_t arp_announce)
+static int configure(unsigned ifindex, uint32_t arp_announce, bool has_ipv6)
 {
     const uint32_t own_addresses = 1, loose = RP_FILTER_LOOSE;
     const uint8_t none = IN6_ADDR_GEN_MODE_NONE;
@@ -50,23 +50,11 @@ static int configure(unsigned ifindex, uint32_t arp_announce)
     rtnl_put(&request, IPV4_DEVCONF_RP_FILTER, &loose, sizeof loose);
     rtnl_end(&request, conf);
     rtnl_end(&request, ipv4);
-    struct rtattr *ipv6 = rtnl_begin(&request, AF_INET6);
-    rtnl_put(&request, IFLA_INET6_ADDR_GEN_MODE, &none, sizeof none);
-    rtnl_end(&request, ipv6);
-    rtnl_end(&request, families);
-    int err = rtnl_send(&request);
-    if (err != -EAFNOSUPPORT && err != -EOPNOTSUPP) {
-        return err;
+    if (has_ipv6) {
+        struct rtattr *ipv6 = rtnl_begin(&request, AF_INET6);
+        rtnl_put(&request, IFLA_INET6_ADDR_GEN_MODE, &none, sizeof none);
+        rtnl_end(&request, ipv6);
     }
-    request = about(RTM_SETLINK, 0, ifindex); /* a host without IPv6 */
-    families = rtnl_begin(&request, IFLA_AF_SPEC);
-    ipv4 = rtnl_begin(&request, AF_INET);
-    conf = rtnl_begin(&request, IFLA_INET_CONF);
-    rtnl_put(&request, IPV4_DEVCONF_ARP_IGNORE, &own_addresses, sizeof own_addresses);
-    rtnl_put(&request, IPV4_DEVCONF_ARP_ANNOUNCE, &arp_announce, sizeof arp_announce);
-    rtnl_put(&request, IPV4_DEVCONF_RP_FILTER, &loose, sizeof loose);
-    rtnl_end(&request, conf);
-    rtnl_end(&request, ipv4);
     rtnl_end(&request, families);
     return rtnl_send(&request);
 }
@@ -87,7 +75,8 @@ int macvlan_add(unsigned parent, const char *name, const uint8_t mac[6], char ar
     if (err != 0 || ifindex == 0) {
         return err != 0 ? err : -ENODEV;
     }
-    err = configure(ifindex, (uint32_t)(arp_announce - '0'));
+    err = configure(ifindex, (uint32_t)(arp_announce - '0'), true);
+    err = err == -EAFNOSUPPORT || err == -EOPNOTSUPP ? configure(ifindex, (uint32_t)(arp_announce - '0'), false) : err;
     err = err != 0 ? err : set_up(ifindex);
     if (err != 0) {
         (void)!macvlan_del(ifindex);

@@ -158,7 +158,7 @@ static void on_timer(uv_timer_t *timer)
         nl->links_dirty = true;
     }
     if (nl->stale && nl->late) {
-        return; /* resume() goes on */
+        return; /* netlink_resume() goes on */
     }
     if (nl->stale && netlink_resync(nl) < 0) {
         netlink_arm(nl);
@@ -196,7 +196,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     deliver(nl);
 }
 
-static void resume(struct netlink *nl)
+void netlink_resume(struct netlink *nl)
 {
     nl->late = false;
     if (nl->handles == 2 && !nl->closing) {
@@ -291,7 +291,6 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
     nl->n_interfaces = config->n;
     nl->worker = config->worker;
     nl->requester = config->requester;
-    nl->resume = resume;
     for (int i = 0; i < config->n; i++) {
         snprintf(nl->interfaces[i], DEV_SIZE, "%s", config->interfaces[i]);
     }
@@ -300,7 +299,7 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
         netlink_free(nl);
         return err;
     }
-    if (route_each(false, route_keep, &nl->on_link) < 0) {
+    if (route_read_list(&nl->on_link) < 0) {
         nl->on_link.n = 0; /* then addresses alone tell of subnets */
     }
     nl->changes_n = 0; /* what is there at the start is no change */

@@ -85,7 +85,7 @@ bool netlink_has_arp(const struct netlink *netlink, const char *name);
 /* Whether netlink_links names it by an alternative name (`ip link property add altname`); those come last. */
 bool netlink_is_altname(const struct netlink *netlink, const char *dev);
 
-/* The host's on-link routes as they are now (route_each): an interface has their subnets, too, where it has no address of them. Read once by
+/* The host's on-link routes as they are now (route_read_list): an interface has their subnets, too, where it has no address of them. Read once by
  * netlink_init(); the kernel is not asked again, for a router may have a million routes. */
 void netlink_take_routes(struct netlink *netlink, const struct route_list *on_link);
 
@@ -135,6 +135,9 @@ NODISCARD int netlink_address_del_some(struct netlink *netlink, struct netlink_i
 /* Whether an interface other than loopback has the address, with or without our mark, or may get it at any moment, by an addition that is
  * late; as of the last netlink_sync, of our own operations, or of the loop. */
 bool netlink_has(const struct netlink *netlink, const struct addr *addr);
+
+/* The name of an interface that has it, until the loop turns; "": none has. */
+const char *netlink_dev_of(const struct netlink *netlink, const struct addr *addr);
 
 /* Whether it is being added, by a request that is late. */
 bool netlink_comes(const struct netlink *netlink, const struct addr *addr);

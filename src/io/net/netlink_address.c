@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "io/net/device.h"
 #include "io/net/netlink_private.h"
-#include "io/net/promote.h"
 #include "io/net/requester.h"
 
 /* ----------------------------------------------------------------
@@ -22,16 +22,22 @@ static void set_results(struct rtsock_request *requests, int n, int result)
     }
 }
 
+#define PROMOTE "promote_secondaries"
+
+/* Removing an IPv4 address that is the primary of its subnet takes the other addresses of that subnet with it, unless the host has PROMOTE set. So it
+ * is set for the moment of such a removal. */
 static void submit(void *job)
 {
     struct submission *submission = job;
-    struct promote promote = {.path = ""};
-    if (submission->dev[0] != '\0' && promote_begin(&promote, submission->dev) < 0) {
+    bool promotes = submission->dev[0] != '\0' && device_switch_in_effect(submission->dev, PROMOTE) <= '0';
+    if (promotes && device_set_switch(4, submission->dev, PROMOTE, '1') < 0) {
         set_results(submission->requests, submission->n, -EBUSY);
         return;
     }
     submission->err = rtsock_submit(submission->sock, submission->requests, submission->n);
-    promote_end(&promote);
+    if (promotes) {
+        (void)!device_set_switch(4, submission->dev, PROMOTE, '0'); /* an interface that went meanwhile needs it no more */
+    }
 }
 
 /* Whether the kernel has the address no more, by what it answered to a deletion. */
@@ -61,7 +67,7 @@ static void submitted_late(void *ud, void *job)
     struct submission *submission = job;
     nl->submission = NULL;
     take_answers(nl, submission);
-    nl->resume(nl);
+    netlink_resume(nl);
     for (int i = 0; i < submission->n; i++) {
         netlink_queue_change(nl, &submission->requests[i].address, false);
     }
@@ -71,7 +77,7 @@ static void submitted_late(void *ud, void *job)
 
 /* rtsock_submit() and rtsock_lookup6() by the requester, and what the kernel answered into the mirror. Besides what those return: REQUESTER_LATE,
  * REQUESTER_BUSY, which are then the result of each request, too. When a late one is over ops.address tells of each of its addresses. dev: the interface
- * whose secondary addresses are to stay (promote.h), or "". */
+ * whose secondary addresses are to stay, or "". */
 static NODISCARD int netlink_submit(struct netlink *nl, struct rtsock_request *requests, int n, const char *dev)
 {
     size_t size = (size_t)n * sizeof(*requests);

@@ -1,11 +1,10 @@
 /* Questions to the mirror, the copy of the kernel's interfaces and addresses. */
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "io/net/device.h"
 #include "io/net/interfaces.h"
 #include "io/net/netlink_private.h"
 
@@ -14,15 +13,8 @@
  * in its files. */
 static bool refuses_ipv6(const struct netlink *nl, const char *dev)
 {
-    char path[96], value = '1';
-    snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/disable_ipv6", dev);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return errno == ENOENT && netlink_now_ms() >= nl->renamed_ms;
-    }
-    bool known = read(fd, &value, 1) == 1;
-    close(fd);
-    return known && value != '0';
+    int value = device_switch(6, dev, "disable_ipv6");
+    return value == -ENOENT ? netlink_now_ms() >= nl->renamed_ms : value > '0';
 }
 
 /* The configured interfaces by the names under which the kernel tells of them: it knows an interface by further ones, too (altname). */
@@ -120,6 +112,13 @@ bool netlink_comes(const struct netlink *nl, const struct addr *addr)
 bool netlink_has(const struct netlink *nl, const struct addr *addr)
 {
     return mirror_find(nl->mirror, addr, 0) != NULL || netlink_comes(nl, addr);
+}
+
+const char *netlink_dev_of(const struct netlink *nl, const struct addr *addr)
+{
+    const struct mirror_address *at = mirror_find(nl->mirror, addr, 0);
+    const struct mirror_link *link = at == NULL ? NULL : mirror_link(nl->mirror, at->ifindex);
+    return link == NULL ? "" : link->name;
 }
 
 bool netlink_expires(const struct netlink *nl, const struct addr *addr)

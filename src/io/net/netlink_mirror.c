@@ -236,7 +236,7 @@ static void taken_late(void *ud, void *job)
 {
     struct netlink *nl = ud;
     (void)take_dump(nl, job); /* a failure is tried again by the timer */
-    nl->resume(nl);
+    netlink_resume(nl);
 }
 
 static void skip(void *ud, const struct rtsock_news *news)

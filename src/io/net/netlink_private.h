@@ -40,7 +40,6 @@ struct netlink
     struct requester *requester;
     bool late; /* a request or dump is under way without the loop: the journal waits, for it is newer than the answer */
     struct submission *submission; /* that request; NULL when it is a dump */
-    void (*resume)(struct netlink *nl); /* it is over, and its answer is in the mirror */
     struct renewal *renewal; /* netlink_renew.c; NULL without a worker */
     struct mirror *mirror;
     struct route_list on_link; /* as netlink_take_routes() was told */
@@ -75,8 +74,9 @@ NODISCARD int netlink_dump(struct netlink *nl);
 /* The same, of which ops.resync tells. */
 NODISCARD int netlink_resync(struct netlink *nl);
 
-/* The journal waits until `resume`. */
+/* The journal waits, until the answer of the late request is in the mirror. */
 void netlink_pause(struct netlink *nl);
+void netlink_resume(struct netlink *nl);
 
 void netlink_queue_change(struct netlink *nl, const struct mirror_address *address, bool deaf);
 

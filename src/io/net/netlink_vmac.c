@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "io/net/device.h"
 #include "io/net/requester.h"
 #include "io/net/macvlan.h"
 #include "io/net/netlink_private.h"
-#include "io/net/sysctl.h"
 
 #define ANNOUNCE_BEST '2'
 #define OWN_ADDRESSES '1' /* arp_ignore, which is set together with arp_announce */
@@ -33,18 +33,14 @@ bool netlink_vmac_is_on(const struct netlink *nl, const char *name, const char *
 
 static char read_setting(const char *dev, const char *setting)
 {
-    char path[96], value = '\0';
+    int value = device_switch(4, dev, setting);
 
-    snprintf(path, sizeof path, "/proc/sys/net/ipv4/conf/%s/%s", dev, setting);
-    return sysctl_read(path, &value) == 0 ? value : '\0';
+    return (char)(value > 0 ? value : 0);
 }
 
 static void write_announce(const char *dev, char value)
 {
-    char path[96];
-
-    snprintf(path, sizeof path, "/proc/sys/net/ipv4/conf/%s/arp_announce", dev);
-    (void)!sysctl_write(path, value);
+    (void)!device_set_switch(4, dev, "arp_announce", value);
 }
 
 /* The next one for a virtual MAC address on the interface, from position *p on; NULL behind the last one. */

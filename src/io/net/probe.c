@@ -10,15 +10,13 @@
 #include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
-#include <net/if.h>
-#include <net/if_arp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "io/net/device.h"
 #include "wire/arp_nd.h"
 
 #define PROBES_PER_TURN 256
@@ -60,24 +58,20 @@ static void append(struct probe *probe, uint16_t key)
 
 static bool send_frame(const struct probe *probe, const struct item *item)
 {
-    struct ifreq request = {0};
+    struct device_address device;
     uint8_t frame[ARP_ND_FRAME_MAX];
-    snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", item->dev);
-    if (ioctl(probe->fd, SIOCGIFHWADDR, &request) < 0) {
+    if (device_address(probe->fd, item->dev, &device) < 0) {
         return false;
     }
-    if (request.ifr_hwaddr.sa_family != ARPHRD_ETHER) {
+    if (!device.ethernet) {
         return true; /* no neighbours to ask */
     }
-    size_t size = arp_nd_build_question(frame, (const uint8_t *)request.ifr_hwaddr.sa_data, &item->from, &item->addr);
+    size_t size = arp_nd_build_question(frame, device.mac, &item->from, &item->addr);
     struct sockaddr_ll to = {.sll_family = AF_PACKET,
                              .sll_protocol = htons(item->addr.family == 4 ? ETH_P_ARP : ETH_P_IPV6),
+                             .sll_ifindex = device.ifindex,
                              .sll_halen = ARP_ND_MAC_SIZE};
     memcpy(to.sll_addr, frame, ARP_ND_MAC_SIZE);
-    if (ioctl(probe->fd, SIOCGIFINDEX, &request) < 0) {
-        return false;
-    }
-    to.sll_ifindex = request.ifr_ifindex;
     return sendto(probe->fd, frame, size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof(to)) >= 0;
 }
 

@@ -7,35 +7,84 @@
 #include "io/net/gateway.h"
 #include "io/net/rtnetlink.h"
 
+/* ------------------------------------------------------------------ a table */
+
+struct reader
+{
+    uint32_t table;
+    route_cb *cb;
+    void *ud;
+};
+
+/* `at`: the attributes of the route, or of one of its several hops. */
+static bool tell_hop(const struct reader *reader, struct route *route, const struct rtattr *at[RTA_MAX + 1])
+{
+    route->via = (struct addr){0};
+    route->direct = !rtnl_read_addr(at[RTA_GATEWAY], &route->via) && at[RTA_VIA] == NULL;
+    return reader->cb(reader->ud, route);
+}
+
+static bool read_route(void *ud, const struct nlmsghdr *header)
+{
+    const struct reader *reader = ud;
+    const struct rtmsg *message = NLMSG_DATA(header);
+    const struct rtattr *at[RTA_MAX + 1];
+    struct route route = {.protocol = message->rtm_protocol, .subnet.len = message->rtm_dst_len};
+    uint32_t table = message->rtm_table;
+
+    rtnl_attributes(header, at, RTA_MAX + 1);
+    (void)rtnl_read(at[RTA_TABLE], &table, sizeof table);
+    if (header->nlmsg_type != RTM_NEWROUTE || message->rtm_type != RTN_UNICAST || (message->rtm_flags & RTM_F_CLONED) != 0 || table != reader->table) {
+        return true;
+    }
+    (void)rtnl_read_addr(at[RTA_DST], &route.subnet.addr);
+    if (at[RTA_MULTIPATH] == NULL) {
+        (void)rtnl_read(at[RTA_OIF], &route.ifindex, sizeof route.ifindex);
+        return tell_hop(reader, &route, at);
+    }
+    const struct rtnexthop *next = RTA_DATA(at[RTA_MULTIPATH]);
+    bool more = true;
+    for (int rest = (int)RTA_PAYLOAD(at[RTA_MULTIPATH]); more && RTNH_OK(next, rest); rest -= RTNH_ALIGN(next->rtnh_len), next = RTNH_NEXT(next)) {
+        rtnl_parse(next + 1, next->rtnh_len - sizeof *next, at, RTA_MAX + 1);
+        route.ifindex = next->rtnh_ifindex;
+        route.hop++;
+        more = tell_hop(reader, &route, at);
+    }
+    return more;
+}
+
+int route_each(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud)
+{
+    struct rtnl_message request = rtnl_message(RTM_GETROUTE, 0);
+    struct reader reader = {.table = table, .cb = cb, .ud = ud};
+
+    request.route.rtm_family = family == 6 ? AF_INET6 : AF_INET;
+    request.route.rtm_protocol = mark;
+    rtnl_put(&request, RTA_TABLE, &table, sizeof table);
+    int err = rtnl_list(&request, mark != 0 ? 0 : ROUTES_READ_MAX, read_route, &reader);
+    return family == 6 && (err == -EAFNOSUPPORT || err == -EOPNOTSUPP) ? 0 : err;
+}
+
+bool route_is_default(const struct route *route)
+{
+    return route->subnet.len == 0 && route->protocol != GATEWAY_MARK;
+}
+
+/* ------------------------------------------------------------------ the host's subnets and next hops */
+
 static void keep_hop(struct route_list *to, const struct route *route)
 {
     for (int i = 0; i < to->n_hops; i++) {
         if (to->hops[i].ifindex == route->ifindex && addr_equal(&to->hops[i].via, &route->via)) {
-            to->hops[i].everywhere |= route->everywhere;
+            to->hops[i].everywhere |= route_is_default(route);
             return;
         }
     }
     if (to->n_hops < ROUTE_HOPS_MAX) {
         struct next_hop *hop = &to->hops[to->n_hops++];
         hop->ifindex = route->ifindex;
-        hop->everywhere = route->everywhere;
-        hop->via.family = route->via.family;
-        memcpy(hop->via.bytes, route->via.bytes, sizeof route->via.bytes);
-    }
-}
-
-void route_keep(void *list, const struct route *route)
-{
-    struct route_list *to = list;
-    if (route->via.family != 0) {
-        keep_hop(to, route);
-    } else if (to->n < ROUTE_LIST_MAX && !route->marked) {
-        memset(&to->routes[to->n], 0, sizeof to->routes[to->n]); /* two lists are compared as bytes */
-        to->routes[to->n].ifindex = route->ifindex;
-        to->routes[to->n].subnet.len = route->subnet.len;
-        to->routes[to->n].subnet.addr.family = route->subnet.addr.family;
-        memcpy(to->routes[to->n].subnet.addr.bytes, route->subnet.addr.bytes, sizeof route->subnet.addr.bytes);
-        to->n++;
+        hop->everywhere = route_is_default(route);
+        hop->via = route->via;
     }
 }
 
@@ -47,98 +96,52 @@ static bool is_ordinary(const struct addr *addr)
     return addr->bytes[0] != 0xff && (addr->bytes[0] != 0xfe || (addr->bytes[1] & 0xc0) != 0x80);
 }
 
-static void tell_hop(int32_t ifindex, const struct rtattr *gateway, bool everywhere, void (*cb)(void *ud, const struct route *route), void *ud)
+static bool keep(void *list, const struct route *route)
 {
-    struct route hop = {.ifindex = ifindex, .everywhere = everywhere};
+    struct route_list *to = list;
+    const struct prefix *subnet = &route->subnet;
+    bool on_link = route->direct && route->hop == 0 && route->ifindex > 0 && subnet->len > 0 && subnet->len < addr_bits(&subnet->addr);
 
-    if (rtnl_read_addr(gateway, &hop.via)) {
-        cb(ud, &hop);
-    }
-}
-
-/* Calls cb for each next hop with a gateway. */
-static void tell_hops(const struct nlmsghdr *header, void (*cb)(void *ud, const struct route *route), void *ud)
-{
-    const struct rtmsg *message = NLMSG_DATA(header);
-    const struct rtattr *at[RTA_MAX + 1], *in[RTA_GATEWAY + 1];
-    int32_t ifindex = 0;
-    bool everywhere = message->rtm_dst_len == 0 && message->rtm_protocol != GATEWAY_MARK; /* what comes and goes with a VIP says nothing of the host */
-
-    if (header->nlmsg_type != RTM_NEWROUTE || message->rtm_type != RTN_UNICAST || (message->rtm_flags & RTM_F_CLONED) != 0) {
-        return;
-    }
-    rtnl_attributes(header, at, RTA_MAX + 1);
-    if (at[RTA_MULTIPATH] == NULL) {
-        (void)rtnl_read(at[RTA_OIF], &ifindex, sizeof ifindex);
-        tell_hop(ifindex, at[RTA_GATEWAY], everywhere, cb, ud);
-        return;
-    }
-    const struct rtnexthop *next = RTA_DATA(at[RTA_MULTIPATH]);
-    for (int rest = (int)RTA_PAYLOAD(at[RTA_MULTIPATH]); RTNH_OK(next, rest); rest -= RTNH_ALIGN(next->rtnh_len), next = RTNH_NEXT(next)) {
-        rtnl_parse(next + 1, next->rtnh_len - sizeof *next, in, RTA_GATEWAY + 1);
-        tell_hop(next->rtnh_ifindex, in[RTA_GATEWAY], everywhere, cb, ud);
-    }
-}
-
-/* Whether it leads to the neighbours of one interface. */
-static bool parse(const struct nlmsghdr *header, struct route *ret)
-{
-    const struct rtmsg *message = NLMSG_DATA(header);
-    const struct rtattr *at[RTA_MAX + 1];
-    struct route route = {.marked = message->rtm_protocol == ROUTE_MARK, .subnet.len = message->rtm_dst_len};
-    uint32_t table = RT_TABLE_MAIN;
-
-    if (header->nlmsg_type != RTM_NEWROUTE || message->rtm_type != RTN_UNICAST || (message->rtm_flags & RTM_F_CLONED) != 0) {
-        return false;
-    }
-    rtnl_attributes(header, at, RTA_MAX + 1);
-    (void)rtnl_read(at[RTA_TABLE], &table, sizeof table);
-    if (at[RTA_GATEWAY] != NULL || at[RTA_VIA] != NULL || at[RTA_MULTIPATH] != NULL || table != RT_TABLE_MAIN ||
-        !rtnl_read(at[RTA_OIF], &route.ifindex, sizeof route.ifindex) || !rtnl_read_addr(at[RTA_DST], &route.subnet.addr)) {
-        return false;
-    }
-    *ret = route;
-    return route.ifindex > 0 && route.subnet.len > 0 && route.subnet.len < addr_bits(&route.subnet.addr) && is_ordinary(&route.subnet.addr);
-}
-
-struct reader
-{
-    bool marked;
-    void (*cb)(void *ud, const struct route *route);
-    void *ud;
-};
-
-static bool read_one(void *ud, const struct nlmsghdr *message)
-{
-    const struct reader *reader = ud;
-    struct route route;
-
-    if (parse(message, &route) && (route.marked || !reader->marked)) {
-        reader->cb(reader->ud, &route);
-    } else if (!reader->marked) {
-        tell_hops(message, reader->cb, reader->ud);
+    if (route->via.family != 0) {
+        keep_hop(to, route);
+    } else if (on_link && is_ordinary(&subnet->addr) && route->protocol != ROUTE_MARK && to->n < ROUTE_LIST_MAX) {
+        to->routes[to->n].ifindex = route->ifindex;
+        to->routes[to->n++].subnet = *subnet;
     }
     return true;
 }
 
-static int each_in(uint8_t family, bool marked, void (*cb)(void *ud, const struct route *route), void *ud)
+int route_read_list(struct route_list *ret)
 {
-    struct rtnl_message request = rtnl_message(RTM_GETROUTE, 0);
-    struct reader reader = {.marked = marked, .cb = cb, .ud = ud};
-    uint32_t table = RT_TABLE_MAIN;
-
-    request.route.rtm_family = family;
-    request.route.rtm_protocol = marked ? ROUTE_MARK : 0;
-    rtnl_put(&request, RTA_TABLE, &table, sizeof table);
-    return rtnl_list(&request, marked ? 0 : ROUTES_READ_MAX, read_one, &reader);
+    memset(ret, 0, sizeof *ret);
+    int err = route_each(4, ROUTE_TABLE_MAIN, 0, keep, ret);
+    return err < 0 ? err : route_each(6, ROUTE_TABLE_MAIN, 0, keep, ret);
 }
 
-int route_each(bool marked, void (*cb)(void *ud, const struct route *route), void *ud)
+/* ------------------------------------------------------------------ its default gateways */
+
+static bool take_gateway(void *ud, const struct route *route)
 {
-    int err = each_in(AF_INET, marked, cb, ud);
-    int err6 = each_in(AF_INET6, marked, cb, ud);
-    return err < 0 ? err : err6 == -EAFNOSUPPORT || err6 == -EOPNOTSUPP ? 0 : err6;
+    struct gateways *found = ud;
+
+    if (found->n == GATEWAYS_MAX || (found->n > 0 && route->hop <= 1)) {
+        return false; /* the next route */
+    }
+    if (route_is_default(route) && route->via.family != 0 && (found->ifindex == 0 || found->ifindex == route->ifindex)) {
+        found->hops[found->n++] = (struct next_hop){.ifindex = route->ifindex, .via = route->via};
+    }
+    return true;
 }
+
+int route_gateways(void *gateways)
+{
+    struct gateways *found = gateways;
+
+    found->n = 0;
+    return route_each(found->family, ROUTE_TABLE_MAIN, 0, take_gateway, found);
+}
+
+/* ------------------------------------------------------------------ one packet's way */
 
 int route_takes(const struct addr *from, const struct addr *to, int ifindex)
 {

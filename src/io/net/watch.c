@@ -22,11 +22,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/log.h"
+#include "io/net/device.h"
 #include "io/process/worker.h"
 #include "wire/arp_nd.h"
 
@@ -339,25 +339,6 @@ static int port_open(struct watch *watch, int slot, const char *name, int ifinde
     return err;
 }
 
-/* For what is asked about interfaces. Not of AF_PACKET: closing one of those waits for all processors, 100 ms and more on busy
- * ones. */
-static int asking_socket(void)
-{
-    return socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-}
-
-/* The index of an interface with an Ethernet address; 0: there is none such. */
-static int ethernet_index(int fd, const char *name)
-{
-    struct ifreq request = {0};
-    snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", name);
-    if (ioctl(fd, SIOCGIFHWADDR, &request) < 0 || request.ifr_hwaddr.sa_family != ARPHRD_ETHER ||
-        ioctl(fd, SIOCGIFINDEX, &request) < 0) {
-        return 0;
-    }
-    return request.ifr_ifindex;
-}
-
 /* ---- what is called from outside ---- */
 
 int watch_init(struct watch **ret, uv_loop_t *loop, const struct watch_ops *ops, void *ud)
@@ -426,7 +407,7 @@ int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n)
         return -EINVAL;
     }
     int indexes[LINKS_MAX] = {0}, first = 0;
-    int fd = asking_socket();
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0); /* closing one of AF_PACKET waits for all processors, 100 ms and more on busy ones */
     if (fd < 0) {
         return -errno;
     }
@@ -436,7 +417,8 @@ int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n)
         }
     }
     for (int i = 0; i < n; i++) {
-        indexes[i] = ethernet_index(fd, names[i]);
+        struct device_address device;
+        indexes[i] = device_address(fd, names[i], &device) == 0 && device.ethernet ? device.ifindex : 0;
         for (int k = 0; k < PROTOCOLS_N; k++) {
             struct port *port = port_of(watch, names[i], indexes[i], PROTOCOLS[k]);
             if (port != NULL) {
