@@ -40,7 +40,8 @@ def measure(rounds):
         for number in range(rounds):
             home = cluster.nodes[number % 3].name
             found["vip move"].append(watched(cluster, [one], "vip", "move", one))
-            vipctl("vip", "set", one, "--unpin", "--prefer", home, "--failback", "auto", "--wait")
+            vipctl("vip", "set", one, "--unpin", "--prefer", home, "--failback", "auto")
+            clusters.wait_until(lambda home=home: cluster.owner(one) == home, DEADLINE_S, "it is on the node that it prefers")
             found["drain"].append(watched(cluster, [one], "drain", home))
             found["failback"].append(watched(cluster, [one], "undrain", home))
             vipctl("vip", "set", one, "--prefer", "")

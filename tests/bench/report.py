@@ -83,7 +83,7 @@ def as_text(part, result):
 def conditions(result):
     m = result["machine"]
     return (f"{m['date']}: {m['cpus']} processors ({m['cpu']}), Linux {m['kernel']}, {m['disk']}, {m['syscall_us']} µs a system call, "
-            f"load {m['load_before']} to {m['load_after']}.")  # fmt: skip
+            f"load {m['load_before']} to {m['load_after']}" + (f", steal {m['stolen_percent']}%." if "stolen_percent" in m else "."))  # fmt: skip
 
 
 def as_section(part, result):
