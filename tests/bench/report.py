@@ -82,7 +82,7 @@ def as_text(part, result):
 
 def conditions(result):
     m = result["machine"]
-    return (f"{m['date']}: {m['cpus']} processors ({m['cpu']}), Linux {m['kernel']}, {m['disk']}, {m['syscall_us']} µs a system call, "
+    return (f"{m['date']}: {m['cpus']} processors ({m['cpu']}), Linux {m['kernel']}, {m['syscall_us']} µs/syscall, "
             f"load {m['load_before']} to {m['load_after']}" + (f", steal {m['stolen_percent']}%." if "stolen_percent" in m else "."))  # fmt: skip
 
 
