@@ -4,7 +4,7 @@
 #include "table/track.h"
 #include "table/vip_texts.h"
 
-/* The moves that would follow if the table were so, as rows. */
+/* The moves that would follow, as rows. */
 static struct value *plan_after(const struct api_call *call, const struct table *after)
 {
     struct plan_input input = api_plan_now(call->view);
@@ -12,6 +12,7 @@ static struct value *plan_after(const struct api_call *call, const struct table 
 
     input.table = after;
     input.rebalance = plan_rebalances(after);
+    input.patient = after->rebalance != 0;
     uint32_t n = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
     for (uint32_t i = 0; i < n && i < API_ROWS_MAX; i++) {
         api_push(call, rows, api_move_row(call, after, &call->scratch->moves[i]));

@@ -163,6 +163,7 @@ static void request(struct daemon *d, struct call *call, const struct command *c
 
 #define LARGE_BYTES 65536 /* of a request: some 700 VIPs, a few milliseconds */
 #define MANY_VIPS 1000    /* in the table: all of them are compared, and written to be kept */
+#define FIRST_RESULTS_MS 1000 /* by then it is known whether anybody answers a node that has just come */
 #define JUDGED_ASIDE_MAX 3 /* times; where the configuration changes all the while, it is judged by the loop in the end */
 
 static bool is_large(const struct daemon *d, const struct call *call)
@@ -233,11 +234,18 @@ static void change(struct daemon *d, struct call *call)
         }
     } else {
         complete(d, call, &view, &command, &answer);
-        if (call->request.dry_run) {
+        if (tried) {
             /* The table has a say in a change, too, and has it when the entry is applied. */
             call->note.effects = api_trial(&view, &command, &call->note_arena, &call->trial);
         }
-        request(d, call, &command);
+        /* The moves that are told are those that the leader would make, so they wait for what it would wait for. */
+        uint64_t known = call->begun_ms + FIRST_RESULTS_MS;
+        call->stalled = call->note.effects.moves && view.scratch->plan.awaits && now < known;
+        if (call->stalled) {
+            call_again(call, known - now);
+        } else {
+            request(d, call, &command);
+        }
         free(answer);
     }
     value_arena_close(&arena);

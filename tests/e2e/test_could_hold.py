@@ -124,7 +124,8 @@ def test_nothing_moves_to_where_nobody_has_answered_yet(cluster):
         b.vipctl("vip", "del", "new", "--wait")
 
 
-def test_a_rebalance_waits_for_the_first_answer():
+@pytest.mark.parametrize("tried", [False, True])
+def test_a_rebalance_waits_for_the_first_answer(tried):
     with Cluster(3, CALM, separate=True) as own:
         own.start().wait_formed()
         node, b = own["a"], own["b"]
@@ -135,6 +136,8 @@ def test_a_rebalance_waits_for_the_first_answer():
         wait_until(lambda: all(row["reached"] for row in b.rows("vip", "list")), SOON, "the others are answered")
         node.link("up")
         wait_until(lambda: own.can_hold("a"), SOON, "the interface is known to be up")
+        if tried:
+            assert [row["to"] for row in b.vipctl("rebalance", "--dry-run")["moves"]] == ["a"]
         b.vipctl("rebalance", "--wait")
         assert len({row["owner"] for row in b.rows("vip", "list")}) == 3
 
