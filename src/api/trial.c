@@ -71,7 +71,7 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
 {
     const struct api_call call = API_UNASKED(view, arena);
     struct table *copy = calloc(1, sizeof *copy);
-    struct api_effects effects = { .moves = NULL };
+    struct api_effects effects = { 0 };
 
     *ret = (struct outcome){ .code = OUTCOME_FAILED, .detail = "there is no memory to judge it" };
     if (copy != NULL) {

@@ -213,7 +213,8 @@ def test_a_new_cluster_from_a_backup(cluster, tmp_path):
     a = cluster["a"]
     a.vipctl_raw("vip", "add", "10.77.1.1/16", "--name", "web")  # where this test runs alone
     a.vipctl("vip", "move", "web", "--to", "b", "--wait")
-    a.vipctl("service", "add", "dns", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.1:5353,10.77.0.2:5353")
+    # Nobody listens there. If the check found that out for the first one alone, the second one could not be drained.
+    a.vipctl("service", "add", "dns", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.1:5353,10.77.0.2:5353", "--every", "1m")
     a.vipctl("service", "drain", "dns", "10.77.0.2:5353")
     a.vipctl("check", "add", "never", "--file", "/nonexistent")
     a.vipctl("vip", "add", "10.77.1.9/16", "--name", "lost", "--require", "never")  # so not all of it becomes real
