@@ -41,7 +41,7 @@ def measure(rounds):
             home = cluster.nodes[number % 3].name
             found["vip move"].append(watched(cluster, [one], "vip", "move", one))
             vipctl("vip", "set", one, "--unpin", "--prefer", home, "--failback", "auto")
-            clusters.wait_until(lambda home=home: cluster.owner(one) == home, DEADLINE_S, "it is on the node that it prefers")
+            clusters.wait_until(lambda home=home: cluster.owner(one) is cluster[home], DEADLINE_S, "it is on the node that it prefers")
             found["drain"].append(watched(cluster, [one], "drain", home))
             found["failback"].append(watched(cluster, [one], "undrain", home))
             vipctl("vip", "set", one, "--prefer", "")
