@@ -65,7 +65,7 @@ static const char *object_at(const struct table *table, enum api_noun noun, int 
 static int object_slot(const struct table *table, enum api_noun noun, const char *name)
 {
     for (int i = 0; i < NOUNS[noun].n && name[0] != '\0'; i++) {
-        if (strcmp(object_at(table, noun, i), name) == 0) {
+        if (text_is(object_at(table, noun, i), name)) {
             return i;
         }
     }
@@ -90,7 +90,7 @@ int api_look_up(const struct api_call *call, enum api_noun noun, const char *nam
         return api_no(call, CONTROL_USAGE, NULL, "the request names no %s", NOUNS[noun].what);
     }
     int slot = find(table, noun, name);
-    if (slot == SLOT_NONE && noun == NOUN_NODE && strcmp(name, "self") == 0) { /* the node that the client is at */
+    if (slot == SLOT_NONE && noun == NOUN_NODE && text_is(name, "self")) { /* the node that the client is at */
         slot = table_node_by_name(table, call->view->asked != NULL ? call->view->asked : call->daemon->node);
     }
     if (slot != SLOT_NONE) {
@@ -281,9 +281,9 @@ const char *api_node_name(const struct table *table, int node)
 void api_loads(const struct table *table, uint32_t ret[NODES_MAX])
 {
     memset(ret, 0, NODES_MAX * sizeof ret[0]);
-    for (int i = 0; i < table->vips_end; i++) {
-        if (table->vips[i].used && table->vips[i].owner >= 0) {
-            ret[table->vips[i].owner]++;
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (vip->used && vip->owner >= 0) {
+            ret[vip->owner]++;
         }
     }
 }
@@ -292,7 +292,7 @@ const char *api_named(const struct control_request *request, const struct value 
 {
     const char *renamed = value_get_string(value_get(request->args, "set"), "name", "");
 
-    if (strcmp(request->op, "vip.set") == 0 && renamed[0] != '\0') {
+    if (text_is(request->op, "vip.set") && renamed[0] != '\0') {
         return renamed;
     }
     return value_as_string(item, value_get_string(item, "address", ""));
@@ -302,7 +302,7 @@ uint32_t api_rows_max(const struct api_call *call)
 {
     uint64_t max = value_as_uint(api_arg(call, "max"), API_ROWS_MAX);
 
-    return (uint32_t)(max < 1 ? 1 : max > API_ROWS_MAX ? API_ROWS_MAX : max);
+    return (uint32_t)(max < 1 ? 1 : MIN(max, API_ROWS_MAX));
 }
 
 /* ---------------------------------------------------------------------------------------------------- what is given */

@@ -6,8 +6,8 @@ struct value *api_check_names(const struct api_call *call, uint64_t checks)
 {
     struct value *names = api_list(call);
 
-    for (; checks != 0; checks &= checks - 1) {
-        api_say(call, names, "%s", call->table->checks[__builtin_ctzll(checks)].spec.name);
+    FOR_BITS(slot, checks) {
+        api_say(call, names, "%s", call->table->checks[slot].spec.name);
     }
     return names;
 }
@@ -28,10 +28,10 @@ static struct value *prefers_of(const struct api_call *call, const struct prefer
 {
     struct value *ret = api_map(call);
 
-    for (unsigned i = 0; i < n; i++) {
-        const char *name = api_node_name(call->table, prefers[i].node);
+    FOR_FIRST(prefer, prefers, n) {
+        const char *name = api_node_name(call->table, prefer->node);
         if (name != NULL) {
-            value_put_uint(call->arena, ret, name, prefers[i].weight);
+            value_put_uint(call->arena, ret, name, prefer->weight);
         }
     }
     return ret;
@@ -54,8 +54,8 @@ static struct value *apart_of(const struct api_call *call, const uint16_t *vips,
 {
     struct value *apart = api_list(call);
 
-    for (unsigned i = 0; i < n; i++) {
-        const struct vip *other = &call->table->vips[vips[i]];
+    FOR_FIRST(vip, vips, n) {
+        const struct vip *other = &call->table->vips[*vip];
         if (vip_is_there(other)) {
             api_say(call, apart, "%s", other->name);
         }

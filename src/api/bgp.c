@@ -1,7 +1,5 @@
 /* The routers to which nodes announce routed VIPs, and how each session is. */
 
-#include <string.h>
-
 #include "api/private.h"
 #include "table/bgp.h"
 #include "table/lookup.h"
@@ -15,9 +13,8 @@ struct announced
 static void count_announced(const struct table *table, struct announced *ret)
 {
     memset(ret, 0, sizeof *ret);
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        const struct vip *vip = &table->vips[slot];
-        FOR_BITS(node, vip_is_there(vip) ? bgp_announcers(table, vip) : 0) {
+    FOR_VIPS(slot, vip, table) {
+        FOR_BITS(node, bgp_announcers(table, vip)) {
             ret->n[node][vip->address.addr.family == 6]++;
         }
     }
@@ -50,11 +47,9 @@ struct value *api_bgp(const struct api_call *call)
     struct announced announced;
 
     count_announced(call->table, &announced);
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &call->table->nodes[slot];
-
-        for (unsigned i = 0; node->used && i < node->n_neighbors; i++) {
-            put_neighbor(call, rows, node, &node->neighbors[i], announced.n[slot]);
+    FOR_EACH_NODE(slot, node, call->table) {
+        FOR_FIRST(neighbor, node->neighbors, node->n_neighbors) {
+            put_neighbor(call, rows, node, neighbor, announced.n[slot]);
         }
     }
     return api_row(call, "node %s, as %u, bfd %d, rows %p", call->daemon->node, call->table->settings.bgp_as,
@@ -102,8 +97,8 @@ void api_find_routers(const struct api_call *call, int slot)
     const struct node *node = &call->table->nodes[slot];
     const char *effect = "no VIP with --bgp may go there";
 
-    for (unsigned i = 0; i < node->n_neighbors; i++) {
-        effect = node->neighbors[i].up ? NULL : effect;
+    FOR_FIRST(neighbor, node->neighbors, node->n_neighbors) {
+        effect = neighbor->up ? NULL : effect;
     }
     for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
         const char *missing = api_missing_session(call, slot, i);

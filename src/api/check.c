@@ -16,8 +16,7 @@ uint64_t api_failing(const struct table *table, const struct vip *vip, int node)
 {
     uint64_t failing = 0;
 
-    for (uint64_t left = table_checks_of(table, vip); left != 0 && node != SLOT_NONE; left &= left - 1) {
-        int check = __builtin_ctzll(left);
+    FOR_BITS(check, node != SLOT_NONE ? table_checks_of(table, vip) : 0) {
         failing |= (table->checks[check].failing >> node & 1) << check;
     }
     return failing;
@@ -33,9 +32,9 @@ static struct value *users_of(const struct api_call *call, int check)
             api_say(call, names, "%s", table->vips[i].name);
         }
     }
-    for (int i = 0; i < GROUPS_MAX; i++) {
-        if (table->groups[i].name[0] != '\0' && has_bit(table->groups[i].checks, check)) {
-            api_say(call, names, "group %s", table->groups[i].name);
+    FOR_FIRST(group, table->groups, GROUPS_MAX) {
+        if (group->name[0] != '\0' && has_bit(group->checks, check)) {
+            api_say(call, names, "group %s", group->name);
         }
     }
     return names;

@@ -152,7 +152,7 @@ bool api_drain(const struct api_call *call, struct command *command)
         command->type = COMMAND_DRAIN;
         command->drain.node = (int8_t)node;
         command->drain.id = call->table->nodes[node].id;
-        command->drain.on = strcmp(call->request->op, "drain") == 0;
+        command->drain.on = text_is(call->request->op, "drain");
     }
     return node != SLOT_NONE;
 }
@@ -202,7 +202,7 @@ bool api_rebalance(const struct api_call *call, struct command *command)
 bool api_mark(const struct api_call *call, struct command *command)
 {
     command->type = COMMAND_MARK;
-    snprintf(command->mark, sizeof command->mark, "%.63s", api_arg_text(call, "text"));
+    TEXT_PRINT(command->mark, "%.63s", api_arg_text(call, "text"));
     return true;
 }
 #endif

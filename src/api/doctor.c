@@ -3,12 +3,7 @@
  * A problem is a sentence that begins with what it is about, with the time since when it is so, then what follows from it, and a line to type.
  * Causes come before what they cause. The leader makes the list: it hears all nodes, and each has reported what it alone can know (own.c). */
 
-#include "api/notices.h"
 #include "api/private.h"
-
-#include <string.h>
-
-#include "table/history.h"
 
 #define FOREIGN_MAX 20       /* conflicts that are told one by one */
 #define NAMED 5              /* VIPs and nodes of one problem */
@@ -54,7 +49,7 @@ static void find_slow(const struct api_call *call, int slot)
                  "disk", .node = name, .effect = "it cannot lead, and is given no VIP", .command = "dmesg, there");
     }
     core_node_slew(call->core, slot, call->now, &clock);
-    uint32_t ppm = clock.slow_ppm > clock.fast_ppm ? clock.slow_ppm : clock.fast_ppm;
+    uint32_t ppm = MAX(clock.slow_ppm, clock.fast_ppm);
     if (ppm > 0) {
         api_find(call, api_phrase(call, "node %s: its clock is slewed by %.1f%%: %s", name, ppm / 10000.0,
                                   clock.unfit ? "it holds nothing while that lasts" : clock.slow_ppm > 0 ? "its lease is shortened" : "its promises last longer"),
@@ -75,7 +70,7 @@ static void find_reported(const struct api_call *call, int asked)
             bool ok = value_get_bool(row, "ok", false);
 
             /* The leader knows better how another node stands with the rest. */
-            if (slot == asked || (!ok && strcmp(check, "quorum") != 0 && strcmp(check, "node") != 0)) {
+            if (slot == asked || (!ok && !text_is(check, "quorum") && !text_is(check, "node"))) {
                 api_find(call, slot == asked ? text : api_phrase(call, "node %s: %s", name, text), check, ok, name, value_get_string(row, "vip", NULL),
                          value_get_int(row, "since_ms", 0), value_get_string(row, "effect", NULL), value_get_string(row, "command", NULL),
                          value_get_string(row, "advice", NULL));
@@ -129,7 +124,7 @@ static void find_foreign(const struct api_call *call)
 static int64_t fails_since(const struct table *table, const char *check, uint64_t nodes)
 {
     FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_LOOK_BACK) {
-        if (entry->kind == HISTORY_CHECK_FAILS && entry->to >= 0 && has_bit(nodes, entry->to) && strcmp(entry->subject, check) == 0) {
+        if (entry->kind == HISTORY_CHECK_FAILS && entry->to >= 0 && has_bit(nodes, entry->to) && text_is(entry->subject, check)) {
             return entry->at_ms;
         }
     }
@@ -323,7 +318,7 @@ static void find_redundancy(const struct api_call *call)
             int node = table_node_by_name(table, value_get_string(cause, "node", ""));
 
             if (node != SLOT_NONE && would_help(table, node, !quorum, vip)) {
-                api_fill(call, cause, "effect %s", api_phrase(call, "until %s, %s", strcmp(CAUSES[i], "drain") == 0 ? "that ends" : "it is back", effect));
+                api_fill(call, cause, "effect %s", api_phrase(call, "until %s, %s", text_is(CAUSES[i], "drain") ? "that ends" : "it is back", effect));
                 return;
             }
         }

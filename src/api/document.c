@@ -4,8 +4,6 @@
  * tree; it is read, judged against the table as it now is, and becomes one command. What is wrong is refused with
  * its place. When the command goes stale, all of it is done again on the new table. */
 
-#include <errno.h>
-
 #include "api/private.h"
 #include "document/deflated.h"
 #include "table/upgrade.h"
@@ -25,12 +23,11 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
                                      .into = &call->scratch->document,
                                      .force = force,
                                      .when_free = value_as_bool(api_arg(call, "when_free"), false) };
-    int rv;
 
     if (note == NULL || note->document == NULL) {
         return api_deny(call, CONTROL_USAGE, NULL, "%s", note != NULL && note->error != NULL ? note->error : "the request has no document");
     }
-    rv = cluster_read(&reader);
+    int rv = cluster_read(&reader);
     rv = rv != 0 ? rv : cluster_judge(&reader);
     if (rv != 0) {
         api_no(call, reader.code, api_phrase(call, "%s", reader.hint), "%s", error);
@@ -117,11 +114,11 @@ static struct value *wait_of(const struct api_call *call, const struct cluster_d
     for (uint32_t i = 0; none && i < document->n_vips; i++) {
         api_say(call, names, "%s", call->table->vips[document->vips[i].item.slot].name);
     }
-    for (uint32_t i = 0; i < document->changes.n_vips; i++) {
-        api_say(call, names, "%s", cluster_vip_name(call->table, document, document->items[i].slot));
+    FOR_FIRST(item, document->items, document->changes.n_vips) {
+        api_say(call, names, "%s", cluster_vip_name(call->table, document, item->slot));
     }
-    for (uint32_t i = 0; i < document->changes.n_deletes; i++) {
-        const struct prefix *address = &call->table->vips[document->deletes[i].vip].address;
+    FOR_FIRST(delete, document->deletes, document->changes.n_deletes) {
+        const struct prefix *address = &call->table->vips[delete->vip].address;
 
         api_say(call, names, "%s", ADDR_TEXT(&address->addr));
     }
@@ -164,7 +161,7 @@ bool api_apply(const struct api_call *call, struct command *command)
     api_document_source(call->request, source);
     command->type = COMMAND_APPLY;
     command->apply = document->changes;
-    snprintf(command->apply.source, sizeof command->apply.source, "%.63s",
+    TEXT_PRINT(command->apply.source, "%.63s",
              strrchr(source, '/') != NULL ? strrchr(source, '/') + 1 : source);
     if (cluster_changes(&document->changes) && !keep(call, command) && !call->request->force) {
         return api_deny(call, CONTROL_UNSAFE, NOT_KEPT_HINT, NOT_KEPT);

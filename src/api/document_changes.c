@@ -18,8 +18,8 @@ static struct value *push(const struct api_call *call, struct value *list, const
         }
         cluster_value(call->table, NULL, &rows[i], now, from);
         cluster_value(call->table, document, &rows[i], wanted, to);
-        bool hidden = rows == RECEIVER_ATTRIBUTES && now != NULL && strcmp(receiver_value(now, i), receiver_value(wanted, i)) != 0;
-        if (hidden || strcmp(from, to) != 0) {
+        bool hidden = rows == RECEIVER_ATTRIBUTES && now != NULL && !text_is(receiver_value(now, i), receiver_value(wanted, i));
+        if (hidden || !text_is(from, to)) {
             api_push(call, attributes,
                      api_row(call, "key %s, from %s, to %s", rows[i].name, from[0] != '\0' ? from : NULL, to[0] != '\0' ? to : NULL));
         }
@@ -58,21 +58,19 @@ void api_document_changes(const struct api_call *call, const struct cluster_docu
     if (document->changes.has_voting) {
         push(call, rows, NULL, "voters", "voters", VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, &table->voting, &document->voting);
     }
-    for (uint32_t i = 0; i < document->changes.n_checks; i++) {
-        const struct check_item *item = &document->changed_checks[i];
+    FOR_FIRST(item, document->changed_checks, document->changes.n_checks) {
         const struct check_spec *now = &table->checks[item->slot].spec;
         push(call, rows, NULL, "check", item->spec.name, CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N, now->name[0] != '\0' ? now : NULL,
              item->gone ? NULL : &item->spec);
     }
-    for (uint32_t i = 0; i < document->changes.n_nodes; i++) {
-        const struct node *node = &table->nodes[document->changed_nodes[i].node];
-        uint16_t now = node->capacity, wanted = document->changed_nodes[i].capacity;
+    FOR_FIRST(changed_node, document->changed_nodes, document->changes.n_nodes) {
+        const struct node *node = &table->nodes[changed_node->node];
+        uint16_t now = node->capacity, wanted = changed_node->capacity;
         now = now != 0 ? now : CAPACITY_DEFAULT;
         wanted = wanted != 0 ? wanted : CAPACITY_DEFAULT;
         push(call, rows, NULL, "node", node->name, &NODE_CAPACITY, 1, &now, &wanted);
     }
-    for (uint32_t i = 0; i < document->changes.n_groups; i++) {
-        const struct group *wanted = &document->changed_groups[i];
+    FOR_FIRST(wanted, document->changed_groups, document->changes.n_groups) {
         push(call, rows, document, "group", wanted->name, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, api_object(table, NOUN_GROUP, wanted->name),
              wanted);
     }
@@ -86,13 +84,11 @@ void api_document_changes(const struct api_call *call, const struct cluster_docu
         const struct vip *vip = &table->vips[document->deletes[i].vip];
         api_fill(call, push(call, rows, NULL, "vip", vip->name, NULL, 0, vip, NULL), "address %s", PREFIX_TEXT(&vip->address));
     }
-    for (uint32_t i = 0; i < document->changes.n_services; i++) {
-        const struct service_item *item = &document->changed_services[i];
+    FOR_FIRST(item, document->changed_services, document->changes.n_services) {
         push(call, rows, document, "service", item->spec.name, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N,
              api_object(table, NOUN_SERVICE, item->spec.name), item->gone ? NULL : &item->spec);
     }
-    for (uint32_t i = 0; i < document->changes.n_receivers; i++) {
-        const struct receiver_item *item = &document->changed_receivers[i];
+    FOR_FIRST(item, document->changed_receivers, document->changes.n_receivers) {
         push(call, rows, document, "notification", item->spec.name, RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N,
              api_object(table, NOUN_NOTIFICATION, item->spec.name), item->gone ? NULL : &item->spec);
     }

@@ -7,7 +7,7 @@
 
 bool api_has_document(const char *op)
 {
-    return strcmp(op, "apply") == 0 || strcmp(op, "diff") == 0 || strcmp(op, "rollback") == 0;
+    return text_is(op, "apply") || text_is(op, "diff") || text_is(op, "rollback");
 }
 
 /* The pieces of `text`, joined; NULL after the refusal. */
@@ -15,7 +15,6 @@ static char *join(const struct api_call *call, size_t *ret_len)
 {
     const struct value *pieces = api_arg(call, "text");
     size_t len = 0;
-    char *text;
 
     if (!value_is(pieces, VALUE_ARRAY)) {
         return api_none(call, CONTROL_USAGE, NULL, "the request has no document");
@@ -23,7 +22,7 @@ static char *join(const struct api_call *call, size_t *ret_len)
     FOR_ITEMS(piece, pieces) {
         len += strlen(value_as_string(piece, ""));
     }
-    text = malloc(len + 1);
+    char *text = malloc(len + 1);
     if (text == NULL) {
         return api_none(call, CONTROL_FAILED, NULL, "out of memory");
     }
@@ -69,7 +68,7 @@ static char *kept_text(const struct api_call *call, size_t *ret_len)
 
 void api_document_source(const struct control_request *request, char ret[API_SOURCE_SIZE])
 {
-    if (strcmp(request->op, "rollback") == 0) {
+    if (text_is(request->op, "rollback")) {
         snprintf(ret, API_SOURCE_SIZE, "revision %ju", value_get_uint(request->args, "revision", 0));
     } else {
         snprintf(ret, API_SOURCE_SIZE, "%s", value_get_string(request->args, "name", "document"));
@@ -81,7 +80,7 @@ int api_document_text(const struct api_view *view, const struct control_request 
 {
     struct control_reply reply = { .code = CONTROL_FAILED };
     const struct api_call call = api_begin(view, request, arena, &reply);
-    char *text = strcmp(request->op, "rollback") == 0 ? kept_text(&call, ret_len) : join(&call, ret_len);
+    char *text = text_is(request->op, "rollback") ? kept_text(&call, ret_len) : join(&call, ret_len);
 
     if (text == NULL) {
         *ret_reply = reply;
@@ -98,7 +97,7 @@ static bool has_secrets(const struct table *table)
     bool has = false;
 
     for (int i = 0; i < RECEIVERS_MAX && !has; i++) {
-        has = strcmp(receiver_public(&table->receivers[i], shown), table->receivers[i].target) != 0;
+        has = !text_is(receiver_public(&table->receivers[i], shown), table->receivers[i].target);
     }
     return has;
 }
@@ -127,7 +126,7 @@ struct value *api_export(const struct api_call *call)
         return api_none(call, CONTROL_FAILED, NULL, "out of memory");
     }
     for (size_t at = 0; at < text.used; at += PIECE_BYTES) {
-        api_push(call, pieces, value_text(call->arena, text.bytes + at, text.used - at < PIECE_BYTES ? text.used - at : PIECE_BYTES));
+        api_push(call, pieces, value_text(call->arena, text.bytes + at, MIN(text.used - at, PIECE_BYTES)));
     }
     free(text.bytes);
     return api_row(call, "cluster %s, revision %ju, text %p, secrets %d?", call->table->cluster, call->table->revision, pieces,

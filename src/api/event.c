@@ -4,8 +4,6 @@
 
 #include <time.h>
 
-#include "table/history.h"
-
 /* Kinds whose sentence is their subject between two texts. */
 #define NEWS EVENT_NEWS
 #define VIP_ON_NODE (EVENT_NEWS | EVENT_OF_VIP | EVENT_ON_NODE)
@@ -95,7 +93,7 @@ static const struct history *fault_before(const struct table *table, int node, c
             continue;
         }
         if ((check != SLOT_NONE && has_bit(checks, check)) || entry->kind == HISTORY_LINKS ||
-            ((entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REFUSED) && strcmp(entry->subject, vip) == 0)) {
+            ((entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REFUSED) && text_is(entry->subject, vip))) {
             return entry;
         }
     }
@@ -109,8 +107,7 @@ const char *api_because(const struct table *table, enum reason reason, int from,
 
     switch (reason) {
     case REASON_CRASH:
-        snprintf(buf, API_WHY_SIZE, "%.63s failed", node);
-        return buf;
+        return text_format(buf, API_WHY_SIZE, "%.63s failed", node);
     case REASON_HEALTH:
         fault = fault_before(table, from, vip, index);
         if (fault == NULL) {
@@ -124,8 +121,7 @@ const char *api_because(const struct table *table, enum reason reason, int from,
         }
         return buf;
     case REASON_DRAIN:
-        snprintf(buf, API_WHY_SIZE, "%.63s is drained or shuts down", node);
-        return buf;
+        return text_format(buf, API_WHY_SIZE, "%.63s is drained or shuts down", node);
     case REASON_NEW:
         return "added or enabled";
     case REASON_MANUAL:

@@ -24,8 +24,8 @@ static struct value *because(const struct api_call *call, int slot, const struct
     bool fails = candidate->step == PLAN_CHECK_FAILS || candidate->step == PLAN_ALL_FAILED;
     uint64_t checks = table_checks_of(table, vip) & table->required;
 
-    for (uint64_t left = checks; left != 0 && (fails || candidate->step == PLAN_CHECK_UNKNOWN); left &= left - 1) {
-        const struct check *check = &table->checks[__builtin_ctzll(left)];
+    FOR_BITS(at, fails || candidate->step == PLAN_CHECK_UNKNOWN ? checks : 0) {
+        const struct check *check = &table->checks[at];
         if (((fails ? check->failing : ~check->passing) >> candidate->node & 1) != 0) {
             return api_text(call, "%s: %s", plan_step_text(candidate->step), check->spec.name);
         }
@@ -152,8 +152,7 @@ static struct value *explain_vip(const struct api_call *call, const char *name)
 /* What its health checks say; only what requires one is concerned. */
 static void explain_checks(const struct api_call *call, struct value *rows, int node)
 {
-    for (int slot = 0; slot < CHECKS_MAX; slot++) {
-        const struct check *at = &call->table->checks[slot];
+    FOR_FIRST(at, call->table->checks, CHECKS_MAX) {
         if (at->spec.name[0] != '\0' && ((at->passing | at->failing) >> node & 1) != 0) {
             bool fails = at->failing >> node & 1;
             check(call, rows, !fails, "check %s %s%s", at->spec.name, fails ? "fails" : "passes",
@@ -222,11 +221,11 @@ static void explain_links(const struct api_call *call, struct value *rows, int s
     if (n_links == 0) {
         check(call, rows, false, "it has no interface that may carry VIPs");
     }
-    for (unsigned i = 0; i < n_links; i++) {
-        check(call, rows, links[i].up, "interface %s is %s%s", links[i].name, links[i].up ? "up" : "down",
-              links[i].no_ipv6 ? ", without IPv6" : "");
-        if (plan_link_is_dead(call->table, slot, &links[i])) {
-            check(call, rows, false, "%s", api_dead_link(call, slot, &links[i]));
+    FOR_FIRST(link, links, n_links) {
+        check(call, rows, link->up, "interface %s is %s%s", link->name, link->up ? "up" : "down",
+              link->no_ipv6 ? ", without IPv6" : "");
+        if (plan_link_is_dead(call->table, slot, link)) {
+            check(call, rows, false, "%s", api_dead_link(call, slot, link));
         }
     }
 }

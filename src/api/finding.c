@@ -33,7 +33,7 @@ static size_t place_of(const char *check)
 {
     size_t i = 0;
 
-    while (i < LENGTH(ORDER) && strcmp(ORDER[i].check, check) != 0) {
+    while (i < LENGTH(ORDER) && !text_is(ORDER[i].check, check)) {
         i++;
     }
     return i;
@@ -70,8 +70,8 @@ void api_find_the_rest_well(const struct api_call *call)
 
 void api_take_findings(const struct api_call *call, bool ok, struct value *rows)
 {
-    for (size_t i = 0; i < FINDING_KINDS_N; i++) {
-        for (struct value *row = (struct value *)value_first(call->found->lists[ok][i]), *next; row != NULL; row = next) {
+    FOR_FIRST(list, call->found->lists[ok], FINDING_KINDS_N) {
+        for (struct value *row = (struct value *)value_first(*list), *next; row != NULL; row = next) {
             next = row->next;
             row->next = NULL;
             api_push(call, rows, row);
@@ -94,7 +94,7 @@ const char *api_names(const struct api_call *call, uint64_t nodes, unsigned max)
 
 const char *api_since(const struct api_call *call, int64_t since_ms)
 {
-    bool today = strcmp(CLOCK_TEXT(since_ms, "%F"), CLOCK_TEXT(call->view->wall_ms, "%F")) == 0;
+    bool today = text_is(CLOCK_TEXT(since_ms, "%F"), CLOCK_TEXT(call->view->wall_ms, "%F"));
 
     return since_ms <= 0 ? "" : api_phrase(call, " since %s", CLOCK_TEXT(since_ms, today ? "%T" : "%F %T"));
 }

@@ -24,9 +24,9 @@ static struct value *row_of(const struct api_call *call, int slot, const struct 
     const struct group *group = &call->table->groups[slot];
     struct value *row = api_row(call, "name %s, vips %u, held %u, owner %s", group->name, members->vips, members->held, members->owner);
 
-    for (int i = 0; i < GROUP_ATTRIBUTES_N; i++) {
-        if (!cluster_is_default(&GROUP_ATTRIBUTES[i], group)) {
-            api_put_attribute(call, row, &GROUP_ATTRIBUTES[i], group);
+    FOR_FIRST(group_attribute, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N) {
+        if (!cluster_is_default(group_attribute, group)) {
+            api_put_attribute(call, row, group_attribute, group);
         }
     }
     return row;
@@ -73,7 +73,7 @@ struct value *api_group_show(const struct api_call *call)
 static bool is_concerned(const struct value *rows, const char *group)
 {
     FOR_ITEMS(row, rows) {
-        if (strcmp(value_get_string(row, "group", ""), group) == 0) {
+        if (text_is(value_get_string(row, "group", ""), group)) {
             return true;
         }
     }

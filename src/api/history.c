@@ -4,9 +4,7 @@
  * another one, or after a restart, where it was. Nothing is kept for it here: who reads too slowly finds that the ring has
  * gone on, and is told how many events it missed. */
 
-#include "api/notices.h"
 #include "api/private.h"
-#include "table/history.h"
 
 /* What was changed of a VIP, in the words of `vip set`. */
 static struct value *changed_attributes(const struct api_call *call, const struct history *entry)
@@ -62,8 +60,7 @@ static struct value *history_row(const struct api_call *call, const struct histo
                  table_name_at(table, event->to, entry->index), reason_text(entry->reason));
     }
     if (entry->kind >= HISTORY_TAKEN && entry->kind <= HISTORY_CONFLICT_END) {
-        char mac[MAC_TEXT_SIZE];
-        api_fill(call, row, "mac %s", mac_format(entry->mac, mac));
+        api_fill(call, row, "mac %s", MAC_TEXT(entry->mac));
     }
     if ((EVENT_KINDS[entry->kind].is & EVENT_ON_NODE) != 0 || (entry->kind == HISTORY_TIMING && entry->to != SLOT_NONE)) {
         api_fill(call, row, "node %s", table_name_at(table, entry->to, entry->index));
@@ -109,14 +106,14 @@ struct filter
  * One entry may swap names: what else it says under the old name is about the other VIP. */
 static void find_names(const struct table *table, struct filter *filter, uint64_t entry)
 {
-    uint64_t oldest = history_first_entry(table), end = entry > oldest ? entry : oldest;
+    uint64_t oldest = history_first_entry(table), end = MAX(entry, oldest);
 
     while (filter->looked > end) {
         uint64_t at = --filter->looked;
         const struct history *event = &table->history[at % HISTORY_MAX];
         const char *was;
 
-        if (event->kind != HISTORY_VIP_SET || strcmp(event->subject, filter->names[filter->n - 1].name) != 0) {
+        if (event->kind != HISTORY_VIP_SET || !text_is(event->subject, filter->names[filter->n - 1].name)) {
             continue;
         }
         was = table_history_was(table, at % HISTORY_MAX);
@@ -148,9 +145,9 @@ static void begin_names(const struct table *table, struct filter *filter, const 
 static const char *name_in(const struct table *table, struct filter *filter, uint64_t entry)
 {
     find_names(table, filter, entry);
-    for (unsigned i = 0; i < filter->n; i++) {
-        if (entry >= filter->names[i].from && entry < filter->names[i].end) {
-            return filter->names[i].name;
+    FOR_FIRST(name, filter->names, filter->n) {
+        if (entry >= name->from && entry < name->end) {
+            return name->name;
         }
     }
     return NULL;
@@ -160,7 +157,7 @@ static bool is_named(const struct table *table, struct filter *filter, const str
 {
     const char *name = name_in(table, filter, event->entry);
 
-    return name != NULL && strcmp(event->subject, name) == 0;
+    return name != NULL && text_is(event->subject, name);
 }
 
 static bool is_of_service(enum history_kind kind)
@@ -184,8 +181,8 @@ static bool history_matches(const struct table *table, const struct history_even
     if (filter->n > 0) {
         return is_of_all(entry) || is_named(table, filter, event);
     }
-    return filter->subject == NULL || strcmp(event->subject, filter->subject) == 0 ||
-           (filter->other_name != NULL && strcmp(event->subject, filter->other_name) == 0);
+    return filter->subject == NULL || text_is(event->subject, filter->subject) ||
+           (filter->other_name != NULL && text_is(event->subject, filter->other_name));
 }
 
 /* Back to an entry that may tell of the VIP: those of one to which little happens are far back. */
@@ -328,7 +325,7 @@ static bool rest_of(const struct table *table, const struct value *position, str
     *ret = (struct rest){ .from = value_get_uint(position, "number", 0) };
     if (cluster != 0 && table->cluster_id != 0 && cluster != table->cluster_id) {
         uint64_t at = table_was(table, cluster) ? recovered_at(table, oldest) : oldest;
-        ret->from = at < ret->from ? at : ret->from;
+        ret->from = MIN(at, ret->from);
     }
     if (ret->from < oldest) {
         ret->missed = oldest - ret->from;

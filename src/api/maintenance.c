@@ -68,14 +68,14 @@ static struct value *plan_stage(const struct api_call *call, const struct plan_i
     struct value *rows = api_list(call);
 
     *ret_n = plan_moves(input, &scratch->plan, scratch->moves, VIPS_MAX);
-    for (uint32_t i = 0; i < *ret_n; i++) {
-        struct vip *vip = &scratch->sandbox.vips[scratch->moves[i].vip];
+    FOR_FIRST(move, scratch->moves, *ret_n) {
+        struct vip *vip = &scratch->sandbox.vips[move->vip];
         if (*room > 0) {
             --*room;
-            api_push(call, rows, api_move_row(call, &scratch->sandbox, &scratch->moves[i]));
+            api_push(call, rows, api_move_row(call, &scratch->sandbox, move));
         }
-        vip->home = vip_home_after(vip, &scratch->moves[i], input->drained != 0);
-        vip->owner = scratch->moves[i].to;
+        vip->home = vip_home_after(vip, move, input->drained != 0);
+        vip->owner = move->to;
         vip->prev = SLOT_NONE;
     }
     return rows;
@@ -110,8 +110,8 @@ struct value *api_maintenance_plan(const struct api_call *call)
         return NULL;
     }
     int planned = core_maintenance_planned(call->core, turns.n);
-    for (int i = 0; i < planned; i++) {
-        if (core_maintenance_unsafe(call->core, turns.nodes[i], call->now, &call->scratch->plan,
+    FOR_FIRST(node, turns.nodes, planned) {
+        if (core_maintenance_unsafe(call->core, *node, call->now, &call->scratch->plan,
                                              call->scratch->moves, why)) {
             api_fill(call, result, "unsafe %s", why);
             break;
@@ -198,8 +198,8 @@ struct value *api_maintenance_row(const struct api_call *call)
         put_current(call, row, m);
     }
     api_fill(call, row, "status %jd, tail %s?", (int64_t)m->status, call->view->admin ? m->tail : "");
-    for (int i = 0; i < m->n_steps; i++) {
-        api_push(call, steps, step_row(call, &m->steps[i]));
+    FOR_FIRST(step, m->steps, m->n_steps) {
+        api_push(call, steps, step_row(call, step));
     }
     return api_fill(call, row, "nodes %p", steps);
 }
@@ -213,8 +213,8 @@ struct value *api_maintenance_line(const struct api_call *call)
     if (!maintenance_is_open(m)) {
         return NULL;
     }
-    for (int i = 0; i < m->n_steps; i++) {
-        over += m->steps[i].state == STEP_DONE || m->steps[i].state == STEP_SKIPPED;
+    FOR_FIRST(step, m->steps, m->n_steps) {
+        over += step->state == STEP_DONE || step->state == STEP_SKIPPED;
     }
     struct value *row = api_row(call, "state %s, who %s, begun_ms %jd, done %ju, n %u, lost %d", maintenance_state_text(m->state), m->who,
                                 m->begun_ms, over, m->n_steps, m->lost);
@@ -300,8 +300,8 @@ static bool end(const struct api_call *call, struct maintenance_command *c)
     int64_t status = value_as_int(api_arg(call, "status"), INT64_MAX);
 
     c->status = (int32_t)status;
-    snprintf(c->why, sizeof c->why, "%s", value_as_string(api_arg(call, "why"), ""));
-    snprintf(c->tail, sizeof c->tail, "%s", value_as_string(api_arg(call, "tail"), ""));
+    TEXT_COPY(c->why, value_as_string(api_arg(call, "why"), ""));
+    TEXT_COPY(c->tail, value_as_string(api_arg(call, "tail"), ""));
     return c->status == status || api_deny(call, CONTROL_USAGE, NULL, "the request has no status that a command can end with");
 }
 
@@ -309,8 +309,8 @@ static bool resume(const struct api_call *call, const struct maintenance *m, str
 {
     const char *again = api_arg_text(call, "again");
 
-    c->again = again == NULL ? AGAIN_PLAIN : strcmp(again, "retry") == 0 ? AGAIN_RETRY : AGAIN_DONE;
-    if (c->again == AGAIN_DONE && strcmp(again, "done") != 0) {
+    c->again = again == NULL ? AGAIN_PLAIN : text_is(again, "retry") ? AGAIN_RETRY : AGAIN_DONE;
+    if (c->again == AGAIN_DONE && !text_is(again, "done")) {
         return api_deny(call, CONTROL_USAGE, "retry or done", "there is no \"%.100s\" of a command", again);
     }
     if (m->lost && c->again == AGAIN_PLAIN && m->at != SLOT_NONE && m->steps[m->at].state == STEP_RUNNING) {
@@ -333,7 +333,7 @@ bool api_maintenance_change(const struct api_call *call, struct command *command
 
     command->type = COMMAND_MAINTENANCE;
     c->op = MAINTENANCE_CLAIM;
-    while (strcmp(ops[c->op], strchr(call->request->op, '.') + 1) != 0) {
+    while (!text_is(ops[c->op], strchr(call->request->op, '.') + 1)) {
         c->op++;
     }
     c->run = value_as_uint(api_arg(call, "run"), m->run);
@@ -346,7 +346,7 @@ bool api_maintenance_change(const struct api_call *call, struct command *command
         return api_deny(call, CONTROL_CONFLICT, "vipctl maintenance status shows it", "that maintenance is over; another one is under way");
     }
     if ((c->op == MAINTENANCE_CLAIM || c->op == MAINTENANCE_END) &&
-        (node == NULL || m->at == SLOT_NONE || strcmp(m->steps[m->at].name, node) != 0)) {
+        (node == NULL || m->at == SLOT_NONE || !text_is(m->steps[m->at].name, node))) {
         return api_deny(call, CONTROL_CONFLICT, "vipctl maintenance status shows whose it is",
                         "it is not that node's turn, or not any more");
     }

@@ -1,7 +1,6 @@
 /* "metrics": what this node has counted, as families of samples. The client writes them as Prometheus reads them. */
 
 #include "api/private.h"
-#include "table/history.h"
 #include "table/service_text.h"
 
 /* ---------------------------------------------------------------------------------------------------------- counting */
@@ -36,7 +35,7 @@ struct api_check_count *api_metrics_check(struct api_metrics *metrics, const str
     struct api_check_count *count = &metrics->checks[check];
     const char *name = table->checks[check].spec.name;
 
-    if (strcmp(count->name, name) != 0) {
+    if (!text_is(count->name, name)) {
         *count = (struct api_check_count){ .name = "" };
         memcpy(count->name, name, sizeof count->name);
     }
@@ -123,7 +122,7 @@ static void put_checks(struct writing *to, const struct api_metrics *metrics)
         for (int i = 0; i < CHECKS_MAX && view->daemon->checks != NULL; i++) {
             const struct api_check_count *count = &metrics->checks[i];
             const char *name = view->table->checks[i].spec.name;
-            if (!view->daemon->checks[i].runs || strcmp(name, count->name) != 0) {
+            if (!view->daemon->checks[i].runs || !text_is(name, count->name)) {
                 continue;
             }
             if (!any) {

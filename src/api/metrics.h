@@ -4,8 +4,6 @@
 /* What a node has counted since its daemon was started, for "metrics". Each thing that happens is counted by one node, so sums over all
  * nodes count it once: docs/monitoring.md says by which. */
 
-#include <stdint.h>
-
 #include "base/histogram.h"
 #include "table/table.h"
 

@@ -1,8 +1,5 @@
 /* The message of a notification, for somebody who is woken by it: what happened, how it is now, what to do. */
 
-#include "api/notices.h"
-
-#include <stdarg.h>
 #include <time.h>
 
 #include "base/utf8.h"
@@ -20,7 +17,7 @@ static void add_vip(const struct table *table, struct notice_item *item, const c
     int slot = table_vip_by_name(table, name);
     const char *address = slot != SLOT_NONE ? ADDR_TEXT(&table->vips[slot].address.addr) : name;
 
-    buffer_print(&names, strcmp(address, name) != 0 ? "%s%s (%s)" : "%s%s", names.used > 0 ? ", " : "", name, address);
+    buffer_print(&names, !text_is(address, name) ? "%s%s (%s)" : "%s%s", names.used > 0 ? ", " : "", name, address);
 }
 
 static bool goes_with(const struct notice_item *item, const struct history *entry)
@@ -92,9 +89,9 @@ static void count_vips(struct notice *notice)
 
 static const struct notice_item *item_of(const struct notice *notice, enum history_kind kind, enum severity least)
 {
-    for (unsigned i = 0; i < notice->n_items; i++) {
-        if (notice->items[i].entry->kind == kind && notice->items[i].severity >= least) {
-            return &notice->items[i];
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        if (item->entry->kind == kind && item->severity >= least) {
+            return item;
         }
     }
     return NULL;
@@ -124,7 +121,7 @@ static void put_problem(const struct value *row, struct buffer *text)
     buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
     for (size_t i = 0; i < LENGTH(more); i++) {
         const char *line = value_as_string(value_get(row, more[i]), "");
-        if (line[0] != '\0' && (i != 2 || strcmp(line, command) != 0)) {
+        if (line[0] != '\0' && (i != 2 || !text_is(line, command))) {
             buffer_print(text, "    %s\n", line);
         }
     }
@@ -162,8 +159,8 @@ static void put_now(struct notice *notice, struct buffer *text)
 static void put_what(const struct notice *notice, struct buffer *text)
 {
     buffer_print(text, "What happened\n");
-    for (unsigned i = 0; i < notice->n_items; i++) {
-        buffer_print(text, "  %s  %s\n", CLOCK_TEXT(notice->items[i].entry->at_ms, "%T"), notice->items[i].text);
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        buffer_print(text, "  %s  %s\n", CLOCK_TEXT(item->entry->at_ms, "%T"), item->text);
     }
     if (notice->n_more > 0) {
         buffer_print(text, "  ... and %u more events: vipctl history\n", notice->n_more);
@@ -199,8 +196,8 @@ static uint32_t moved(const struct notice *notice)
 {
     uint32_t n = 0;
 
-    for (unsigned i = 0; i < notice->n_items; i++) {
-        n += notice->items[i].entry->kind == HISTORY_MOVE ? notice->items[i].n : 0;
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        n += item->entry->kind == HISTORY_MOVE ? item->n : 0;
     }
     return n;
 }
@@ -248,9 +245,9 @@ static void judge(struct notice *notice)
     notice->severity = notice->unheld > 0 || notice->receiver->unheld > 0 ? SEVERITY_CRITICAL : SEVERITY_INFO;
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
-        notice->severity = item->severity > notice->severity ? item->severity : notice->severity;
+        notice->severity = MAX(item->severity, notice->severity);
         notice->test |= item->entry->kind == HISTORY_NOTIFY_TEST;
-        notice->missed = item->entry->missed > notice->missed ? item->entry->missed : notice->missed;
+        notice->missed = MAX(item->entry->missed, notice->missed);
         if (item->severity >= SEVERITY_WARNING) {
             any = any || item->over;
             bool ended = item->over;
@@ -275,9 +272,7 @@ static void collect(struct notice *notice)
             add_event(notice, &event);
         }
     }
-    for (unsigned i = 0; i < notice->n_items; i++) {
-        struct notice_item *item = &notice->items[i];
-
+    FOR_FIRST(item, notice->items, notice->n_items) {
         if (item->entry->kind == HISTORY_MOVE) {
             say_move(table, item);
         } else {
@@ -297,7 +292,7 @@ struct notice *notice_make(const struct api_view *view, const struct receiver *r
     notice->view = view;
     notice->receiver = receiver;
     notice->text = (struct buffer){.bytes = (char *)(notice + 1), .size = TEXT_BYTES};
-    snprintf(notice->id, sizeof notice->id, "%s-%08jx-%s-%ju-%ju", view->table->cluster, view->table->cluster_id & 0xffffffff,
+    TEXT_PRINT(notice->id, "%s-%08jx-%s-%ju-%ju", view->table->cluster, view->table->cluster_id & 0xffffffff,
              receiver->name, receiver->told, receiver->end);
     collect(notice);
     count_vips(notice);

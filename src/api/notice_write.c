@@ -1,8 +1,5 @@
 /* A message of a notification as it goes out: as mail, as JSON for chats, programs and Alertmanager. */
 
-#include "api/notices.h"
-
-#include <string.h>
 #include <time.h>
 
 #include "api/private.h"
@@ -166,7 +163,7 @@ static bool has_ended(const struct notice *notice, unsigned i)
 
     for (unsigned k = i + 1; k < notice->n_items && (EVENT_KINDS[item->entry->kind].is & EVENT_LASTS) != 0; k++) {
         const struct history *other = notice->items[k].entry;
-        if (notice->items[k].over && other->to == item->entry->to && strcmp(other->subject, item->entry->subject) == 0) {
+        if (notice->items[k].over && other->to == item->entry->to && text_is(other->subject, item->entry->subject)) {
             return true;
         }
     }
@@ -215,14 +212,12 @@ static struct value *message_of(const struct api_call *call, const struct notice
 
 void notice_json(const struct notice *notice, bool alerts, struct buffer *to)
 {
-    struct value_arena arena;
+    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_UNASKED(notice->view, &arena);
     char *json = to->bytes + to->used;
 
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
     value_json(alerts ? alerts_of(&call, notice, CLOCKS_APART_MS) : message_of(&call, notice), to);
     buffer_put(to, "\n");
-    value_arena_close(&arena);
     while ((json = strpbrk(json, "<>&")) != NULL) { /* Slack takes them for links */
         *json = '\'';
     }

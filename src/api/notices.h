@@ -9,7 +9,6 @@
  * Files: notice_events.c severity and filters; notice.c what is told, as text; notice_write.c mail and JSON. */
 
 #include "api/api.h"
-#include "base/buffer.h"
 #include "table/history.h"
 
 /* How the leader gets on with one receiver. */

@@ -88,9 +88,9 @@ static const struct api_operation operations[] = {
 
 const struct api_operation *api_operation(const char *op)
 {
-    for (size_t i = 0; i < LENGTH(operations); i++) {
-        if (strcmp(operations[i].op, op) == 0) {
-            return &operations[i];
+    FOR_ALL(operation, operations) {
+        if (text_is(operation->op, op)) {
+            return operation;
         }
     }
     return NULL;

@@ -3,7 +3,6 @@
 
 #include "api/private.h"
 
-#include <string.h>
 #include <time.h>
 
 /* Whether its file has got another address, and the cluster has not. */
@@ -11,7 +10,7 @@ static bool listens_elsewhere(const struct api_call *call, int self)
 {
     const struct endpoint *here = call->daemon->listen, *known = self == SLOT_NONE ? here : &call->table->nodes[self].at;
 
-    if (here == NULL || !core_caught_up(call->core) || (here->port == known->port && addr_equal(&here->addr, &known->addr))) {
+    if (here == NULL || !core_caught_up(call->core) || endpoint_equal(here, known)) {
         return false;
     }
     const char *name = call->table->nodes[self].name;
@@ -80,7 +79,7 @@ static void check_fence(const struct api_call *call)
 {
     const char *why = call->daemon->fence_why;
 
-    if (strcmp(call->daemon->fence, "kernel") == 0 && why == NULL) {
+    if (text_is(call->daemon->fence, "kernel") && why == NULL) {
         api_well(call, "fence", "the kernel enforces the end of the lease");
     } else {
         api_wrong(call, "fence",
@@ -97,9 +96,9 @@ static void check_links(const struct api_call *call)
     const struct report *report = core_report(call->core);
     unsigned subnets = 0;
 
-    for (const struct link *link = report->links; link < report->links + report->n_links; link++) {
+    FOR_FIRST(link, report->links, report->n_links) {
         subnets += link_has_subnet(link);
-        bool told = call->daemon->dead_link != NULL && !api_has_quorum(call->view) && strcmp(call->daemon->dead_link, link->name) == 0;
+        bool told = call->daemon->dead_link != NULL && !api_has_quorum(call->view) && text_is(call->daemon->dead_link, link->name);
         if (call->daemon->names_interfaces && !link->up && !told) {
             api_find(call, api_phrase(call, "interface %s is down, or there is none of that name: it carries no VIP", link->name), "interfaces",
                      .command = api_phrase(call, "ip link show %s", link->name),

@@ -3,17 +3,7 @@
 
 /* Within api/api*.c. */
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <strings.h>
-
-#include "api/api.h"
 #include "api/notices.h"
-#include "api/service.h"
-#include "base/buffer.h"
-#include "base/loop.h"
-#include "table/history.h"
 
 /* What was found so far, by whether it is well and by its place in the order of finding.c. */
 #define FINDING_KINDS_N 21

@@ -1,6 +1,5 @@
 /* Whether VIPs are reached where they are held, and what the likely cause is where they are not. */
 
-#include <stdio.h>
 #include <time.h>
 
 #include "api/private.h"
@@ -78,10 +77,8 @@ static void find_parts(const struct api_call *call)
 /* Interfaces where nobody answers their node. */
 static void find_dead_links(const struct api_call *call)
 {
-    FOR_NODES(slot, call->table) {
-        const struct node *node = &call->table->nodes[slot];
-
-        for (const struct link *link = node->links; node->status == NODE_ADMITTED && link < node->links + node->n_links; link++) {
+    FOR_EACH_NODE(slot, node, call->table) {
+        FOR_FIRST(link, node->links, node->status == NODE_ADMITTED ? node->n_links : 0) {
             int64_t silent_ms = call->view->wall_ms - link->alone_ms; /* by two clocks: below 0 it says nothing */
 
             if ((silent_ms < 0 || silent_ms >= SILENT_MS) && plan_link_is_dead(call->table, slot, link)) {

@@ -34,7 +34,7 @@ static bool vip_filter(const struct api_call *call, struct vip_filter *ret)
     }
     *ret = (struct vip_filter){ .nodes = slot != SLOT_NONE ? 1ull << slot : node == NULL ? UINT64_MAX : 0, .nobody = node == NULL || node[0] == '\0',
                                 .state = state, .group = group };
-    for (int i = VIP_HELD; state != NULL && strcmp(api_vip_state_text((enum vip_state)i), state) != 0; i++) {
+    for (int i = VIP_HELD; state != NULL && !text_is(api_vip_state_text((enum vip_state)i), state); i++) {
         if (i == VIP_STATES_N - 1) {
             return api_deny(call, CONTROL_USAGE, "held, moving, attaching, unheld, disabled or unknown", "there is no state \"%.100s\"",
                          state);
@@ -51,10 +51,10 @@ static bool vip_passes(const struct api_call *call, int slot, const struct vip_f
     if (!vip_is_there(vip) || !(vip->owner == SLOT_NONE ? filter->nobody : has_bit(filter->nodes, vip->owner))) {
         return false;
     }
-    if (filter->group != NULL && strcmp(vip->group == SLOT_NONE ? "" : call->table->groups[vip->group].name, filter->group) != 0) {
+    if (filter->group != NULL && !text_is(vip->group == SLOT_NONE ? "" : call->table->groups[vip->group].name, filter->group)) {
         return false;
     }
-    return filter->state == NULL || strcmp(api_vip_state_text(api_vip_state(call->view, slot, why)), filter->state) == 0;
+    return filter->state == NULL || text_is(api_vip_state_text(api_vip_state(call->view, slot, why)), filter->state);
 }
 
 /* {rows, next?: {after}} */
@@ -98,13 +98,13 @@ static struct value *links_of(const struct api_call *call, const struct node *no
     const struct link *first = own != NULL ? own->links : node->links;
     struct value *links = api_list(call);
 
-    for (const struct link *link = first; link < first + (own != NULL ? own->n_links : node->n_links); link++) {
+    FOR_FIRST(link, first, own != NULL ? own->n_links : node->n_links) {
         struct value *prefixes = api_list(call), *gateways = api_list(call);
-        for (unsigned k = 0; k < link->n_prefixes; k++) {
-            api_say(call, prefixes, "%s", PREFIX_TEXT(&link->prefixes[k]));
+        FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+            api_say(call, prefixes, "%s", PREFIX_TEXT(prefix));
         }
-        for (unsigned k = 0; k < link->n_hops; k++) {
-            api_say(call, gateways, "%s", ADDR_TEXT(&link->hops[k]));
+        FOR_FIRST(hop, link->hops, link->n_hops) {
+            api_say(call, gateways, "%s", ADDR_TEXT(hop));
         }
         api_push(call, links,
                  api_row(call, "name %s, up %d, ipv6 %d, alone_since_ms %jd?, addresses %p, gateways %p", link->name,

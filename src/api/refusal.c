@@ -3,8 +3,6 @@
 #include "api/private.h"
 #include "table/upgrade.h"
 
-#include <stdarg.h>
-
 static void refuse(struct value_arena *arena, struct control_reply *ret, enum control_code code, const char *hint, const char *format,
                    va_list args)
 {

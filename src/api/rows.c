@@ -40,8 +40,8 @@ bool api_has_link(const struct node *node)
 {
     bool up = false;
 
-    for (unsigned i = 0; i < node->n_links; i++) {
-        up |= node->links[i].up;
+    FOR_FIRST(link, node->links, node->n_links) {
+        up |= link->up;
     }
     return up;
 }
@@ -60,7 +60,7 @@ int64_t api_vip_since(const struct api_call *call, int slot, enum vip_state stat
         return call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now);
     }
     if (state == VIP_HELD) {
-        return vip->held_ms > since_ms ? vip->held_ms : since_ms;
+        return MAX(vip->held_ms, since_ms);
     }
     if (state == VIP_UNHELD && core_missing_ms(call->core, slot) != 0) {
         return core_missing_ms(call->core, slot);
@@ -78,7 +78,7 @@ static const char *ago(const struct api_call *call, int64_t since_ms)
 {
     int64_t s = (call->view->wall_ms - since_ms) / 1000;
 
-    s = s < 0 ? 0 : s;
+    s = MAX(s, 0);
     return api_phrase(call, s < 120 ? "%jds" : s < 7200 ? "%jdm" : "%jdh", s / (s < 120 ? 1 : s < 7200 ? 60 : 3600));
 }
 
@@ -145,9 +145,9 @@ static void put_attributes(const struct api_call *call, struct value *row, const
     if (vip->group != SLOT_NONE) {
         api_fill(call, row, "group %s", table->groups[vip->group].name);
     }
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        if ((given & VIP_ATTRIBUTES[i].bit) != 0) {
-            api_put_attribute(call, row, &VIP_ATTRIBUTES[i], attribute_is_text(&VIP_ATTRIBUTES[i]) ? (const void *)&texts : &vip->settings);
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
+        if ((given & attribute->bit) != 0) {
+            api_put_attribute(call, row, attribute, attribute_is_text(attribute) ? (const void *)&texts : &vip->settings);
         }
     }
     if (vip->settings.vmac != 0) {
@@ -175,7 +175,7 @@ struct value *api_vip_row(const struct api_call *call, int slot)
 
     if (state == VIP_UNHELD && vip->owner == SLOT_NONE && call->reply->index > 0 && call->changed) {
         state = VIP_MOVING; /* the answer to a change is given before the leader has looked for a node */
-        snprintf(why, sizeof why, "a node is being looked for");
+        TEXT_PRINT(why, "a node is being looked for");
     }
     struct value *row =
         api_row(call, "name %s, address %s, dev %s, owner %s, state %s, since_ms %jd, state_since_ms %jd, reason %s", vip->name,
@@ -213,9 +213,8 @@ static void count_shares(const struct api_view *view, struct shares *ret)
 
     memset(ret, 0, sizeof *ret);
     api_loads(table, ret->owned);
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        const struct vip *vip = &table->vips[slot];
-        if (vip->used && vip->owner >= 0 && api_vip_state(view, slot, why) == VIP_HELD) {
+    FOR_USED_VIPS(slot, vip, table) {
+        if (vip->owner >= 0 && api_vip_state(view, slot, why) == VIP_HELD) {
             ret->held[vip->owner]++;
         }
     }

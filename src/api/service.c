@@ -12,8 +12,8 @@ uint64_t api_service_owners(const struct table *table, const struct service *ser
 {
     uint64_t owners = 0;
 
-    for (int i = 0; i < service->n_vips; i++) {
-        int8_t owner = table->vips[service->vips[i]].owner;
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        int8_t owner = table->vips[*vip].owner;
 
         owners |= owner == SLOT_NONE ? 0 : 1ull << owner;
     }
@@ -23,9 +23,9 @@ uint64_t api_service_owners(const struct table *table, const struct service *ser
 /* The node whose word counts: the owner of its first VIP that has one; else this node. */
 int api_service_judge(const struct api_call *call, const struct service *service)
 {
-    for (int i = 0; i < service->n_vips; i++) {
-        if (call->table->vips[service->vips[i]].owner != SLOT_NONE) {
-            return call->table->vips[service->vips[i]].owner;
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        if (call->table->vips[*vip].owner != SLOT_NONE) {
+            return call->table->vips[*vip].owner;
         }
     }
     return table_node_by_name(call->table, call->daemon->node);
@@ -136,7 +136,6 @@ static struct value *backend_row(const struct api_call *call, int slot, int i)
     enum api_verdict verdict = api_backend_verdict(call, slot, i);
     bool early = said != NULL && said->verdict != verdict;
     struct api_load load = api_backend_load(call, slot, i);
-    char at[ENDPOINT_TEXT_MAX];
 
     struct value *row = api_row(call, "address %s, port %u, weight %u, state %s", ADDR_TEXT(&backend->at.addr),
                                 service_port_of(service, backend), backend->weight, backend->draining ? "draining" : verdict_text(verdict));
@@ -145,7 +144,7 @@ static struct value *backend_row(const struct api_call *call, int slot, int i)
     }
     api_fill(call, row, "connections %ju, new_per_second %ju, unanswered %ju?", load.open, load.rate, load.unanswered);
     const char *why = said != NULL && said->verdict != API_VERDICT_PASSES && said->why[0] != '\0' ? said->why
-                      : backend->draining ? api_phrase(call, "it is drained: vipctl service undrain %s %s ends that", service->name, service_endpoint_text(&backend->at, at))
+                      : backend->draining ? api_phrase(call, "it is drained: vipctl service undrain %s %s ends that", service->name, SERVICE_ENDPOINT_TEXT(&backend->at))
                       : early             ? "its node has not taken up the service yet"
                       : said == NULL      ? "its node has not said anything of it yet"
                       : verdict == API_VERDICT_UNKNOWN ? "it has not been checked yet"
@@ -191,11 +190,11 @@ struct value *api_service_row(const struct api_call *call, int slot)
     struct value *vips = api_list(call), *ports = api_list(call), *backends = api_list(call);
     bool all_failed = false;
 
-    for (int i = 0; i < service->n_vips; i++) {
-        api_say(call, vips, "%s", call->table->vips[service->vips[i]].name);
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        api_say(call, vips, "%s", call->table->vips[*vip].name);
     }
-    for (int i = 0; i < service->n_ports; i++) {
-        api_push(call, ports, value_uint(call->arena, service->ports[i]));
+    FOR_FIRST(port, service->ports, service->n_ports) {
+        api_push(call, ports, value_uint(call->arena, *port));
     }
     for (int i = 0; i < service->n_backends; i++) {
         api_push(call, backends, backend_row(call, slot, i));
@@ -242,9 +241,8 @@ static bool is_back(const struct service *service, int backend, const struct api
 {
     const struct api_backend *at = api_backend_of(said, &service->backends[backend].at);
     const char *found = at != NULL ? at->why : "";
-    char text[ENDPOINT_TEXT_MAX];
 
-    snprintf(why, size, "%s does not pass its check%s%.100s", service_endpoint_text(&service->backends[backend].at, text), found[0] != '\0' ? ": " : " yet", found);
+    snprintf(why, size, "%s does not pass its check%s%.100s", SERVICE_ENDPOINT_TEXT(&service->backends[backend].at), found[0] != '\0' ? ": " : " yet", found);
     return service->backends[backend].draining || (at != NULL && at->verdict == API_VERDICT_PASSES);
 }
 
@@ -253,14 +251,12 @@ static bool is_back(const struct service *service, int backend, const struct api
 /* Whether the node has checked each backend as the service wants it now, so that who waits for a change hears of what is wrong with them. */
 static bool was_asked(const struct service *service, const struct api_service *said, char *why, size_t size)
 {
-    char text[ENDPOINT_TEXT_MAX];
-
     for (int i = 0; i < service->n_backends && service->check.timeout_ms <= ASKED_MS; i++) {
         const struct api_backend *at = api_backend_of(said, &service->backends[i].at);
 
         bool asked = at != NULL && at->why[0] != '\0' && (at->verdict != API_VERDICT_UNKNOWN || at->failing);
         if (said->checked != 0 && (said->checked < service->changed || !asked)) { /* 0: an earlier version does not say */
-            snprintf(why, size, "backend %s has not been checked yet", service_endpoint_text(&service->backends[i].at, text));
+            snprintf(why, size, "backend %s has not been checked yet", SERVICE_ENDPOINT_TEXT(&service->backends[i].at));
             return false;
         }
     }
@@ -281,7 +277,7 @@ bool api_service_settled(const struct api_view *view, const struct value *args, 
     if (service_endpoint(value_get_string(args, "backend", ""), &at)) {
         backend = service_backend(service, &at);
     }
-    if (backend >= 0 && strcmp(until, "service.drain") == 0) {
+    if (backend >= 0 && text_is(until, "service.drain")) {
         int64_t left = service->backends[backend].draining ? left_of(&call, slot, backend, value_get_uint(args, "index", 0)) : 0;
 
         if (left < 0) {
@@ -296,7 +292,7 @@ bool api_service_settled(const struct api_view *view, const struct value *args, 
     FOR_BITS(node, api_service_owners(view->table, service)) {
         const struct api_service *said = api_service_said(&call, node, slot);
 
-        if (said == NULL || (said->changed < service->changed && strcmp(until, "service.check") != 0)) {
+        if (said == NULL || (said->changed < service->changed && !text_is(until, "service.check"))) {
             snprintf(why, size, "node %.63s has not taken up the service yet", view->table->nodes[node].name);
             return false;
         }

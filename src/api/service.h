@@ -4,10 +4,8 @@
 /* How backends of services are doing, as each node finds for itself and tells the leader: by the request "service.report", which
  * needs no answer. Nothing of it is replicated. */
 
-#include "table/service.h"
 #include "table/table.h"
 #include "wire/control.h"
-#include "wire/value.h"
 
 #define API_BACKEND_WHY_SIZE 128
 

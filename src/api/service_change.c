@@ -69,14 +69,12 @@ static bool change_backends(const struct api_call *call, struct service *service
                             bool (*change)(const struct api_call *, struct service *, const char *))
 {
     const struct value *list = api_arg(call, key);
-    char item[ENDPOINT_TEXT_MAX + 16];
 
     for (const struct value *one = value_is(list, VALUE_ARRAY) ? value_first(list) : NULL; one != NULL; one = one->next) {
         for (const char *text = value_as_string(one, ""), *end; text != NULL; text = *end == ',' ? end + 1 : NULL) {
             text += strspn(text, " ");
             end = text + strcspn(text, ",");
-            snprintf(item, sizeof item, "%.*s", (int)(end - text), text);
-            if (!change(call, service, item)) {
+            if (!change(call, service, PHRASE("%.*s", (int)(end - text), text))) {
                 return false;
             }
         }
@@ -103,16 +101,13 @@ bool api_settle_service(const struct api_call *call, struct command *command)
 
 void api_warn_of_hidden_ports(const struct table *table, struct value_arena *arena, uint64_t since, struct value *warnings)
 {
-    char text[ENDPOINT_TEXT_MAX];
     struct endpoint at;
 
-    for (int slot = 0; slot < table->services_end; slot++) {
-        const struct service *service = &table->services[slot];
-
+    FOR_FIRST(service, table->services, table->services_end) {
         for (int i = 0; service->name[0] != '\0' && service->changed >= since && i < service->n_backends; i++) {
             if (service_hides_port(service, &service->backends[i], &at)) {
                 value_say(arena, warnings, "service %s: backend %s is one address, without a port; with port %u it is written %s",
-                          service->name, service_endpoint_text(&service->backends[i].at, text), at.port, ENDPOINT_TEXT(&at));
+                          service->name, SERVICE_ENDPOINT_TEXT(&service->backends[i].at), at.port, ENDPOINT_TEXT(&at));
             }
         }
     }
@@ -147,7 +142,7 @@ static bool may_drain(const struct api_call *call, int slot, int backend, const 
 
 bool api_service_drain(const struct api_call *call, struct command *command)
 {
-    bool on = strcmp(call->request->op, "service.drain") == 0;
+    bool on = text_is(call->request->op, "service.drain");
     const char *text = api_arg_text(call, "backend");
     int slot = api_find_service(call, api_arg_text(call, "name"));
     struct endpoint at;
@@ -183,6 +178,6 @@ bool api_service_is_so(const struct table *table, const struct command *command)
         int backend = service_backend(now, &command->service_drain.at);
         return backend >= 0 && now->backends[backend].draining == command->service_drain.on;
     }
-    return command->type == COMMAND_SERVICE_SET && strcmp(command->service.spec.name, now->name) == 0 &&
+    return command->type == COMMAND_SERVICE_SET && text_is(command->service.spec.name, now->name) &&
            service_equal(&command->service.spec, now);
 }

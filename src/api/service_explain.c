@@ -56,10 +56,10 @@ static const char *why_none(const struct table *table, const struct service *ser
 /* That on the VIP's link, by which processes of the node reach the service; else that by which the others know it. */
 static struct addr own_address(const struct node *node, const struct addr *vip)
 {
-    for (int i = 0; i < node->n_links; i++) {
-        for (int k = 0; k < node->links[i].n_prefixes; k++) {
-            if (prefix_contains(&node->links[i].prefixes[k], vip)) {
-                return node->links[i].prefixes[k].addr;
+    FOR_FIRST(link, node->links, node->n_links) {
+        FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+            if (prefix_contains(prefix, vip)) {
+                return prefix->addr;
             }
         }
     }

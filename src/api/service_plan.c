@@ -32,9 +32,9 @@ static void put_row(const struct api_call *call, struct value *rows, int slot, u
 
 static const struct move *move_of(const struct move *moves, uint32_t n, int vip)
 {
-    for (uint32_t i = 0; i < n; i++) {
-        if (moves[i].vip == vip) {
-            return &moves[i];
+    FOR_FIRST(move, moves, n) {
+        if (move->vip == vip) {
+            return move;
         }
     }
     return NULL;
@@ -72,7 +72,7 @@ static unsigned most_moved(const struct service *before, uint32_t used_before, c
 {
     unsigned four = moved_percent(before, used_before, after, used_after, 4), six = moved_percent(before, used_before, after, used_after, 6);
 
-    return four > six ? four : six;
+    return MAX(four, six);
 }
 
 struct value *api_services_moved(const struct api_call *call, const struct move *moves, uint32_t n, const uint64_t *nowhere, uint64_t failed)
@@ -125,8 +125,8 @@ struct value *api_services_moved(const struct api_call *call, const struct move 
 /* Also one that was taken out of the service keeps its connections, if there is room to remember it. */
 static bool is_known(const struct service *service, const struct endpoint *at)
 {
-    for (int i = 0; i < service_n_known(service); i++) {
-        if (service_compare_endpoints(&service->backends[i].at, at) == 0) {
+    FOR_FIRST(backend, service->backends, service_n_known(service)) {
+        if (service_compare_endpoints(&backend->at, at) == 0) {
             return true;
         }
     }
@@ -161,14 +161,14 @@ static enum kept fronts_kept(const struct service *before, const struct service 
     enum kept vips = kept_of(before->vips, before->n_vips, now->vips, now->n_vips);
     enum kept ports = kept_of(before->ports, before->n_ports, now->ports, now->n_ports);
 
-    return before->protocol != now->protocol ? KEPT_NONE : vips > ports ? vips : ports;
+    return before->protocol != now->protocol ? KEPT_NONE : MAX(vips, ports);
 }
 
 static const struct service *same_service(const struct table *table, uint64_t created)
 {
-    for (int i = 0; i < table->services_end; i++) {
-        if (table->services[i].name[0] != '\0' && table->services[i].created == created) {
-            return &table->services[i];
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (service->name[0] != '\0' && service->created == created) {
+            return service;
         }
     }
     return NULL;

@@ -13,7 +13,7 @@ const struct api_service *api_service_said(const struct api_call *call, int node
 const struct api_backend *api_backend_of(const struct api_service *service, const struct endpoint *at)
 {
     for (int i = 0; service != NULL && i < service->n; i++) {
-        if (addr_equal(&service->backends[i].at.addr, &at->addr) && service->backends[i].at.port == at->port) {
+        if (endpoint_equal(&service->backends[i].at, at)) {
             return &service->backends[i];
         }
     }
@@ -41,9 +41,7 @@ const struct value *api_report_args(struct value_arena *arena, const char *name,
 
     struct value *args = value_row(arena, "name %s, created %ju, changed %ju, checked %ju, fresh %d", name, as->created, as->changed,
                                    as->checked, as->fresh);
-    for (int i = 0; i < as->n; i++) {
-        const struct api_backend *backend = &as->backends[i];
-
+    FOR_FIRST(backend, as->backends, as->n) {
         value_push(arena, rows, value_row(arena, "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, why %s",
                                           service_endpoint_text(&backend->at, text), backend->verdict, backend->since_ms, backend->failing,
                                           backend->open, backend->rate, backend->unanswered, backend->why));

@@ -64,13 +64,12 @@ static void warn_of_backends(const struct api_call *call, int slot)
 static void warn_of_unanswered(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
-    char text[ENDPOINT_TEXT_MAX];
 
     for (int i = 0; i < service->n_backends; i++) {
         uint64_t n = api_backend_load(call, slot, i).unanswered;
 
         if (n >= UNANSWERED_MIN) {
-            warn(call, service, api_phrase(call, "backend %s has not answered %ju connections", service_endpoint_text(&service->backends[i].at, text), n));
+            warn(call, service, api_phrase(call, "backend %s has not answered %ju connections", SERVICE_ENDPOINT_TEXT(&service->backends[i].at), n));
         }
     }
 }

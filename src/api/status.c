@@ -23,9 +23,7 @@ struct value *api_settings(const struct api_call *call)
     struct value *result = api_map(call), *voters = api_map(call), *section = NULL;
     char key[ATTRIBUTE_KEY_SIZE];
 
-    for (int i = 0; i < SETTING_ATTRIBUTES_N; i++) {
-        const struct attribute *row = &SETTING_ATTRIBUTES[i];
-
+    FOR_FIRST(row, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
         if (row->type == ATTRIBUTE_SECTION) {
             section = api_map(call);
             value_put(call->arena, result, attribute_key(row, key), section);
@@ -33,8 +31,8 @@ struct value *api_settings(const struct api_call *call)
             api_put_attribute(call, strchr(row->name, '.') != NULL ? section : result, row, &call->table->settings);
         }
     }
-    for (int i = 0; i < VOTING_ATTRIBUTES_N; i++) {
-        api_put_attribute(call, voters, &VOTING_ATTRIBUTES[i], &call->table->voting);
+    FOR_ALL(voting_attribute, VOTING_ATTRIBUTES) {
+        api_put_attribute(call, voters, voting_attribute, &call->table->voting);
     }
     api_fill(call, result, "voters %p", voters);
     api_put_timing(call, result);
@@ -59,8 +57,8 @@ struct value *api_own(const struct api_call *call)
     api_fill(call, result, "cluster %s, quorum %d, caught_up %d, leader %s, index %ju",
              call->table->cluster_id != 0 ? call->table->cluster : call->daemon->cluster, api_has_quorum(call->view), core_caught_up(call->core),
              leader_name(call->view), call->table->applied);
-    for (unsigned i = 0; i < call->daemon->n_counters; i++) {
-        value_put_uint(call->arena, counters, call->daemon->counters[i].name, call->daemon->counters[i].value);
+    FOR_FIRST(counter, call->daemon->counters, call->daemon->n_counters) {
+        value_put_uint(call->arena, counters, counter->name, counter->value);
     }
     return api_fill(call, result, "counters %p", counters);
 }

@@ -6,7 +6,7 @@
 
 bool api_has_survey(const char *op)
 {
-    return strcmp(op, "status") == 0 || strcmp(op, "doctor") == 0;
+    return text_is(op, "status") || text_is(op, "doctor");
 }
 
 static bool is_current(const struct api_view *view, const struct api_survey *survey)

@@ -103,8 +103,8 @@ void api_put_timing(const struct api_call *call, struct value *result)
                  timing_step_name(table->timing.interval_ms), timing_step_name(table->settings.range.fastest_ms),
                  timing_step_name(table->settings.range.slowest_ms), limited_by(call), why_timing(call));
     }
-    for (int i = 0; i < TIMING_ATTRIBUTES_N; i++) {
-        api_put_attribute(call, timing, &TIMING_ATTRIBUTES[i], &table->timing);
+    FOR_ALL(row, TIMING_ATTRIBUTES) {
+        api_put_attribute(call, timing, row, &table->timing);
     }
     api_fill(call, result, "timing %p", timing);
     if (table->timing_change.open) {

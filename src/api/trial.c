@@ -30,9 +30,8 @@ static struct value *services_after(const struct api_call *call, const struct ta
         return rows;
     }
     memset(nowhere, 0, sizeof call->scratch->taken);
-    for (uint32_t i = 0; i < moves->n; i++) {
-        const struct move *move = &call->scratch->moves[i];
-        nowhere[move->vip / 64] |= (uint64_t)(move->to == SLOT_NONE) << move->vip % 64;
+    FOR_FIRST(move, call->scratch->moves, moves->n) {
+        bits_put(nowhere, move->vip, move->to == SLOT_NONE);
     }
     return api_services_moved(call, call->scratch->moves, moves->n, nowhere, 0);
 }
@@ -44,7 +43,7 @@ static void assume_tracked(struct table *after)
     char names[TRACKED_MAX][DEV_SIZE];
     unsigned n = track_names(after, names);
 
-    n = n < TRACKED_MAX ? n : TRACKED_MAX;
+    n = MIN(n, TRACKED_MAX);
     for (int slot = 0; slot < NODES_MAX && n > 0; slot++) {
         struct node *node = &after->nodes[slot];
         struct tracked_link known[TRACKED_MAX];
@@ -52,14 +51,14 @@ static void assume_tracked(struct table *after)
 
         memcpy(known, node->tracked, sizeof known);
         for (unsigned i = 0; i < n; i++) {
-            struct tracked_link link = { .up = strcmp(names[i], "lo") != 0 };
+            struct tracked_link link = { .up = !text_is(names[i], "lo") };
 
             memcpy(link.name, names[i], sizeof link.name);
             for (unsigned k = 0; k < node->n_links; k++) {
-                link.up = strcmp(node->links[k].name, names[i]) == 0 ? node->links[k].up : link.up;
+                link.up = text_is(node->links[k].name, names[i]) ? node->links[k].up : link.up;
             }
             for (unsigned k = 0; k < n_known; k++) {
-                link.up = strcmp(known[k].name, names[i]) == 0 ? known[k].up : link.up;
+                link.up = text_is(known[k].name, names[i]) ? known[k].up : link.up;
             }
             node->tracked[i] = link;
         }
@@ -108,7 +107,7 @@ void api_choose_owners(const struct api_call *call, struct command *command)
     input.table = after;
     input.patient = true;
     uint32_t n = outcome.code == OUTCOME_DONE ? plan_moves(&input, &call->scratch->plan, moves, VIPS_MAX) : 0;
-    for (const struct move *move = moves; move < moves + n; move++) {
+    FOR_FIRST(move, moves, n) {
         uint32_t k = 0;
         while (k < n_vips && table_vip_by_addr(after, &command->vip_add.vips[k].address.addr) != move->vip) {
             k++;

@@ -8,9 +8,8 @@ static const char *nodes_of(const struct api_call *call, const char *version)
 {
     const char *names = "";
 
-    FOR_NODES(slot, call->table) {
-        const struct node *node = &call->table->nodes[slot];
-        if (strcmp(node->version, version) == 0) {
+    FOR_EACH_NODE(slot, node, call->table) {
+        if (text_is(node->version, version)) {
             names = api_phrase(call, "%s%s%s", names, names[0] != '\0' ? ", " : "", node->name);
         }
     }
@@ -26,7 +25,7 @@ const char *api_mixed_versions(const struct api_call *call)
         const struct node *node = &call->table->nodes[slot];
         bool seen = !node->used || node->version[0] == '\0';
         for (int before = 0; before < slot && !seen; before++) {
-            seen = call->table->nodes[before].used && strcmp(call->table->nodes[before].version, node->version) == 0;
+            seen = call->table->nodes[before].used && text_is(call->table->nodes[before].version, node->version);
         }
         if (!seen) {
             text = api_phrase(call, "%s%s%s on %s", text, n++ > 0 ? "; " : "", node->version, nodes_of(call, node->version));
@@ -48,8 +47,7 @@ struct value *api_version(const struct api_call *call)
     struct value *result =
         api_row(call, "version %s, protocol %u, node %s, reads %s, format %u", VIPD_VERSION, CONTROL_VERSION, call->daemon->node,
                 api_reads(call, FORMAT_FIRST, FORMAT_LAST), table->cluster_id != 0 ? table->format : 0);
-    FOR_NODES(slot, table) {
-        const struct node *node = &table->nodes[slot];
+    FOR_EACH_NODE(slot, node, table) {
         api_push(call, rows,
                  api_row(call, "name %s, version %s, reads %s", node->name, node->version,
                          api_reads(call, node->reads_first, node->reads_last)));

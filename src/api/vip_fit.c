@@ -58,11 +58,12 @@ static bool refuse_routed(const struct api_call *call, const struct prefix *addr
     char text[ADDR_TEXT_MAX];
 
     addr_format(&address->addr, text);
-    for (int node = 0; node < NODES_MAX; node++) {
+    FOR_EACH_NODE(slot, node, table) {
         struct addr own;
-        if (table->nodes[node].used && node_address_beside(&table->nodes[node], &address->addr, &own)) {
+
+        if (node_address_beside(node, &address->addr, &own)) {
             api_no(call, CONTROL_UNSAFE, "leave out --bgp, or --force does it nevertheless",
-                   "%s is in the subnet of node %s, where clients need no route to it", text, table->nodes[node].name);
+                   "%s is in the subnet of node %s, where clients need no route to it", text, node->name);
             return true;
         }
     }
@@ -109,12 +110,11 @@ bool api_place_is_there(const struct api_call *call, const struct vip_spec *spec
 /* Whether some node has it; what carries no VIPs is told of only once it is tracked. */
 static bool is_told_of(const struct table *table, const char *dev)
 {
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &table->nodes[slot];
-        bool told = node->used && link_named(node->links, node->n_links, dev) != NULL;
+    FOR_EACH_NODE(slot, node, table) {
+        bool told = link_named(node->links, node->n_links, dev) != NULL;
 
-        for (int i = 0; node->used && i < node->n_tracked; i++) {
-            told |= node->tracked[i].up && strcmp(node->tracked[i].name, dev) == 0;
+        for (int i = 0; i < node->n_tracked; i++) {
+            told |= node->tracked[i].up && text_is(node->tracked[i].name, dev);
         }
         if (told) {
             return true;
@@ -136,7 +136,7 @@ void api_warn_of_links(const struct api_call *call, struct value *result)
 
     for (const struct value *item = first; item != NULL; item = item == track ? NULL : item->next) {
         const char *dev = value_as_string(item, ""), *near = near_name(dev, names, n);
-        if ((near == NULL || strcmp(near, dev) != 0) && !is_told_of(call->table, dev)) {
+        if ((near == NULL || !text_is(near, dev)) && !is_told_of(call->table, dev)) {
             api_fill(call, result, "warning %p",
                      api_text(call,
                               "%s has no such interface, and no node has told of an interface \"%s\": a VIP that tracks it is held only "

@@ -42,9 +42,9 @@ static bool set_many(const struct api_call *call, const struct value *first, str
         if (slot == SLOT_NONE || !wanted(call, slot, &item.spec.settings)) {
             return false;
         }
-        uint64_t bit = 1ull << slot % 64;
-        bool again = (scratch->taken[slot / 64] & bit) != 0;
-        scratch->taken[slot / 64] |= bit;
+        bool again = bits_have(scratch->taken, slot);
+
+        bits_put(scratch->taken, slot, true);
         item.spec.address = table->vips[slot].address;
         if (!again && (vip_settings_differ(&table->vips[slot].settings, &item.spec.settings) & set) != 0) {
             scratch->document.items[n++] = item;
@@ -64,7 +64,7 @@ static bool set_many(const struct api_call *call, const struct value *first, str
 
 static bool wants_able(const struct api_call *call, int slot, struct vip_settings *ret)
 {
-    ret->enabled = strcmp(call->request->op, "vip.enable") == 0;
+    ret->enabled = text_is(call->request->op, "vip.enable");
     return true;
 }
 
@@ -92,8 +92,8 @@ static int other_node(const struct api_view *view, int slot)
 
     input.drained = owner == SLOT_NONE ? 0 : 1ull << owner;
     int n = plan_explain(&input, &view->scratch->plan, slot, candidates);
-    for (int i = 0; i < n; i++) {
-        to = candidates[i].step == PLAN_CHOSEN && candidates[i].node != owner ? candidates[i].node : to;
+    FOR_FIRST(candidate, candidates, n) {
+        to = candidate->step == PLAN_CHOSEN && candidate->node != owner ? candidate->node : to;
     }
     return to != SLOT_NONE && plan_barred(&now, &view->scratch->plan, slot, to, &who) != PLAN_CHOSEN && who != slot ? SLOT_NONE : to;
 }

@@ -23,7 +23,7 @@ struct value *api_wait_for(struct value_arena *arena, const struct control_reque
         value_put(arena, wait, "vips", names);
     }
     value_fill(arena, wait, "to %s?", to);
-    if (strcmp(request->op, "node.set") == 0 && value_get(request->args, "name") != NULL) {
+    if (text_is(request->op, "node.set") && value_get(request->args, "name") != NULL) {
         node = value_get_string(request->args, "name", node); /* so it is called then */
     }
     if (strncmp(request->op, "service.", 8) == 0) {
@@ -33,7 +33,7 @@ struct value *api_wait_for(struct value_arena *arena, const struct control_reque
                    value_get_string(request->args, "backend", NULL));
     }
     value_fill(arena, wait, "node %s?", node);
-    if (strcmp(request->op, "node.set") == 0) {
+    if (text_is(request->op, "node.set")) {
         value_put_string(arena, wait, "role", value_get_string(request->args, "role", NULL));
     }
     value_put_string(arena, wait, "until", request->op);
@@ -47,7 +47,7 @@ static int tombstone(const struct table *table, const char *name)
     int slot = prefix_parse(name, &prefix, NULL) == 0 ? table_vip_by_addr(table, &prefix.addr) : SLOT_NONE;
 
     for (int i = 0; slot == SLOT_NONE && i < table->vips_end; i++) {
-        if (table->vips[i].used && table->vips[i].deleted && strcmp(table->vips[i].name, name) == 0) {
+        if (table->vips[i].used && table->vips[i].deleted && text_is(table->vips[i].name, name)) {
             slot = i;
         }
     }
@@ -105,7 +105,7 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
 static bool is_carried_out(const struct api_view *view, const char *until, uint64_t index, int slot, char why[WHY_SIZE])
 {
     snprintf(why, WHY_SIZE, "%.63s may be about to move, or its node does not have the change yet", view->table->vips[slot].name);
-    return (strcmp(until, "vip.set") != 0 && strcmp(until, "apply") != 0) || !core_change_pending(view->core, slot, index);
+    return (!text_is(until, "vip.set") && !text_is(until, "apply")) || !core_change_pending(view->core, slot, index);
 }
 
 static bool vips_settled(const struct api_view *view, const struct value *args, const struct value *vips,
@@ -114,7 +114,7 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
     const char *to_name = value_get_string(args, "to", NULL);
     int to = to_name == NULL ? SLOT_NONE : table_node_find(view->table, to_name);
     const char *until = value_get_string(args, "until", "");
-    bool gone = strcmp(until, "vip.del") == 0;
+    bool gone = text_is(until, "vip.del");
 
     FOR_ITEMS(item, vips) {
         const char *name = value_as_string(item, "");
@@ -157,11 +157,11 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
     if (strncmp(until, "node.", 5) == 0) {
         return api_member_settled(view, args, node, why, WHY_SIZE);
     }
-    if (strcmp(until, "undrain") == 0) {
+    if (text_is(until, "undrain")) {
         snprintf(why, WHY_SIZE, "%.63s is not up yet", name);
         return api_node_state(view, node) == NODE_STATE_UP;
     }
-    if (strcmp(until, "leader.transfer") == 0) {
+    if (text_is(until, "leader.transfer")) {
         snprintf(why, WHY_SIZE, "%.63s does not lead yet", name);
         return core_leader(view->core) == view->table->nodes[node].id;
     }
@@ -179,8 +179,8 @@ static bool any_moves(const struct api_view *view)
 {
     char why[192];
 
-    for (int slot = 0; slot < view->table->vips_end; slot++) {
-        if (view->table->vips[slot].used && vip_state_moves(api_vip_state(view, slot, why))) {
+    FOR_USED_VIPS(slot, vip, view->table) {
+        if (vip_state_moves(api_vip_state(view, slot, why))) {
             return true;
         }
     }
@@ -210,7 +210,7 @@ static bool settled(const struct api_view *view, const struct control_request *r
     if (strncmp(until, "maintenance.", 12) == 0) {
         return api_maintenance_settled(view, why, WHY_SIZE);
     }
-    if (strcmp(until, "rebalance") == 0) {
+    if (text_is(until, "rebalance")) {
         snprintf(why, WHY_SIZE, "the loads are being evened out");
         return view->table->rebalance == 0 && !any_moves(view);
     }
@@ -221,7 +221,7 @@ bool api_awaits_removal(const struct table *table, const struct control_request 
 {
     int slot = table_node_find(table, value_get_string(request->args, "node", ""));
 
-    return strcmp(value_get_string(request->args, "until", ""), "node.remove") == 0 && (slot == SLOT_NONE || table->nodes[slot].id == id);
+    return text_is(value_get_string(request->args, "until", ""), "node.remove") && (slot == SLOT_NONE || table->nodes[slot].id == id);
 }
 
 static bool is_bad(const struct control_request *request)

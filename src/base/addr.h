@@ -3,11 +3,7 @@
 
 /* IP addresses, prefixes and endpoints as plain values: compared with memcmp, printed in one canonical form. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 #define ADDR_TEXT_MAX 46     /* "ffff:...:255.255.255.255" and the NUL */
 #define PREFIX_TEXT_MAX 50   /* address, '/', "128", NUL */
@@ -69,10 +65,42 @@ bool addr_is_unicast(const struct addr *addr);
  * router's (RFC 4291 2.6.1; RFC 6164 for /127). A length of 0 is no network. */
 bool prefix_is_host(const struct prefix *prefix);
 
+/* Whether it is of IPv6 and in fe80::/10. */
+static inline bool addr_is_link_local(const struct addr *addr)
+{
+    return addr->family == 6 && addr->bytes[0] == 0xfe && (addr->bytes[1] & 0xc0) == 0x80;
+}
+
+static inline bool endpoint_equal(const struct endpoint *a, const struct endpoint *b)
+{
+    return a->port == b->port && addr_equal(&a->addr, &b->addr);
+}
+
+/* 4 or 16. */
+static inline size_t addr_size(const struct addr *addr)
+{
+    return addr->family == 6 ? 16 : 4;
+}
+
 /* 32 or 128. */
 static inline uint8_t addr_bits(const struct addr *addr)
 {
     return addr->family == 4 ? 32 : 128;
+}
+
+/* Without the bits of a host. */
+static inline struct prefix prefix_network(struct prefix prefix)
+{
+    for (unsigned bit = prefix.len; bit < addr_bits(&prefix.addr); bit++) {
+        prefix.addr.bytes[bit / 8] &= (uint8_t)~(0x80u >> bit % 8);
+    }
+    return prefix;
+}
+
+/* Whether it has room for other addresses than its own. */
+static inline bool prefix_is_subnet(const struct prefix *prefix)
+{
+    return prefix->len < addr_bits(&prefix->addr);
 }
 
 #endif

@@ -1,8 +1,6 @@
 #include "base/duration.h"
+#include "base/base.h"
 
-#include <stddef.h>
-#include <stdlib.h>
-#include <string.h>
 #include <strings.h>
 
 #define DIGITS "0123456789"
@@ -31,11 +29,11 @@ static uint64_t unit_of(const char *text, size_t *ret_len)
     if (len == 1 && text[0] == 'M') {
         return 0; /* a month, perhaps */
     }
-    for (size_t i = 0; i < sizeof UNITS / sizeof UNITS[0]; i++) {
-        for (size_t k = 0; k < 5 && UNITS[i].names[k] != NULL; k++) {
-            if (strlen(UNITS[i].names[k]) == len && strncasecmp(UNITS[i].names[k], text, len) == 0) {
+    FOR_ALL(unit, UNITS) {
+        for (size_t k = 0; k < 5 && unit->names[k] != NULL; k++) {
+            if (strlen(unit->names[k]) == len && strncasecmp(unit->names[k], text, len) == 0) {
                 *ret_len = len;
-                return UNITS[i].ms;
+                return unit->ms;
             }
         }
     }

@@ -1,9 +1,9 @@
 #include "base/file.h"
+#include "base/heap.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -46,14 +46,22 @@ static ssize_t read_all(int fd, char *ret, size_t size)
 
 ssize_t file_read(const char *path, char *ret, size_t size)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    AUTO_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 
-    if (fd < 0) {
-        return -errno;
+    return fd < 0 ? -errno : read_all(fd, ret, size);
+}
+
+int file_write(int fd, const void *bytes, size_t len)
+{
+    for (size_t done = 0; done < len;) {
+        ssize_t n = write(fd, (const char *)bytes + done, len - done);
+
+        if (n < 0 && errno != EINTR) {
+            return -errno;
+        }
+        done += (size_t)MAX(n, 0);
     }
-    ssize_t n = read_all(fd, ret, size);
-    close(fd);
-    return n;
+    return 0;
 }
 
 const char *file_error(int error)

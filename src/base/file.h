@@ -12,6 +12,9 @@
 /* Up to `size` bytes of it; their number, or -errno. The output of a program, `<(COMMAND)` or a FIFO, is read to its end; -ENOLINK: nobody
  * writes into the FIFO. */
 ssize_t file_read(const char *path, char *ret, size_t size);
+
+/* All of the bytes: 0, or -errno. */
+int file_write(int fd, const void *bytes, size_t len);
 /* Why that failed. */
 const char *file_error(int error);
 

@@ -1,6 +1,6 @@
 #include "base/journal.h"
+#include "base/base.h"
 
-#include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -19,7 +19,7 @@ void journal_await(const char *path, int max_ms)
     if (fd < 0) {
         return;
     }
-    snprintf(journal.sun_path, sizeof journal.sun_path, "%s", path);
+    TEXT_COPY(journal.sun_path, path);
     if (sendto(fd, NO_FIELDS, sizeof NO_FIELDS - 1, 0, (const struct sockaddr *)&journal, sizeof journal) > 0) {
         for (int ms = 0; ms < max_ms && ioctl(fd, SIOCOUTQ, &unread) == 0 && unread > 0; ms++) {
             nanosleep(&pause, NULL);

@@ -12,19 +12,14 @@
 #include "base/log.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <pthread.h>
 #include <semaphore.h>
-#include <stdarg.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "base/buffer.h"
 
 #define SD_JOURNAL_SUPPRESS_LOCATION /* the location would always be this file */
 #include <systemd/sd-journal.h>
@@ -113,7 +108,7 @@ static bool wants_colour(void)
     const char *term = getenv("TERM");
     const char *refused = getenv("NO_COLOR");
 
-    return isatty(STDERR_FILENO) == 1 && term != NULL && strcmp(term, "dumb") != 0 &&
+    return isatty(STDERR_FILENO) == 1 && term != NULL && !text_is(term, "dumb") &&
            (refused == NULL || refused[0] == '\0');
 }
 
@@ -123,7 +118,7 @@ void log_init(const char *node, enum log_level level)
     state.level = level;
     state.journal = is_connected_to_journal();
     state.colour = wants_colour();
-    snprintf(state.node, sizeof(state.node), "%s", node);
+    TEXT_COPY(state.node, node);
     pthread_mutex_unlock(&state.lock);
 }
 
@@ -180,10 +175,9 @@ static void write_line(const struct message *message, const struct timespec *at_
 {
     char line[LINE_SIZE];
     struct tm day;
-    int n;
 
     localtime_r(&at_time->tv_sec, &day);
-    n = snprintf(line, sizeof(line) - 1, "%02d:%02d:%02d.%03ld %s%s%s %s: %s", day.tm_hour, day.tm_min, day.tm_sec,
+    int n = snprintf(line, sizeof(line) - 1, "%02d:%02d:%02d.%03ld %s%s%s %s: %s", day.tm_hour, day.tm_min, day.tm_sec,
         at_time->tv_nsec / 1000000, state.colour ? level_colour(message->level) : "", level_text(message->level),
         state.colour ? "\033[0m" : "", name, sentence);
     if (n < 0) {
@@ -262,11 +256,11 @@ static bool write_journal(const struct message *message, const char *name, const
     size_t used = 0, len;
     int n = OWN_FIELDS;
 
-    snprintf(text, sizeof(text), "MESSAGE=%s", sentence);
-    snprintf(priority, sizeof(priority), "PRIORITY=%d", (int)message->level);
-    snprintf(id, sizeof(id), "VIPD_MSG_ID=%s", name);
-    snprintf(node, sizeof(node), "VIPD_SELF=%s", state.node);
-    snprintf(advice, sizeof(advice), "VIPD_ADVICE=%s", message->advice);
+    TEXT_PRINT(text, "MESSAGE=%s", sentence);
+    TEXT_PRINT(priority, "PRIORITY=%d", (int)message->level);
+    TEXT_PRINT(id, "VIPD_MSG_ID=%s", name);
+    TEXT_PRINT(node, "VIPD_SELF=%s", state.node);
+    TEXT_PRINT(advice, "VIPD_ADVICE=%s", message->advice);
     for (int i = 0; i < OWN_FIELDS; i++) {
         iov[i] = (struct iovec){.iov_base = (void *)(uintptr_t)own[i], .iov_len = strlen(own[i])};
     }
@@ -303,7 +297,7 @@ static void emit(enum log_id id, const char *fields)
         struct entry *entry = &queue.ring[(queue.head + queue.n++) % QUEUE_MAX];
         entry->id = id;
         entry->at = now;
-        snprintf(entry->fields, sizeof(entry->fields), "%s", fields);
+        TEXT_COPY(entry->fields, fields);
         sem_post(&queue.wake);
     }
 }
@@ -329,7 +323,6 @@ static void *write_all(void *arg)
     static struct entry entry;
     unsigned lost;
 
-    (void)arg;
     for (;;) {
         while (sem_wait(&queue.wake) < 0) {
         }
@@ -338,7 +331,7 @@ static void *write_all(void *arg)
         }
         write_out(entry.id, &entry.at, entry.fields);
         if (lost > 0) {
-            snprintf(entry.fields, sizeof(entry.fields), "messages=%u", lost);
+            TEXT_PRINT(entry.fields, "messages=%u", lost);
             write_out(LOG_LOST, &entry.at, entry.fields);
         }
     }
@@ -395,11 +388,9 @@ static void report_suppressed(int64_t now_ms)
 {
     for (int id = 0; id < LOG_IDS_N; id++) {
         uint32_t more = throttle_end(&state.throttles[id], now_ms, WINDOW_MS);
-        char fields[64];
 
         if (more > 0) {
-            snprintf(fields, sizeof(fields), "suppressed=%u window_ms=%d", more, WINDOW_MS);
-            emit((enum log_id)id, fields);
+            emit((enum log_id)id, PHRASE("suppressed=%u window_ms=%d", more, WINDOW_MS));
         }
     }
 }

@@ -4,7 +4,7 @@
 /* Messages for people: stable ids and advice in one catalogue (log.c); text to a terminal or file, fields to the journal
  * when standard error is connected to it. */
 
-#include "base/err.h"
+#include "base/base.h"
 
 enum log_level
 {
@@ -32,13 +32,13 @@ NODISCARD int log_start(void);
 /* Before the process ends: waits a second for what is still to be written, and for the journal to read it. When no other thread writes. */
 void log_stop(void);
 
-/* One message; `fields` is a printf format of "key=value key=value" (values without blanks, or quoted), or "". */
+/* One message; `fields` is a printf format of "key=value key=value" (values without blanks, or quoted), or "". One id writes at most 20 lines in 10 s, then
+ * one line that says how many more there were. */
 void log_write(enum log_id id, const char *fields, ...) PRINTF(2, 3);
 
 /* Text that others wrote, as a quoted value has it: with a backslash before quotes and backslashes. What does not fit is cut. Returns ret. */
 #define LOG_QUOTED_SIZE 512
 const char *log_quoted(const char *text, char ret[LOG_QUOTED_SIZE]);
-
-/* How many messages were suppressed: one id writes at most 20 lines in 10 s, then one line that says how many more. */
+#define LOG_QUOTED(text) log_quoted(text, (char[LOG_QUOTED_SIZE]){0}) /* lives as long as the caller's block */
 
 #endif

@@ -1,16 +1,9 @@
 #include "base/near.h"
-
-#include <stdio.h>
-#include <string.h>
+#include "base/base.h"
 
 static char lower(char c)
 {
     return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
-}
-
-static unsigned least(unsigned a, unsigned b)
-{
-    return a < b ? a : b;
 }
 
 /* Optimal string alignment distance, on three rows: two letters swapped count as one mistake, because that is how
@@ -28,9 +21,9 @@ static unsigned distance(const char *a, size_t a_len, const char *b, size_t b_le
         for (size_t j = 1; j <= b_len; j++) {
             char x = lower(a[i - 1]), y = lower(b[j - 1]);
 
-            row[j] = least(above[j - 1] + (x != y), least(above[j], row[j - 1]) + 1);
+            row[j] = MIN(above[j - 1] + (x != y), MIN(above[j], row[j - 1]) + 1);
             if (i > 1 && j > 1 && x == lower(b[j - 2]) && lower(a[i - 2]) == y) {
-                row[j] = least(row[j], before[j - 2] + 1);
+                row[j] = MIN(row[j], before[j - 2] + 1);
             }
         }
         unsigned *spare = before;
@@ -51,17 +44,17 @@ const char *near_name(const char *word, const char *const names[], size_t n)
     if (len == 0 || len > NEAR_WORD_MAX) {
         return NULL;
     }
-    for (size_t i = 0; i < n; i++) {
-        size_t name_len = strnlen(names[i], NEAR_WORD_MAX + 1);
+    FOR_FIRST(name, names, n) {
+        size_t name_len = strnlen(*name, NEAR_WORD_MAX + 1);
 
         if (name_len > NEAR_WORD_MAX || name_len > len + limit || len > name_len + limit) {
             continue;
         }
-        unsigned d = distance(word, len, names[i], name_len);
+        unsigned d = distance(word, len, *name, name_len);
         /* A distance of the whole length shares nothing with the word: "a" is not near to "b". */
         if (d < best_distance && (d == 0 || d < len)) {
             best_distance = d;
-            best = names[i];
+            best = *name;
         }
     }
     return best;

@@ -1,8 +1,5 @@
 #include "base/secret.h"
-
-#include <stdbool.h>
-#include <stdio.h>
-#include <string.h>
+#include "base/base.h"
 
 #define ALERTS "/api/v2/alerts"
 
@@ -15,7 +12,7 @@ static bool is_known(const char *path, size_t len)
 static const char *behind(const char *text, const char *parts[2], size_t lens[2])
 {
     size_t mark = strlen(SECRET_INVITATION), all = strcspn(text, " \t\r\n\"");
-    size_t host = 3 + strcspn(text + (all < 3 ? all : 3), "/?# \t\r\n\"");
+    size_t host = 3 + strcspn(text + MIN(all, 3), "/?# \t\r\n\"");
 
     parts[0] = text;
     lens[0] = mark;

@@ -1,8 +1,5 @@
 #include "base/url.h"
 
-#include <stdint.h>
-#include <string.h>
-
 #include "base/addr.h"
 
 static bool is_port(const char *text, size_t len)
@@ -23,11 +20,9 @@ static bool is_in_brackets(const char *text, size_t len)
     char address[ADDR_TEXT_MAX];
     struct addr addr;
 
-    if (len < 2 || len - 2 >= sizeof address || text[len - 1] != ']') {
+    if (len < 2 || text[len - 1] != ']' || !text_fill(address, sizeof address, text + 1, len - 2)) {
         return false;
     }
-    memcpy(address, text + 1, len - 2);
-    address[len - 2] = '\0';
     address[strcspn(address, "%")] = '\0'; /* the zone of a link-local one */
     return strchr(address, ':') != NULL && addr_parse(address, &addr) == 0;
 }

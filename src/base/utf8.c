@@ -1,7 +1,5 @@
 #include "base/utf8.h"
-
-#include <stdio.h>
-#include <string.h>
+#include "base/base.h"
 
 /* RFC 3629: no longer form than needed, no surrogates, nothing above U+10FFFF. */
 size_t utf8_take(const char *text, uint32_t *ret_code)
@@ -91,8 +89,8 @@ static bool is_lookalike(uint32_t code)
                                        0x41d, 0x41e, 0x420, 0x421, 0x422, 0x423, 0x425, 0x430, 0x435, 0x43e, 0x440, 0x441, 0x443, 0x445,
                                        0x455, 0x456, 0x458, 0x4bb, 0x4cf, 0x501};
 
-    for (size_t i = 0; i < sizeof letters / sizeof letters[0]; i++) {
-        if (letters[i] == code) {
+    FOR_ALL(letter, letters) {
+        if (*letter == code) {
             return true;
         }
     }
@@ -127,9 +125,9 @@ const char *utf8_reveal(const char *text, char *ret, size_t size)
         end = text >= end ? word_end(text, &latin) : end;
         size_t len = utf8_take(text, &code);
         if (utf8_is_invisible(code) || utf8_is_odd_blank(code) || (text < end && latin && is_lookalike(code))) {
-            snprintf(shown, sizeof shown, "<U+%04X>", (unsigned)code);
+            TEXT_PRINT(shown, "<U+%04X>", (unsigned)code);
         } else if (!utf8_is_control(code)) {
-            snprintf(shown, sizeof shown, "%.*s", (int)len, text);
+            TEXT_PRINT(shown, "%.*s", (int)len, text);
         }
         size_t width = strlen(shown);
         if (to + width >= size) {

@@ -1,9 +1,6 @@
 /* The command line. The command's words come first among the words; the global options may stand anywhere, those of a
  * command behind its words. `--name=value`, `--name value`, `-o value`, `-ovalue`; `--` ends the options. */
 
-#include <stdarg.h>
-#include <stdlib.h>
-
 #include "cli/cli.h"
 
 /* ---------------------------------------------------------------------------------------------- commands and options */
@@ -84,8 +81,8 @@ bool arguments_is_group(const char *word)
 {
     size_t n = strlen(word);
 
-    for (size_t i = 0; i < commands_n; i++) {
-        if (strncmp(commands[i].words, word, n) == 0 && commands[i].words[n] == ' ') {
+    FOR_FIRST(command, commands, commands_n) {
+        if (strncmp(command->words, word, n) == 0 && command->words[n] == ' ') {
             return true;
         }
     }
@@ -93,7 +90,7 @@ bool arguments_is_group(const char *word)
 }
 
 /* A line that is none: why, and the nearest that are. */
-static int refuse(struct cli *cli, int argc, char **argv, const char *format, ...) __attribute__((format(printf, 4, 5)));
+static int refuse(struct cli *cli, int argc, char **argv, const char *format, ...) PRINTF(4, 5);
 static int refuse(struct cli *cli, int argc, char **argv, const char *format, ...)
 {
     char why[TEXT_SIZE], *lines = cli->quiet ? NULL : words_nearest(argc, argv);

@@ -1,8 +1,6 @@
 /* Asking the daemon of this host; and what most commands do: one request, and its reply shown. */
 
-#include <errno.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
@@ -91,29 +89,31 @@ static int take(struct cli *cli, int r, struct vipd_reply *reply, struct vipd_re
     return judge(cli, reply, ret);
 }
 
-int cli_call(struct cli *cli, const char *op, const struct vipd_args *args, struct vipd_reply **ret)
+int cli_call(struct cli *cli, const char *op, struct vipd_args *args, struct vipd_reply **ret)
 {
     struct vipd_reply *reply = NULL;
-    int r = connect_once(cli);
+    int r = cli_ask(cli, op, args, &reply);
 
-    r = r < 0 ? r : vipd_call(cli->client, op, args, &cli->options, &reply);
     return take(cli, r, reply, ret);
 }
 
-int cli_list(struct cli *cli, const char *op, const struct vipd_args *args, uint32_t limit, struct vipd_reply **ret)
+int cli_list(struct cli *cli, const char *op, struct vipd_args *args, uint32_t limit, struct vipd_reply **ret)
 {
     struct vipd_reply *reply = NULL;
     int r = connect_once(cli);
 
     r = r < 0 ? r : vipd_list(cli->client, op, args, &cli->options, limit, &reply);
+    vipd_args_free(args);
     return take(cli, r, reply, ret);
 }
 
-int cli_ask(struct cli *cli, const char *op, const struct vipd_args *args, struct vipd_reply **ret)
+int cli_ask(struct cli *cli, const char *op, struct vipd_args *args, struct vipd_reply **ret)
 {
     int r = connect_once(cli);
 
-    return r < 0 ? r : vipd_call(cli->client, op, args, &cli->options, ret);
+    r = r < 0 ? r : vipd_call(cli->client, op, args, &cli->options, ret);
+    vipd_args_free(args);
+    return r;
 }
 
 int cli_events(struct cli *cli, const struct vipd_args *args, struct vipd_position *position, uint32_t newest,
@@ -132,24 +132,18 @@ int cli_failed(struct cli *cli, int error, struct vipd_reply *reply)
 int cli_try(struct cli *cli, const char *op, struct vipd_reply **ret)
 {
     struct vipd_reply *reply = NULL;
-    int r = connect_once(cli);
+    int r = cli_ask(cli, op, NULL, &reply);
 
-    r = r < 0 ? r : vipd_call(cli->client, op, NULL, &cli->options, &reply);
     *ret = NULL;
-    if (r == -ENOENT || r == -ECONNREFUSED || r == -EACCES) {
-        return 0;
-    }
-    return r < 0 ? unreachable(cli, r) : judge(cli, reply, ret);
+    return r == -ENOENT || r == -ECONNREFUSED || r == -EACCES ? 0 : r < 0 ? unreachable(cli, r) : judge(cli, reply, ret);
 }
 
 /* ------------------------------------------------------------------------------------------------------- one request */
 
 int cli_show(struct cli *cli, const char *op, struct vipd_args *args, void (*show)(struct cli *cli, const struct vipd_value *result))
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, op, args, &reply);
-
-    vipd_args_free(args);
     if (r != 0) {
         return r;
     }
@@ -158,7 +152,6 @@ int cli_show(struct cli *cli, const char *op, struct vipd_args *args, void (*sho
     } else {
         show(cli, vipd_reply_result(reply));
     }
-    vipd_reply_free(reply);
     return 0;
 }
 
@@ -175,13 +168,10 @@ void show_rows(struct cli *cli, const struct vipd_value *rows, const char *none,
 
 int cli_rows(struct cli *cli, const char *op, struct vipd_args *args, const char *none, const char *columns, cell_text *text)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_list(cli, op, args, 0, &reply);
-
-    vipd_args_free(args);
     if (r == 0) {
         show_rows(cli, vipd_reply_result(reply), none, columns, text);
-        vipd_reply_free(reply);
     }
     return r;
 }
@@ -249,7 +239,7 @@ static void tell_time(struct cli *cli, const char *op, const struct vipd_value *
     const struct vipd_value *of = vipd_get(result, "service"), *check = vipd_get(of != NULL ? of : result, "check");
     uint64_t every_ms = get_uint(check, "every_ms");
 
-    if (arguments_option(cli, "every") != NULL && arguments_option(cli, "time") == NULL && !cli->options.dry_run && check != NULL &&
+    if (has_option(cli, "every") && !has_option(cli, "time") && !cli->options.dry_run && check != NULL &&
         get_uint(check, "timeout_ms") == every_ms && (every_ms < TIME_MS || strstr(op, ".set") != NULL)) {
         fprintf(stderr, "note: a run of the check that takes longer than %s fails, as the next one is due then\n", DURATION(every_ms));
     }
@@ -257,10 +247,8 @@ static void tell_time(struct cli *cli, const char *op, const struct vipd_value *
 
 int cli_change(struct cli *cli, const char *op, struct vipd_args *args, const char *subject, const char *done)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, op, args, &reply);
-
-    vipd_args_free(args);
     if (r != 0) {
         return r;
     }
@@ -273,7 +261,6 @@ int cli_change(struct cli *cli, const char *op, struct vipd_args *args, const ch
             service_tell(cli, reply);
         }
     }
-    vipd_reply_free(reply);
     return 0;
 }
 
@@ -281,8 +268,8 @@ int cli_change(struct cli *cli, const char *op, struct vipd_args *args, const ch
 static void print_all(struct cli *cli, struct vipd_reply *const *replies, int n, const char *key)
 {
     print_open(cli, key, '[');
-    for (int i = 0; i < n; i++) {
-        print_items(cli, vipd_get(vipd_reply_result(replies[i]), key), NULL);
+    FOR_FIRST(reply, replies, n) {
+        print_items(cli, vipd_get(vipd_reply_result(*reply), key), NULL);
     }
     print_close(cli);
 }
@@ -292,12 +279,12 @@ void print_changes(struct cli *cli, struct vipd_reply *const *replies, int n)
     bool changed = false, settled = true, some = false;
     uint64_t index = 0;
 
-    for (int i = 0; i < n; i++) {
-        const struct vipd_value *result = vipd_reply_result(replies[i]);
+    FOR_FIRST(reply, replies, n) {
+        const struct vipd_value *result = vipd_reply_result(*reply);
         changed |= get_bool(result, "changed");
         settled &= get_bool(result, "settled");
         some |= vipd_get(result, "unchanged") != NULL;
-        index = vipd_reply_index(replies[i]) > index ? vipd_reply_index(replies[i]) : index;
+        index = vipd_reply_index(*reply) > index ? vipd_reply_index(*reply) : index;
     }
     print_open(cli, NULL, '{');
     print_bool(cli, "changed", changed);
@@ -329,13 +316,9 @@ void cli_done(struct cli *cli, const struct vipd_reply *reply, int n_args)
 
 int cli_know(struct cli *cli, const char *op, const char *name)
 {
-    struct vipd_args *args = args_texts("name", name, NULL);
-    struct vipd_reply *reply = NULL;
-    int r = cli_call(cli, op, args, &reply);
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
-    vipd_args_free(args);
-    vipd_reply_free(r == 0 ? reply : NULL);
-    return r;
+    return cli_call(cli, op, args_texts("name", name, NULL), &reply);
 }
 
 int cli_know_all(struct cli *cli, const char *op)
@@ -348,36 +331,24 @@ int cli_know_all(struct cli *cli, const char *op)
     return r;
 }
 
-static const char *subject_of(const char *kind, const char *name, char buf[128])
-{
-    snprintf(buf, 128, "%.20s %.100s", kind, name); /* a name that is longer was refused */
-    return buf;
-}
-
 int cli_define(struct cli *cli, const char *op, const char *kind, struct vipd_args *args, const char *key, struct vipd_value *set, const char *done)
 {
-    char subject[128];
-
-    args_put_text(args, vipd_args_root(args), "rename", arguments_option(cli, "name"));
-    vipd_put(args, vipd_args_root(args), key, set);
-    return cli_change(cli, op, args, subject_of(kind, cli->args[0], subject), done);
+    args_text(args, "rename", arguments_option(cli, "name"));
+    args_put(args, key, set);
+    return cli_change(cli, op, args, PHRASE("%s %s", kind, cli->args[0]), done);
 }
 
 int cli_delete(struct cli *cli, const char *op, const char *kind, const char *show)
 {
     struct vipd_reply **replies = calloc((size_t)cli->n_args + 1, sizeof *replies);
     int r = replies == NULL ? complain(cli, VIPD_FAILED, NULL, "no memory") : cli_know_all(cli, show), n = 0;
-    char subject[128];
-
     for (; n < cli->n_args && r == 0; n += r == 0) {
-        struct vipd_args *args = args_texts("name", cli->args[n], NULL);
-        r = cli_call(cli, op, args, &replies[n]);
-        vipd_args_free(args);
+        r = cli_call(cli, op, args_texts("name", cli->args[n], NULL), &replies[n]);
         if (r == 0) {
             cli_done(cli, replies[n], n + 1);
         }
         if (r == 0 && !is_json(cli)) {
-            cli_changed(cli, replies[n], subject_of(kind, cli->args[n], subject), "deleted");
+            cli_changed(cli, replies[n], PHRASE("%s %s", kind, cli->args[n]), "deleted");
         }
     }
     if (r == 0 && is_json(cli)) {

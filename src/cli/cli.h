@@ -4,15 +4,11 @@
 /* vipctl: a table of commands (commands.c), one reader of arguments (arguments.c), and a function for each command
  * (run_*.c) that asks by the public client library and shows the answer (print.c, table.c, text.c). */
 
-#include <inttypes.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/types.h>
 
 #include "base/buffer.h"
-#include "base/loop.h"
+#include "base/file.h"
+#include "base/heap.h"
 #include "vipd/client.h"
 
 #define FOR_EACH(item, container) for (const struct vipd_value *item = vipd_first(container); item != NULL; item = vipd_next(item))
@@ -25,6 +21,14 @@ static inline bool streq(const char *a, const char *b)
 static inline const struct vipd_value *result_of(const struct vipd_reply *reply)
 {
     return reply == NULL ? NULL : vipd_reply_result(reply);
+}
+
+/* Of a reply, or NULL: it is freed with its block. */
+#define AUTO_REPLY CLEANUP(reply_free)
+
+static inline void reply_free(struct vipd_reply **reply)
+{
+    vipd_reply_free(*reply);
 }
 
 /* An item of a map; where it has none, or one of another type: otherwise, "", 0 and false. */
@@ -40,7 +44,7 @@ static inline const char *get_text(const struct vipd_value *map, const char *key
 
 static inline bool has_text(const struct vipd_value *map, const char *key, const char *text)
 {
-    return streq(get_text(map, key), text);
+    return text_is(get_text(map, key), text);
 }
 
 static inline uint64_t get_uint(const struct vipd_value *map, const char *key)
@@ -166,6 +170,7 @@ void secret_printed(const char *what);
 int arguments_join_parts(int argc, char **argv);
 /* options.c. Value of one of the command's own options, the last one given; NULL. A flag: "". */
 const char *arguments_option(struct cli *cli, const char *name);
+#define has_option(cli, name) (arguments_option(cli, name) != NULL)
 /* A number in digits; false: it is none, or above max. */
 bool arguments_number(const char *text, uint64_t max, uint64_t *ret);
 /* "10s", "500ms", "2m", "1h", "30" (seconds); false: it is none, or above max_ms. */
@@ -189,8 +194,19 @@ bool words_has_dash(const char *word);
 /* One or two lines, in full, that are nearest to a line that is none; the caller frees them. */
 char *words_nearest(int argc, char **argv);
 
+/* options.c: the options that were given, as words for another program, which live as long as vipctl; behind the `n` that there are. */
+void options_pass_on(struct cli *cli, const char *words[], int n);
+/* host.c: the path of this program, or "". */
+char *own_path(char ret[PATH_MAX]);
 /* options.c: arguments of requests. A text under a key, unless it is NULL. */
 void args_put_text(struct vipd_args *args, struct vipd_value *map, const char *key, const char *text);
+/* Into the arguments themselves. */
+void args_put(struct vipd_args *args, const char *key, struct vipd_value *value);
+void args_put_texts(struct vipd_args *args, const char *key, const char *const *texts, int n); /* a list */
+#define args_text(args, key, text) args_put_text(args, vipd_args_root(args), key, text)
+#define args_int(args, key, n) args_put(args, key, vipd_new_int(args, (int64_t)(n)))
+#define args_bool(args, key, yes) args_put(args, key, vipd_new_bool(args, yes))
+#define args_named(cli) args_texts("name", (cli)->args[0], NULL)
 /* Texts by their keys, up to NULL in the place of a key; those that are NULL are left out. */
 struct vipd_args *args_texts(const char *key, ...) __attribute__((sentinel));
 /* All that was given for an option, "a,b" and repeated ones alike; none and, of nodes, all are an empty one. */
@@ -220,14 +236,14 @@ struct help_line help_line(const char **text);
 
 void manual(FILE *to); /* help.c: the manual page */
 
-/* ask.c: asking the daemon. Each returns 0 with a reply whose code is VIPD_DONE, or an exit code after the complaint. */
-int cli_call(struct cli *cli, const char *op, const struct vipd_args *args, struct vipd_reply **ret);
-int cli_list(struct cli *cli, const char *op, const struct vipd_args *args, uint32_t limit, struct vipd_reply **ret);
+/* ask.c: asking the daemon. Each frees `args`, which may be NULL, and returns 0 with a reply whose code is VIPD_DONE, or an exit code after the complaint. */
+int cli_call(struct cli *cli, const char *op, struct vipd_args *args, struct vipd_reply **ret);
+int cli_list(struct cli *cli, const char *op, struct vipd_args *args, uint32_t limit, struct vipd_reply **ret);
 /* As cli_call() without a complaint about an unreachable daemon: then *ret is NULL. */
 int cli_try(struct cli *cli, const char *op, struct vipd_reply **ret);
 
 /* As vipd_call(): 0, or -errno, also when no daemon is there; without a complaint. */
-int cli_ask(struct cli *cli, const char *op, const struct vipd_args *args, struct vipd_reply **ret);
+int cli_ask(struct cli *cli, const char *op, struct vipd_args *args, struct vipd_reply **ret);
 /* The events behind a position, as vipd_events(): 0, or -errno, also when no daemon is there; cli_failed() complains of it, or
  * of a reply, which it frees. */
 int cli_events(struct cli *cli, const struct vipd_args *args, struct vipd_position *position, uint32_t newest,
@@ -263,7 +279,7 @@ void service_tell(struct cli *cli, const struct vipd_reply *changed);
 /* complain.c: to standard error as "vipctl: sentence" and the hint; with -o json also an object on standard output.
  * Returns the code. */
 int complain(struct cli *cli, enum vipd_code code, const char *hint, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));
+    PRINTF(4, 5);
 
 /* The same of a reply that is not VIPD_DONE; the object says whether the change is "unknown" or "committed", where it was not refused. */
 int complain_of(struct cli *cli, const struct vipd_reply *reply);
@@ -279,7 +295,7 @@ unsigned alike_more(const struct alike *alike, const char *next); /* how many we
 
 /* print.c: a text as it is; a value as JSON or YAML, in a line of its own or, between print_open() and print_close(), as an item with that key (NULL: of an
  * array). */
-void say(struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void say(struct cli *cli, const char *format, ...) PRINTF(2, 3);
 void print_open(struct cli *cli, const char *key, char kind); /* '{' or '[' */
 void print_close(struct cli *cli);
 void print_value(struct cli *cli, const char *key, const struct vipd_value *value);
@@ -296,7 +312,6 @@ bool is_json(const struct cli *cli); /* or YAML */
 void json_text(FILE *to, const char *text);
 bool yaml_is_ambiguous(const char *text); /* whether a YAML library could take it without quotes for a number, true or nothing */
 void output_open(struct cli *cli);        /* standard output, clean on a terminal */
-bool output_write(const char *text, size_t len);
 bool output_is_read(void);     /* false: it is a pipe whose reader has gone */
 void output_clean(char *text); /* takes out control characters and sequences that are not vipctl's own */
 
@@ -325,6 +340,7 @@ void show_rows(struct cli *cli, const struct vipd_value *rows, const char *none,
 /* The same with those of a request, whose args (may be NULL) are freed. */
 int cli_rows(struct cli *cli, const char *op, struct vipd_args *args, const char *none, const char *columns, cell_text *text);
 bool colours(void);
+void must(bool has_memory); /* ends vipctl without */
 /* `text` in colour when standard output is a terminal; buf is the result's memory. */
 const char *coloured(const char *text, enum colour colour, char *buf, size_t size);
 
@@ -337,7 +353,7 @@ const char *text_ago(int64_t ms, char buf[TEXT_SIZE]);      /* Unix ms: "3m ago"
 const char *text_time(int64_t ms, char buf[TEXT_SIZE]);     /* Unix ms: local date and time */
 const char *text_duration(uint64_t ms, char buf[TEXT_SIZE]); /* as options take it: 2s, 500ms */
 const char *text_took(int64_t ms, char buf[32]);             /* "350ms", "12.3s", "4m 05s", "2h 10m" */
-/* Without control characters, and without those that change the direction of the text around them. */
+/* Without control characters, and without those that change the direction of the text around them. `buf` may be the text. */
 const char *text_clean(const char *text, char *buf, size_t size);
 size_t text_width(const char *text); /* in columns of a terminal */
 /* Prints it in lines of `width` columns, broken at blanks, those behind the first one begun with `indent` blanks: it stands there
@@ -352,6 +368,7 @@ const char *text_backend(const struct vipd_value *row, char buf[TEXT_SIZE]); /* 
 #define TOOK(ms) text_took(ms, (char[32]){ 0 })
 #define JOIN(list) text_join(list, ", ", (char[TEXT_SIZE]){ 0 })
 #define BACKEND(row) text_backend(row, (char[TEXT_SIZE]){ 0 })
+#define CLEAN(text) text_clean(text, (char[1024]){ 0 }, 1024)
 #define COLOURED(text, colour) coloured(text, colour, (char[1200]){ 0 }, 1200)
 enum colour text_state_colour(const char *state);
 bool text_since(const char *text, int64_t *ret_ms); /* "10m", "now", "today", "@UNIX", "2026-01-31[ 12:30[:00]][Z]" to Unix ms */
@@ -386,9 +403,9 @@ void show_nodes(struct cli *cli, const struct vipd_value *rows, bool (*only)(con
 void show_history(struct cli *cli, const struct vipd_value *rows, bool of_one);
 /* ... by events: --limit, when it is given; --vip, --node and --since as arguments of the request. 0, or an exit code. */
 int history_limit(struct cli *cli, uint32_t *ret);
-int history_args(struct cli *cli, struct vipd_args *args);
+int history_args(struct cli *cli, struct vipd_args **ret);
 /* The newest `limit` events of these arguments, as cli_list(). Where there are none, what --vip and --node name has to
  * exist. */
-int history_rows(struct cli *cli, const struct vipd_args *args, uint32_t limit, struct vipd_reply **ret);
+int history_rows(struct cli *cli, struct vipd_args *args, uint32_t limit, struct vipd_reply **ret);
 
 #endif

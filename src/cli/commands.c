@@ -7,7 +7,7 @@
 
 /* ------------------------------------------------------------------------------------------------------------ options */
 
-/* The attributes of a VIP, which command_options_prepare() puts before what only one of the two commands has. */
+/* The attributes of a VIP, which commands_prepare() puts before what only one of the two commands has. */
 static struct option_spec add_options[ATTRIBUTES_MAX] = {
     { "disabled", 0, NULL, "add it disabled" },
     { "no-probe", 0, NULL, "take it without asking whether another host has it" },

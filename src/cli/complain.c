@@ -1,6 +1,3 @@
-#include <errno.h>
-#include <stdarg.h>
-#include <stdlib.h>
 
 #include "base/utf8.h"
 #include "cli/cli.h"
@@ -36,11 +33,9 @@ static const char *remedy_of(const char *text)
 /* What the command has changed before it failed. */
 static void say_done(struct cli *cli)
 {
-    char clean[TEXT_SIZE];
-
     fputs("        before that it was done for", stderr);
     for (int i = 0; i < cli->n_done && i < DONE_NAMED; i++) {
-        fprintf(stderr, "%s %s", i > 0 ? "," : "", text_clean(cli->args[i], clean, sizeof clean));
+        fprintf(stderr, "%s %s", i > 0 ? "," : "", CLEAN(cli->args[i]));
     }
     if (cli->n_done > DONE_NAMED) {
         fprintf(stderr, " and %d more", cli->n_done - DONE_NAMED);
@@ -72,10 +67,8 @@ static int tell(struct cli *cli, enum vipd_code code, const char *hint, const ch
     fprintf(stderr, "vipctl: %s\n", text);
     for (const char *line = hint, *end; line != NULL; line = *end != '\0' ? end + 1 : NULL) { /* each line is whole, to be copied */
         end = line + strcspn(line, "\n");
-        char *one = strndup(line, (size_t)(end - line)), *clean = one != NULL ? strdup(one) : NULL;
-        fprintf(stderr, "        %s\n", clean != NULL ? text_clean(one, clean, strlen(one) + 1) : "");
-        free(clean);
-        free(one);
+        AUTO_FREE char *one = strndup(line, (size_t)(end - line));
+        fprintf(stderr, "        %s\n", one != NULL ? text_clean(one, one, strlen(one) + 1) : "");
     }
     if (cli->n_done > 0) {
         say_done(cli);
@@ -91,8 +84,8 @@ static int tell(struct cli *cli, enum vipd_code code, const char *hint, const ch
         }
         if (cli->n_done > 0) {
             print_open(cli, "done", '[');
-            for (int i = 0; i < cli->n_done; i++) {
-                print_text(cli, NULL, cli->args[i]);
+            FOR_FIRST(arg, cli->args, cli->n_done) {
+                print_text(cli, NULL, *arg);
             }
             print_close(cli);
         }
@@ -141,7 +134,7 @@ int complain_of(struct cli *cli, const struct vipd_reply *reply)
     error = error != NULL && !has_place(error) ? option_place(cli, error, placed, sizeof placed) : error;
     if (hint == NULL && code == VIPD_USAGE && cli->command != NULL &&
         (error == NULL || (strstr(error, "expected") == NULL && !has_place(error)))) {
-        snprintf(help, sizeof help, "vipctl %s --help lists the options, with examples", cli->command->words);
+        TEXT_PRINT(help, "vipctl %s --help lists the options, with examples", cli->command->words);
         hint = help;
     } else if (hint == NULL && code == VIPD_CONFLICT && cli->command != NULL && streq(cli->command->words, "vip add")) {
         hint = "vipctl vip list shows what there is; vipctl vip set changes a VIP, also its name (--name)";

@@ -31,11 +31,11 @@ static void line_of(FILE *to, const struct command *command)
 static void options_of(FILE *to, const struct option_spec *options, const struct command *command)
 {
     for (; options != NULL && options->name != NULL; options++) {
-        char left[64], text[256];
+        char left[64];
         if (!arguments_suits(options, command)) {
             continue;
         }
-        snprintf(left, sizeof left, "%c%c%s--%s%s%s", options->letter != 0 ? '-' : ' ',
+        TEXT_PRINT(left, "%c%c%s--%s%s%s", options->letter != 0 ? '-' : ' ',
                  options->letter != 0 ? options->letter : ' ', options->letter != 0 ? ", " : "  ", options->name,
                  options->value != NULL ? " " : "", options->value != NULL ? options->value : "");
         if (strlen(left) > OPTION_AT - 3) {
@@ -43,7 +43,7 @@ static void options_of(FILE *to, const struct option_spec *options, const struct
         } else {
             fprintf(to, "  %-*s ", OPTION_AT - 3, left);
         }
-        text_wrap(to, text_clean(options->help, text, sizeof text), WIDTH, OPTION_AT);
+        text_wrap(to, CLEAN(options->help), WIDTH, OPTION_AT);
     }
 }
 
@@ -58,12 +58,12 @@ void help_overview(FILE *to)
         int own;
         line_of(to, words_command(first[i], NULL, &own));
     }
-    for (size_t i = 0; i < commands_n; i++) {
-        if (!streq(commands[i].group, group)) {
-            group = commands[i].group;
+    FOR_FIRST(command, commands, commands_n) {
+        if (!streq(command->group, group)) {
+            group = command->group;
             fprintf(to, "\n%s\n", group);
         }
-        line_of(to, &commands[i]);
+        line_of(to, command);
     }
     fputs("\nOptions of every command\n", to);
     options_of(to, global_options, NULL);
@@ -124,12 +124,12 @@ bool help_group(FILE *to, const char *word)
     size_t n = strlen(word);
     bool any = false;
 
-    for (size_t i = 0; i < commands_n; i++) {
-        if (strncmp(commands[i].words, word, n) == 0 && (commands[i].words[n] == ' ' || commands[i].words[n] == '\0')) {
+    FOR_FIRST(command, commands, commands_n) {
+        if (strncmp(command->words, word, n) == 0 && (command->words[n] == ' ' || command->words[n] == '\0')) {
             if (!any) {
                 fprintf(to, "usage: vipctl %s COMMAND [OPTION]...\n\n", word);
             }
-            line_of(to, &commands[i]);
+            line_of(to, command);
             any = true;
         }
     }
@@ -236,16 +236,16 @@ void manual(FILE *to)
           ".SH OPTIONS OF EVERY COMMAND\n",
           to);
     man_options(to, global_options);
-    for (size_t i = 0; i < commands_n; i++) {
-        if (!streq(commands[i].group, group)) {
-            group = commands[i].group;
+    FOR_FIRST(command, commands, commands_n) {
+        if (!streq(command->group, group)) {
+            group = command->group;
             fputs(".SH ", to);
             for (const char *at = group; *at != '\0'; at++) {
                 fputc(toupper((unsigned char)*at), to);
             }
             fputc('\n', to);
         }
-        man_command(to, &commands[i]);
+        man_command(to, command);
     }
     keywords_of_keepalived(to);
     fputs(".SH EXIT STATUS\n0 done, 1 failed, 2 usage, 3 refused as unsafe, 4 no quorum, 5 timed out, 6 not found, 7 conflict\n"
@@ -261,7 +261,7 @@ int run_help(struct cli *cli)
     char words[128];
     int n;
 
-    if (arguments_option(cli, "man") != NULL) {
+    if (has_option(cli, "man")) {
         manual(cli->out);
         return 0;
     }
@@ -269,7 +269,7 @@ int run_help(struct cli *cli)
         help_overview(cli->out);
         return 0;
     }
-    snprintf(words, sizeof words, "%s%s%s", cli->args[0], cli->n_args > 1 ? " " : "",
+    TEXT_PRINT(words, "%s%s%s", cli->args[0], cli->n_args > 1 ? " " : "",
              cli->n_args > 1 ? cli->args[1] : "");
     const struct command *found = words_command(cli->args[0], cli->n_args > 1 ? cli->args[1] : NULL, &n);
     if (found != NULL && n == cli->n_args) {

@@ -4,11 +4,9 @@
 #include <poll.h>
 #include <ctype.h>
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,21 +16,6 @@
 #define DATA "/var/lib/vipd"
 
 /* --------------------------------------------------------------------------------------------------------- programs */
-
-static void feed(int fd, const char *input)
-{
-    size_t len = input == NULL ? 0 : strlen(input);
-
-    while (len > 0) {
-        ssize_t n = write(fd, input, len);
-        if (n < 0 && errno != EINTR) {
-            break;
-        }
-        input += n > 0 ? n : 0;
-        len -= n > 0 ? (size_t)n : 0;
-    }
-    close(fd);
-}
 
 static void drain(int fd, char *output, size_t size)
 {
@@ -86,7 +69,8 @@ int host_run(const char *const *words, const char *input, char *output, size_t s
         return -1;
     }
     void (*before)(int) = signal(SIGPIPE, SIG_IGN);
-    feed(in[1], input);
+    (void)file_write(in[1], input, input != NULL ? strlen(input) : 0);
+    close(in[1]);
     signal(SIGPIPE, before);
     if (output != NULL) {
         drain(out[0], output, size);
@@ -106,8 +90,7 @@ const char *host_line(const char *text, const char *word, unsigned n, char *ret,
     for (const char *line = text; line != NULL && *line != '\0'; line = strchr(line, '\n')) {
         line += *line == '\n';
         if (strncmp(line, word, len) == 0 && line[len] == ' ' && n-- == 0) {
-            snprintf(ret, size, "%.*s", (int)strcspn(line + len + 1, "\n"), line + len + 1);
-            return ret;
+            return text_format(ret, size, "%.*s", (int)strcspn(line + len + 1, "\n"), line + len + 1);
         }
     }
     return NULL;
@@ -115,22 +98,22 @@ const char *host_line(const char *text, const char *word, unsigned n, char *ret,
 
 /* ---------------------------------------------------------------------------------------------------- what is there */
 
+char *own_path(char ret[PATH_MAX])
+{
+    ssize_t len = readlink("/proc/self/exe", ret, PATH_MAX - 1);
+
+    ret[MAX(len, 0)] = '\0';
+    return ret;
+}
+
 /* vipd beside this vipctl, as built or as installed; or where packages put it. */
 static bool find_vipd(char ret[PATH_MAX])
 {
-    static const char *const PLACES[] = { "%s/vipd", "%s/../sbin/vipd", "/usr/sbin/vipd", "/usr/local/sbin/vipd" };
-    char self[PATH_MAX], place[PATH_MAX];
-    ssize_t len = readlink("/proc/self/exe", self, sizeof self - 1);
+    const char *folder = dirname(own_path((char[PATH_MAX]){ 0 }));
+    const char *places[] = { PHRASE("%s/vipd", folder), PHRASE("%s/../sbin/vipd", folder), "/usr/sbin/vipd", "/usr/local/sbin/vipd" };
 
-    self[len < 0 ? 0 : len] = '\0';
-    const char *folder = dirname(self);
-    for (size_t i = 0; i < LENGTH(PLACES); i++) {
-        if (i < 2) {
-            snprintf(place, sizeof place, i == 0 ? "%.4000s/vipd" : "%.4000s/../sbin/vipd", folder);
-        } else {
-            snprintf(place, sizeof place, "%s", PLACES[i]);
-        }
-        if (access(place, X_OK) == 0 && realpath(place, ret) != NULL) { /* it is shown */
+    FOR_ALL(place, places) {
+        if (access(*place, X_OK) == 0 && realpath(*place, ret) != NULL) { /* it is shown */
             return true;
         }
     }
@@ -139,11 +122,7 @@ static bool find_vipd(char ret[PATH_MAX])
 
 bool host_installed(const struct host *host, const char *name, char ret[PATH_MAX])
 {
-    char place[PATH_MAX], vipd[PATH_MAX];
-
-    snprintf(vipd, sizeof vipd, "%s", host->vipd);
-    snprintf(place, sizeof place, "%.3000s/../%.1000s", dirname(vipd), name);
-    return realpath(place, ret) != NULL;
+    return realpath(PHRASE("%.3000s/../%.1000s", dirname(PHRASE("%s", host->vipd)), name), ret) != NULL;
 }
 
 /* But for the credential of a host that asked to join before (vipd --join --data), and for what a new file system has. */
@@ -155,8 +134,8 @@ static bool is_empty(const char *path)
 
     for (struct dirent *entry; dir != NULL && empty && (entry = readdir(dir)) != NULL;) {
         empty = false;
-        for (size_t i = 0; i < LENGTH(others); i++) {
-            empty = empty || streq(entry->d_name, others[i]);
+        FOR_ALL(other, others) {
+            empty = empty || streq(entry->d_name, *other);
         }
     }
     if (dir != NULL) {
@@ -203,7 +182,7 @@ static int check_name(struct cli *cli, const char *option, const char *of)
 static int refuse_file(struct cli *cli, const struct host *host)
 {
     const char *words[] = { host->vipd, "--check", "-c", host->config, NULL };
-    char what[1024], hint[2 * PATH_MAX + 256];
+    char what[1024];
 
     if (host_run(words, NULL, what, sizeof what) != 0) { /* it has said why */
         return complain(cli, VIPD_CONFLICT, "if it is this node's, mend what vipd says of it; else remove it, and this command makes a new one",
@@ -213,12 +192,11 @@ static int refuse_file(struct cli *cli, const struct host *host)
     if (node != NULL) {
         node[strcspn(node, ",\n")] = '\0';
     }
-    snprintf(hint, sizeof hint, "%s; to begin anew, stop vipd and remove %.1000s and all in %.1000s",
+    return complain(cli, VIPD_CONFLICT, PHRASE("%s; to begin anew, stop vipd and remove %.1000s and all in %.1000s",
              access(host->socket, F_OK) == 0 ? "vipctl status tells how it is, and vipctl invite prints the line for the next host"
              : host->systemd                 ? "systemctl enable --now vipd starts it"
                                              : "start it with vipd -c and that file",
-             host->config, host->data);
-    return complain(cli, VIPD_CONFLICT, hint, "this host is a node already: %s has %s", host->config, node != NULL ? node : "one");
+             host->config, host->data), "this host is a node already: %s has %s", host->config, node != NULL ? node : "one");
 }
 
 /* The unit has ProtectHome=: systemd would find no program there. */
@@ -239,16 +217,12 @@ static int check_place(struct cli *cli, const struct host *host)
 /* It is a node already, or was one. */
 static int check_free(struct cli *cli, const struct host *host)
 {
-    char hint[2 * PATH_MAX + 256];
-
     if (access(host->config, F_OK) == 0) {
         return refuse_file(cli, host);
     }
     if (!is_empty(host->data)) {
-        snprintf(hint, sizeof hint,
-                 "put that node's %.1000s back, or, when nobody needs that data: vipctl node remove on its cluster, and here rm -r %.1000s/*",
-                 host->config, host->data);
-        return complain(cli, VIPD_CONFLICT, hint, "%s has the data of a node that this host was", host->data);
+        return complain(cli, VIPD_CONFLICT, PHRASE("put that node's %.1000s back, or, when nobody needs that data: vipctl node remove on its cluster, and here rm -r %.1000s/*",
+                 host->config, host->data), "%s has the data of a node that this host was", host->data);
     }
     return 0;
 }
@@ -260,16 +234,16 @@ static int place_files(struct cli *cli, struct host *host)
     if (host->config[0] != '/' || host->data[0] != '/' || strlen(host->config) > 1000 || strlen(host->data) > 1000) {
         return complain(cli, VIPD_USAGE, "begin them with /", "--config and --data are absolute paths of up to 1000 bytes");
     }
-    snprintf(folder, sizeof folder, "%s", host->config);
+    TEXT_COPY(folder, host->config);
     dirname(folder);
-    snprintf(host->key_file, sizeof host->key_file, "%.1000s/cluster.key", folder);
+    TEXT_PRINT(host->key_file, "%.1000s/cluster.key", folder);
     bool usual = streq(host->config, CONFIG);
-    snprintf(socket_folder, sizeof socket_folder, "%s", host->socket);
+    TEXT_COPY(socket_folder, host->socket);
     dirname(socket_folder);
     if (!streq(host->socket, VIPD_SOCKET_DEFAULT) && !streq(folder, socket_folder) && access(socket_folder, F_OK) != 0) {
         return complain(cli, VIPD_USAGE, "make it first, or leave -s out", "there is no directory %s for the daemon's socket", socket_folder);
     }
-    snprintf(host->log, sizeof host->log, "%.1000s/vipd.log", usual ? "/var/log" : folder);
+    TEXT_PRINT(host->log, "%.1000s/vipd.log", usual ? "/var/log" : folder);
     host->systemd = usual && streq(host->data, DATA) && streq(host->socket, VIPD_SOCKET_DEFAULT) && !host->start &&
                     access("/run/systemd/system", F_OK) == 0;
     return 0;
@@ -282,7 +256,7 @@ int host_open(struct cli *cli, struct host *ret)
 
     *ret = (struct host){ .config = config != NULL ? config : CONFIG, .data = data != NULL ? data : DATA,
                           .socket = cli->socket != NULL ? cli->socket : VIPD_SOCKET_DEFAULT,
-                          .start = arguments_option(cli, "start") != NULL };
+                          .start = has_option(cli, "start") };
     int r = check_name(cli, "name", "node");
     r = r != 0 ? r : check_name(cli, "cluster", "cluster");
     if (r != 0) {
@@ -365,13 +339,10 @@ static void find_reason(const struct host *host, char ret[REASON_SIZE])
         add_field(text, "\"VIPD_ERROR\":\"", ret);
         return;
     }
-    int log = open(host->log, O_RDONLY | O_CLOEXEC);
+    AUTO_CLOSE int log = open(host->log, O_RDONLY | O_CLOEXEC);
     off_t size = log < 0 ? 0 : lseek(log, 0, SEEK_END);
     ssize_t n = log < 0 ? 0 : pread(log, text, sizeof text - 1, size > (off_t)sizeof text ? size - (off_t)sizeof text + 1 : 0);
     text[n > 0 ? n : 0] = '\0';
-    if (log >= 0) {
-        close(log);
-    }
     const char *last = NULL;
     for (const char *at = text; (at = strstr(at, " fatal: ")) != NULL; at++) {
         last = at;
@@ -432,7 +403,7 @@ static int start_process(struct cli *cli, struct host *host)
 
 int host_died(struct cli *cli, struct host *host)
 {
-    char hint[2 * PATH_MAX + 64], reason[REASON_SIZE];
+    char reason[REASON_SIZE];
     int status;
 
     if (host->pid <= 0 || waitpid(host->pid, &status, WNOHANG) != host->pid) {
@@ -440,13 +411,11 @@ int host_died(struct cli *cli, struct host *host)
     }
     host->pid = 0;
     find_reason(host, reason);
-    snprintf(hint, sizeof hint, "%.1000s tells more; the files stay, and %.1000s -c %.1000s goes on", host->log, host->vipd, host->config);
-    return complain(cli, VIPD_FAILED, hint, "vipd ended at once%s%s", reason[0] != '\0' ? ": " : "", reason);
+    return complain(cli, VIPD_FAILED, PHRASE("%.1000s tells more; the files stay, and %.1000s -c %.1000s goes on", host->log, host->vipd, host->config), "vipd ended at once%s%s", reason[0] != '\0' ? ": " : "", reason);
 }
 
 int host_start(struct cli *cli, struct host *host)
 {
-
     if (!host->systemd && !host->start) {
         if (!is_json(cli)) {
             say(cli, "Now start vipd:  %s -c %s\n(systemd does not run it here; --start would have started it, too)\n", host->vipd, host->config);

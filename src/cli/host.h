@@ -3,11 +3,7 @@
 
 /* What vipctl init and join do on this host: look whether it can become a node, write its files, start vipd. */
 
-#include <limits.h>
 #include <net/if.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <sys/types.h>
 
 #include "cli/cli.h"
 

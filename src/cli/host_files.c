@@ -3,11 +3,9 @@
 
 #include "cli/host.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <pwd.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -97,14 +95,8 @@ static void put_file(FILE *to, const struct host *host, const struct host_file *
 int write_new(struct cli *cli, const char *path, const char *text, mode_t mode, const struct passwd *owner)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    size_t len = strlen(text);
-    int error = fd < 0 ? errno : 0;
+    int error = fd < 0 ? errno : -file_write(fd, text, strlen(text));
 
-    for (size_t done = 0; error == 0 && done < len;) {
-        ssize_t n = write(fd, text + done, len - done);
-        error = n < 0 && errno != EINTR ? errno : 0;
-        done += n > 0 ? (size_t)n : 0;
-    }
     if (error == 0 && ((owner != NULL && fchown(fd, owner->pw_uid, owner->pw_gid) < 0) || fchmod(fd, mode) < 0 || fsync(fd) < 0)) {
         error = errno;
     }
@@ -124,7 +116,7 @@ static int make_folder(struct cli *cli, const char *file)
 {
     char path[PATH_MAX];
 
-    snprintf(path, sizeof path, "%s", file);
+    TEXT_COPY(path, file);
     for (char *at = path + 1; (at = strchr(at, '/')) != NULL; at++) {
         *at = '\0';
         if (mkdir(path, 0755) < 0 ? errno != EEXIST : chmod(path, 0755) < 0) { /* whatever the umask: the service runs as another user */
@@ -139,7 +131,7 @@ int host_can_write(struct cli *cli, const struct host *host)
 {
     char path[PATH_MAX];
 
-    snprintf(path, sizeof path, "%.1000s.%d", host->config, (int)getpid());
+    TEXT_PRINT(path, "%.1000s.%d", host->config, (int)getpid());
     int r = make_folder(cli, path);
     r = r != 0 ? r : write_new(cli, path, VIPD_YAML, 0600, NULL);
     if (r == 0) {
@@ -169,12 +161,9 @@ static int find_owner(struct cli *cli, const struct host *host, const struct pas
 
 int host_lacks_key(struct cli *cli, const struct host *host)
 {
-    char hint[PATH_MAX + 64];
-
-    snprintf(hint, sizeof hint, "move it away: mv %.1000s /root/", host->key_file);
     return access(host->key_file, F_OK) != 0
                ? 0
-               : complain(cli, VIPD_CONFLICT, hint, "there is a key %s already, perhaps of another cluster", host->key_file);
+               : complain(cli, VIPD_CONFLICT, PHRASE("move it away: mv %.1000s /root/", host->key_file), "there is a key %s already, perhaps of another cluster", host->key_file);
 }
 
 static int write_key(struct cli *cli, const struct host *host, const char *keys, const struct passwd *owner)

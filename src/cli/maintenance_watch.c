@@ -148,12 +148,11 @@ static int exit_of(const struct watch *w, const struct vipd_value *row)
 static int pause_it(struct watch *w)
 {
     struct vipd_args *args = vipd_args_new();
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
-    vipd_put(args, vipd_args_root(args), "run", vipd_new_int(args, (int64_t)w->run));
+    args_int(args, "run", w->run);
     w->cli->options = (struct vipd_options){ 0 };
     int r = cli_call(w->cli, "maintenance.pause", args, &reply);
-    vipd_args_free(args);
     if (r == 0) {
         const struct vipd_value *row = vipd_get(vipd_reply_result(reply), "maintenance");
         if (!is_json(w->cli)) {
@@ -162,7 +161,6 @@ static int pause_it(struct watch *w)
         } else {
             print_map(w->cli, row, "runner");
         }
-        vipd_reply_free(reply);
     } else if (r != VIPD_NOT_FOUND && r != VIPD_CONFLICT && reap_runner(w) && kill(w->runner, RUNNER_PAUSE) == 0) {
         fprintf(stderr, "        the maintenance is paused as soon as the cluster answers; a command that runs is not stopped\n");
     }
@@ -222,7 +220,7 @@ int maintenance_go_on(struct cli *cli, const struct vipd_value *row, struct runn
         return complain(cli, VIPD_FAILED, "vipctl maintenance resume tries it again", "the commands cannot be run: %s",
                         strerror((int)-w.runner));
     }
-    if (arguments_option(cli, "detach") != NULL) {
+    if (has_option(cli, "detach")) {
         if (is_json(cli)) {
             print_map(cli, row, "runner");
         } else {

@@ -89,6 +89,18 @@ ssize_t read_whole(const char *path, char *ret, size_t size)
     return ferror(stdin) != 0 ? -(errno != 0 ? errno : EIO) : (ssize_t)n;
 }
 
+void options_pass_on(struct cli *cli, const char *words[], int n)
+{
+    static char names[CLI_OPTIONS_MAX][64];
+
+    for (int i = 0; i < cli->n_given; i++) {
+        words[n++] = text_format(names[i], sizeof names[i], "--%s", cli->given[i].option->name);
+        words[n] = cli->given[i].value;
+        n += words[n] != NULL;
+    }
+    words[n] = NULL;
+}
+
 const char *arguments_option(struct cli *cli, const char *name)
 {
     for (int i = cli->n_given - 1; i >= 0; i--) {
@@ -101,11 +113,26 @@ const char *arguments_option(struct cli *cli, const char *name)
 
 /* --------------------------------------------------------------------------------------------- arguments of requests */
 
+void args_put(struct vipd_args *args, const char *key, struct vipd_value *value)
+{
+    vipd_put(args, vipd_args_root(args), key, value);
+}
+
 void args_put_text(struct vipd_args *args, struct vipd_value *map, const char *key, const char *text)
 {
     if (text != NULL) {
         vipd_put(args, map, key, vipd_new_text(args, text));
     }
+}
+
+void args_put_texts(struct vipd_args *args, const char *key, const char *const *texts, int n)
+{
+    struct vipd_value *list = vipd_new_array(args);
+
+    FOR_FIRST(text, texts, n) {
+        vipd_push(args, list, vipd_new_text(args, *text));
+    }
+    args_put(args, key, list);
 }
 
 struct vipd_args *args_texts(const char *key, ...)
@@ -115,7 +142,7 @@ struct vipd_args *args_texts(const char *key, ...)
 
     va_start(texts, key);
     for (; key != NULL; key = va_arg(texts, const char *)) {
-        args_put_text(args, vipd_args_root(args), key, va_arg(texts, const char *));
+        args_text(args, key, va_arg(texts, const char *));
     }
     va_end(texts);
     return args;
@@ -303,10 +330,10 @@ void attribute_options_put(struct cli *cli, struct vipd_args *args, struct vipd_
 
 void vip_options_put(struct cli *cli, struct vipd_args *args, struct vipd_value *map)
 {
-    if (arguments_option(cli, "no-probe") != NULL && arguments_option(cli, "probe") == NULL) {
+    if (has_option(cli, "no-probe") && !has_option(cli, "probe")) {
         vipd_put(args, map, "probe", vipd_new_bool(args, false));
     }
-    if (arguments_option(cli, "unpin") != NULL) {
+    if (has_option(cli, "unpin")) {
         vipd_put(args, map, "pinned", vipd_new_bool(args, false));
     }
     attribute_options_put(cli, args, map, vipd_attribute);

@@ -2,10 +2,7 @@
  * the names and texts. */
 
 #include <ctype.h>
-#include <errno.h>
 #include <poll.h>
-#include <stdarg.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/utf8.h"
@@ -50,18 +47,6 @@ void output_clean(char *text)
     *to = '\0';
 }
 
-bool output_write(const char *text, size_t len)
-{
-    for (size_t done = 0; done < len;) {
-        ssize_t n = write(STDOUT_FILENO, text + done, len - done);
-        if (n < 0 && errno != EINTR) {
-            return false;
-        }
-        done += n > 0 ? (size_t)n : 0;
-    }
-    return true;
-}
-
 static ssize_t on_write(void *cookie, const char *text, size_t len)
 {
     char *clean = strndup(text, len);
@@ -70,9 +55,9 @@ static ssize_t on_write(void *cookie, const char *text, size_t len)
         return 0;
     }
     output_clean(clean);
-    bool good = output_write(clean, strlen(clean));
+    int failed = file_write(STDOUT_FILENO, clean, strlen(clean));
     free(clean);
-    return good ? (ssize_t)len : 0;
+    return failed ? 0 : (ssize_t)len;
 }
 
 void output_open(struct cli *cli)
@@ -124,8 +109,8 @@ bool yaml_is_ambiguous(const char *text)
     static const char *const words[] = { "y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan", "inf" };
     const char *dot = strchr(text, '.');
 
-    for (size_t i = 0; i < LENGTH(words); i++) {
-        if (strcasecmp(words[i], text) == 0) {
+    FOR_ALL(word, words) {
+        if (strcasecmp(*word, text) == 0) {
             return true;
         }
     }
@@ -164,7 +149,7 @@ static void begin(struct cli *cli, const char *key)
 }
 
 /* A value in one piece: a text, or, without one, what the format says. */
-static void put(struct cli *cli, const char *key, const char *text, const char *format, ...) __attribute__((format(printf, 4, 5)));
+static void put(struct cli *cli, const char *key, const char *text, const char *format, ...) PRINTF(4, 5);
 static void put(struct cli *cli, const char *key, const char *text, const char *format, ...)
 {
     va_list args;
@@ -184,7 +169,7 @@ void print_text(struct cli *cli, const char *key, const char *text)
 
 void print_uint(struct cli *cli, const char *key, uint64_t n)
 {
-    put(cli, key, NULL, "%" PRIu64, n);
+    put(cli, key, NULL, "%ju", n);
 }
 
 void print_number(struct cli *cli, const char *key, const char *number)
@@ -236,7 +221,7 @@ void print_value(struct cli *cli, const char *key, const struct vipd_value *valu
     } else if (type == VIPD_BOOL) {
         print_bool(cli, key, vipd_bool(value, false));
     } else if (type == VIPD_INT) {
-        put(cli, key, NULL, "%" PRId64, vipd_int(value, 0));
+        put(cli, key, NULL, "%jd", vipd_int(value, 0));
     } else if (type == VIPD_UINT) {
         print_uint(cli, key, vipd_uint(value, 0));
     } else {

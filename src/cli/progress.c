@@ -1,8 +1,6 @@
 /* How a rolling maintenance goes on, for a person who watches: on a terminal a block of lines that is drawn again and again, with the command's output
  * running by above it; elsewhere one line for each stage. */
 
-#include <limits.h>
-#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <time.h>
 #include <unistd.h>
@@ -50,12 +48,7 @@ const char *progress_command(const struct vipd_value *row, char *buf, size_t siz
     if (used == 0) {
         snprintf(buf, size, "(administrators see its command)");
     }
-    char *raw = strdup(buf);
-    if (raw != NULL) {
-        text_clean(raw, buf, size);
-        free(raw);
-    }
-    return buf;
+    return text_clean(buf, buf, size);
 }
 
 static unsigned width_of(void)
@@ -144,7 +137,7 @@ static unsigned name_width(const struct vipd_value *row)
 
     FOR_EACH (node, vipd_get(row, "nodes")) {
         size_t len = strlen(get_text(node, "name"));
-        width = len > width ? (unsigned)(len < 24 ? len : 24) : width;
+        width = len > width ? (unsigned)(MIN(len, 24)) : width;
     }
     return width;
 }
@@ -156,7 +149,7 @@ static void put_node(FILE *to, const struct vipd_value *row, const struct vipd_v
     bool current = has_text(row, "node", name);
     bool moves = current && has_text(row, "state", "running");
     unsigned names = name_width(row);
-    char stages[LINE_SIZE], shown[LINE_SIZE], word[32];
+    char stages[LINE_SIZE], shown[LINE_SIZE];
 
     const char *mark = streq(state, "done")     ? "*"
                        : streq(state, "failed") ? "!"
@@ -165,8 +158,7 @@ static void put_node(FILE *to, const struct vipd_value *row, const struct vipd_v
                                                       : " ";
     stages_of(row, node, stages, sizeof stages);
     cut(shown, sizeof shown, stages, width > names + 20 ? width - names - 20 : 0);
-    snprintf(word, sizeof word, "%-10s", name_of(state));
-    fprintf(to, "  %s %-*.24s  %s  %s\n", mark, (int)names, name, COLOURED(word, text_state_colour(state)), shown);
+    fprintf(to, "  %s %-*.24s  %s  %s\n", mark, (int)names, name, COLOURED(PHRASE("%-10s", name_of(state)), text_state_colour(state)), shown);
 }
 
 static void count_nodes(const struct vipd_value *row, unsigned *ret_over, unsigned *ret_all)
@@ -205,14 +197,14 @@ static unsigned put_block(FILE *to, const struct vipd_value *row, unsigned turn,
     const struct vipd_value *nodes = vipd_get(row, "nodes");
     const char *current = get_text(row, "node");
     unsigned over, all, at = 0, lines = 2, first, i = 0;
-    char text[LINE_SIZE], shown[LINE_SIZE];
+    char shown[LINE_SIZE];
 
     count_nodes(row, &over, &all);
     for (const struct vipd_value *node = vipd_first(nodes); node != NULL; node = vipd_next(node), i++) {
         at = has_text(node, "name", current) ? i : at;
     }
     at = current[0] != '\0' ? at : over;
-    first = all <= room || at < room / 2 ? 0 : at - room / 2 < all - room ? at - room / 2 : all - room;
+    first = all <= room || at < room / 2 ? 0 : MIN(at - room / 2, all - room);
     put_head(to, row, width);
     i = 0;
     for (const struct vipd_value *node = vipd_first(nodes); node != NULL; node = vipd_next(node), i++) {
@@ -227,8 +219,7 @@ static unsigned put_block(FILE *to, const struct vipd_value *row, unsigned turn,
     }
     const char *waits = get_text_or(row, "waits", NULL);
     if (waits != NULL) {
-        snprintf(text, sizeof text, "%s is waited for: %s", current, waits);
-        cut(shown, sizeof shown, text, width - 5);
+        cut(shown, sizeof shown, PHRASE("%s is waited for: %s", current, waits), width - 5);
         fprintf(to, "    %s\n", shown);
         lines++;
     }
@@ -286,10 +277,7 @@ static bool keep_early(struct progress *p, const char *line)
 
 static void say_took(struct progress *p, const struct vipd_value *node, const char *key, const char *what)
 {
-    char text[160];
-
-    snprintf(text, sizeof text, "%s (%s)", what, TOOK(get_int(node, key)));
-    note(p, get_text(node, "name"), text);
+    note(p, get_text(node, "name"), PHRASE("%s (%s)", what, TOOK(get_int(node, key))));
 }
 
 /* How far it is, in stages that are told; a failure is told once, and what comes after it anew. */
@@ -310,7 +298,6 @@ static void tell_node(struct progress *p, const struct vipd_value *row, const st
     const char *state = get_text(node, "state"), *name = get_text(node, "name");
     const char *why = get_text(row, "why");
     int now = stage_of(state), upto = now;
-    char text[256];
 
     if (now == 6) { /* as far as it had come */
         upto = vipd_get(node, "return_ms") != NULL ? 4 : vipd_get(node, "command_ms") != NULL ? 3 : 1;
@@ -325,7 +312,7 @@ static void tell_node(struct progress *p, const struct vipd_value *row, const st
             say_took(p, node, "drain_ms", "drained");
         } else if (stage == 3) {
             note(p, name, "command begins");
-            snprintf(p->told, sizeof p->told, "%s", name);
+            TEXT_COPY(p->told, name);
             put_early(p);
         } else if (stage == 4) {
             say_took(p, node, "command_ms", "command ended; waiting until it is healthy");
@@ -335,8 +322,7 @@ static void tell_node(struct progress *p, const struct vipd_value *row, const st
         }
     }
     if (now == 6 && *shown < 6) {
-        snprintf(text, sizeof text, "FAILED: %.200s", why);
-        note(p, name, text);
+        note(p, name, PHRASE("FAILED: %.200s", why));
     } else if (now == 7 && *shown < 7 && *shown > 0) {
         note(p, name, "skipped");
     }
@@ -354,7 +340,7 @@ static void tell(struct progress *p, const struct vipd_value *row)
     if (!streq(state, p->state) && (streq(state, "paused") || streq(p->state, "paused"))) {
         note(p, "maintenance", streq(state, "paused") ? "paused" : "goes on");
     }
-    snprintf(p->state, sizeof p->state, "%s", state);
+    TEXT_COPY(p->state, state);
 }
 
 /* ----------------------------------------------------------------------------------------------------------- the face */
@@ -363,14 +349,11 @@ struct progress *progress_open(struct cli *cli)
 {
     struct progress *p = calloc(1, sizeof *p);
 
-    if (p == NULL) {
-        fputs("vipctl: out of memory\n", stderr);
-        exit(VIPD_FAILED);
-    }
+    must(p != NULL);
     p->quiet = is_json(cli);
     p->terminal = !p->quiet && isatty(STDOUT_FILENO);
     p->to = p->quiet ? stderr : cli->out;
-    snprintf(p->state, sizeof p->state, "running");
+    TEXT_PRINT(p->state, "running");
     return p;
 }
 
@@ -378,9 +361,9 @@ void progress_output(struct progress *p, const char *bytes, size_t len)
 {
     char clean[LINE_SIZE];
 
-    for (size_t i = 0; i < len; i++) {
-        if (bytes[i] != '\n' && p->line_len + 1 < sizeof p->line) {
-            p->line[p->line_len++] = bytes[i];
+    FOR_FIRST(byte, bytes, len) {
+        if (*byte != '\n' && p->line_len + 1 < sizeof p->line) {
+            p->line[p->line_len++] = *byte;
             continue;
         }
         p->line[p->line_len] = '\0';
@@ -432,7 +415,7 @@ static void put_tail(struct cli *cli, const struct vipd_value *row)
     say(cli, "the end of its output:\n");
     while (*tail != '\0') {
         size_t n = strcspn(tail, "\n");
-        snprintf(line, sizeof line, "%.*s", (int)(n < LINE_SIZE - 1 ? n : LINE_SIZE - 1), tail);
+        TEXT_PRINT(line, "%.*s", (int)MIN(n, LINE_SIZE - 1), tail);
         char shown[LINE_SIZE];
         cut(shown, sizeof shown, line, WHOLE);
         say(cli, "  %s\n", COLOURED(shown, COLOUR_FAINT));
@@ -444,14 +427,12 @@ static void tell_stopped(struct cli *cli, const struct vipd_value *row)
 {
     const char *node = get_text_or(row, "node", NULL), *why = get_text(row, "why");
     const struct vipd_value *at = vipd_first(vipd_get(row, "nodes"));
-    char text[TEXT_SIZE];
 
     while (node != NULL && at != NULL && !has_text(at, "name", node)) {
         at = vipd_next(at);
     }
-    snprintf(text, sizeof text, node != NULL ? "stopped at %s: %s" : "stopped: %s%s", node != NULL ? node : why,
-             node != NULL ? why : "");
-    say(cli, "%s\n", COLOURED(text, COLOUR_BAD));
+    say(cli, "%s\n", COLOURED(PHRASE(node != NULL ? "stopped at %s: %s" : "stopped: %s%s", node != NULL ? node : why,
+             node != NULL ? why : ""), COLOUR_BAD));
     if (node == NULL) {
         say(cli, "when that is mended: vipctl maintenance resume; or vipctl maintenance abort\n");
         return;

@@ -11,7 +11,7 @@ static void show_sessions(struct cli *cli, const struct vipd_value *result)
         say(cli, "no VIP is announced to routers: the nodes have no AS number (vipctl settings set bgp.as=65100)\n");
         return;
     }
-    say(cli, "the nodes have AS %" PRIu64 "%s\n", as, vipd_first(rows) == NULL ? ", and no default gateway to announce VIPs to" : "");
+    say(cli, "the nodes have AS %ju%s\n", as, vipd_first(rows) == NULL ? ", and no default gateway to announce VIPs to" : "");
     if (vipd_first(rows) != NULL) {
         table_show(cli, "NODE:node ROUTER:neighbor DEV:dev STATE:state >VIPS:vips WHY:why", rows, NULL);
     }
@@ -38,7 +38,7 @@ static void show_router(struct cli *cli, const struct vipd_value *result, const 
            length == 128 ? "ipv6" : "ip");
     say(cli, "router bgp ROUTER-AS\n");
     for (row = next_of(first, router); row != NULL; row = next_of(vipd_next(row), router)) {
-        say(cli, " neighbor %s remote-as %" PRIu64 "\n neighbor %s advertisement-interval 0\n", get_text(row, "address"), get_uint(row, "as"), get_text(row, "address"));
+        say(cli, " neighbor %s remote-as %ju\n neighbor %s advertisement-interval 0\n", get_text(row, "address"), get_uint(row, "as"), get_text(row, "address"));
         if (bfd) {
             say(cli, " neighbor %s bfd\n", get_text(row, "address"));
         }
@@ -49,7 +49,7 @@ static void show_router(struct cli *cli, const struct vipd_value *result, const 
     }
     say(cli, " exit-address-family\n\n# BIRD 2:\n%s", bfd ? "protocol bfd { }\n" : "");
     for (row = next_of(first, router); row != NULL; row = next_of(vipd_next(row), router)) {
-        say(cli, "protocol bgp { local as ROUTER-AS; neighbor %s as %" PRIu64 "; %s%s { import where net.len = %u; export none; }; }\n", get_text(row, "address"),
+        say(cli, "protocol bgp { local as ROUTER-AS; neighbor %s as %ju; %s%s { import where net.len = %u; export none; }; }\n", get_text(row, "address"),
                get_uint(row, "as"), bfd ? "bfd on; " : "", family, length);
     }
 }

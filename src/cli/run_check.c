@@ -17,7 +17,7 @@ static void tell_timeout(struct cli *cli)
     if (every != NULL) {
         (void)arguments_duration(every, TIME_MAX_MS, &every_ms); /* it was judged */
     }
-    if (cli->options.timeout_ms > 0 && cli->options.timeout_ms <= every_ms && arguments_option(cli, "time") == NULL) {
+    if (cli->options.timeout_ms > 0 && cli->options.timeout_ms <= every_ms && !has_option(cli, "time")) {
         fflush(cli->out);
         fprintf(stderr, "vipctl: --timeout is how long vipctl itself waits; for a run of the check it is --time %s\n",
                 DURATION(cli->options.timeout_ms));
@@ -26,7 +26,7 @@ static void tell_timeout(struct cli *cli)
 
 static int define(struct cli *cli, const char *op, const char *done)
 {
-    struct vipd_args *args = args_texts("name", cli->args[0], NULL);
+    struct vipd_args *args = args_named(cli);
     struct vipd_value *check = vipd_new_map(args);
 
     attribute_options_put(cli, args, check, vipd_check_attribute);
@@ -88,13 +88,13 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
     uint64_t weight = get_uint(row, "weight");
     const char *name = get_text(row, "name");
     char most[TEXT_SIZE];
-    struct vipd_reply *own = NULL;
+    AUTO_REPLY struct vipd_reply *own = NULL;
 
     say(cli, "%s: %s %s\n", name, get_text(row, "kind"), get_text(row, "target"));
-    say(cli, "every %s, for at most %s; fails after %" PRIu64 " in a row, passes after %" PRIu64 "\n", DURATION(get_uint(row, "every_ms")),
+    say(cli, "every %s, for at most %s; fails after %ju in a row, passes after %ju\n", DURATION(get_uint(row, "every_ms")),
         DURATION(get_uint(row, "timeout_ms")), get_uint(row, "fall"), get_uint(row, "rise"));
     if (weight > 0) {
-        say(cli, "failing lowers the node's preference by %" PRIu64 "\n", weight);
+        say(cli, "failing lowers the node's preference by %ju\n", weight);
     } else {
         say(cli, "a node that fails gives up what requires it; when all fail, %s\n",
             has_text(row, "all_failed", "release") ? "nobody holds it" : "it stays where it is");
@@ -115,10 +115,9 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
                 text_clean(get_text(run, "detail"), most, sizeof most));
         }
     }
-    vipd_reply_free(own);
 }
 
 int run_check_show(struct cli *cli)
 {
-    return cli_show(cli, "check.show", args_texts("name", cli->args[0], NULL), show_one);
+    return cli_show(cli, "check.show", args_named(cli), show_one);
 }

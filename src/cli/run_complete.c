@@ -33,7 +33,7 @@ static void offer_words(struct cli *cli, struct typed typed, const char *words)
 
     for (const char *at = strchr(words, '|') != NULL ? words : ""; *at != '\0';) {
         size_t n = strcspn(at, "|");
-        snprintf(word, sizeof word, "%.*s", (int)n, at);
+        TEXT_PRINT(word, "%.*s", (int)n, at);
         if (word[strspn(word, "abcdefghijklmnopqrstuvwxyz")] == '\0') {
             (void)offer(cli, typed, word, NULL);
         }
@@ -43,7 +43,7 @@ static void offer_words(struct cli *cli, struct typed typed, const char *words)
 
 static void offer_names(struct cli *cli, struct typed typed, const char *op)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     unsigned n = 0;
 
     cli->options = (struct vipd_options){ .timeout_ms = ASK_MS };
@@ -53,25 +53,18 @@ static void offer_names(struct cli *cli, struct typed typed, const char *op)
     for (const struct vipd_value *row = vipd_first(vipd_reply_result(reply)); row != NULL && n < NAMES_MAX; row = vipd_next(row)) {
         n += offer(cli, typed, get_text(row, "name"), NULL);
     }
-    vipd_reply_free(reply);
 }
 
 /* The backends of a service, as `service show` names them. */
 static void offer_backends(struct cli *cli, struct typed typed, const char *service)
 {
-    struct vipd_args *args = vipd_args_new();
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
     cli->options = (struct vipd_options){ .timeout_ms = ASK_MS };
-    args_put_text(args, vipd_args_root(args), "name", service);
-    if (cli_ask(cli, "service.show", args, &reply) == 0) {
-        const struct vipd_value *row = vipd_first(vipd_get(vipd_reply_result(reply), "backends"));
-        for (; row != NULL; row = vipd_next(row)) {
-            (void)offer(cli, typed, get_text(row, "address"), NULL);
-        }
-        vipd_reply_free(reply);
+    (void)cli_ask(cli, "service.show", args_texts("name", service, NULL), &reply);
+    FOR_EACH (row, vipd_get(result_of(reply), "backends")) {
+        (void)offer(cli, typed, get_text(row, "address"), NULL);
     }
-    vipd_args_free(args);
 }
 
 static void offer_interfaces(struct cli *cli, struct typed typed)
@@ -88,11 +81,9 @@ static void offer_interfaces(struct cli *cli, struct typed typed)
 static void offer_settings(struct cli *cli, struct typed typed)
 {
     const char *equals = strchr(typed.rest, '='), *name;
-    char word[64];
 
     for (unsigned i = 0; equals == NULL && (name = setting_name(i)) != NULL; i++) {
-        snprintf(word, sizeof word, "%s=", name);
-        (void)offer(cli, typed, word, NULL);
+        (void)offer(cli, typed, PHRASE("%s=", name), NULL);
     }
     if (equals != NULL) {
         bool timing = strncmp(typed.rest, "timing", 6) == 0;
@@ -132,7 +123,7 @@ static void offer_options(struct cli *cli, struct typed typed, const struct opti
     char word[64];
 
     for (; option != NULL && option->name != NULL; option++) {
-        snprintf(word, sizeof word, "--%s", option->name);
+        TEXT_PRINT(word, "--%s", option->name);
         if (arguments_suits(option, command)) {
             (void)offer(cli, typed, word, option->help);
         }
@@ -158,13 +149,11 @@ static void offer_first(struct cli *cli, struct typed typed)
 {
     for (size_t i = 0; i < commands_n; i++) {
         size_t n = strcspn(commands[i].words, " "), before = 0;
-        char word[64];
         while (!begins_with(commands[before].words, commands[i].words, n)) {
             before++;
         }
         if (before == i) {
-            snprintf(word, sizeof word, "%.*s", (int)n, commands[i].words);
-            (void)offer(cli, typed, word, commands[i].words[n] == '\0' ? commands[i].summary : NULL);
+            (void)offer(cli, typed, PHRASE("%.*s", (int)n, commands[i].words), commands[i].words[n] == '\0' ? commands[i].summary : NULL);
         }
     }
 }
@@ -173,9 +162,9 @@ static void offer_second(struct cli *cli, struct typed typed, const char *first)
 {
     size_t n = strlen(first);
 
-    for (size_t i = 0; i < commands_n; i++) {
-        if (begins_with(commands[i].words, first, n) && commands[i].words[n] == ' ') {
-            (void)offer(cli, typed, commands[i].words + n + 1, commands[i].summary);
+    FOR_FIRST(command, commands, commands_n) {
+        if (begins_with(command->words, first, n) && command->words[n] == ' ') {
+            (void)offer(cli, typed, command->words + n + 1, command->summary);
         }
     }
 }

@@ -1,9 +1,7 @@
 /* vipctl apply, diff, export, rollback, revisions. What a document does not say of a cluster are pins, drains and roles given by hand: `export --state`
  * writes them as comments behind it, each the command that does it, and `apply --state` does them. */
 
-#include <errno.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -64,13 +62,10 @@ static void write_pins(struct writer *writer, const struct vipd_value *vips, con
 
 static void write_service_drains(struct writer *writer, const struct vipd_value *services)
 {
-    char line[2 * TEXT_SIZE];
-
     FOR_EACH (row, services) {
         FOR_EACH (at, vipd_get(row, "backends")) {
             if (has_text(at, "state", "draining")) {
-                snprintf(line, sizeof line, "service drain %s %s", get_text(row, "name"), get_uint(at, "port") != 0 ? BACKEND(at) : get_text(at, "address"));
-                write_line(writer, line);
+                write_line(writer, PHRASE("service drain %s %s", get_text(row, "name"), get_uint(at, "port") != 0 ? BACKEND(at) : get_text(at, "address")));
             }
         }
     }
@@ -78,43 +73,27 @@ static void write_service_drains(struct writer *writer, const struct vipd_value 
 
 static int state_write(struct cli *cli)
 {
-    struct vipd_reply *vips, *nodes, *services = NULL;
+    AUTO_REPLY struct vipd_reply *vips = NULL, *nodes = NULL, *services = NULL;
     struct writer writer = { .cli = cli };
-    char line[TEXT_SIZE];
     int r = cli_list(cli, "vip.list", NULL, 0, &vips);
 
+    r = r != 0 ? r : cli_list(cli, "node.list", NULL, 0, &nodes);
+    r = r != 0 ? r : cli_ask(cli, "service.list", NULL, &services); /* an older daemon has none */
     if (r != 0) {
-        return r;
-    }
-    r = cli_list(cli, "node.list", NULL, 0, &nodes);
-    if (r != 0) {
-        vipd_reply_free(vips);
-        return r;
-    }
-    r = cli_ask(cli, "service.list", NULL, &services); /* an older daemon has none */
-    if (r < 0) {
-        r = cli_failed(cli, r, NULL);
-        vipd_reply_free(nodes);
-        vipd_reply_free(vips);
-        return r;
+        return r < 0 ? cli_failed(cli, r, NULL) : r;
     }
     FOR_EACH (node, vipd_reply_result(nodes)) {
         const char *name = get_text(node, "name"), *wanted = get_text_or(node, "role_wanted", NULL);
         const char *status = get_text(node, "status");
         write_pins(&writer, vipd_reply_result(vips), name);
         if (wanted != NULL) {
-            snprintf(line, sizeof line, "node set %s --role %s", name, wanted);
-            write_line(&writer, line);
+            write_line(&writer, PHRASE("node set %s --role %s", name, wanted));
         }
         if (streq(status, "draining") || streq(status, "drained")) {
-            snprintf(line, sizeof line, "drain %s", name);
-            write_line(&writer, line);
+            write_line(&writer, PHRASE("drain %s", name));
         }
     }
     write_service_drains(&writer, vipd_get(vipd_reply_result(services), "rows"));
-    vipd_reply_free(services);
-    vipd_reply_free(nodes);
-    vipd_reply_free(vips);
     return 0;
 }
 
@@ -252,12 +231,12 @@ static struct vipd_args *document_args(struct cli *cli, int *ret_code, char **re
     size_t len = strlen(text);
     for (size_t at = 0; at < len; at += PIECE_BYTES) {
         char piece[PIECE_BYTES + 1];
-        snprintf(piece, sizeof piece, "%s", text + at);
+        TEXT_COPY(piece, text + at);
         vipd_push(args, pieces, vipd_new_text(args, piece));
     }
     *ret_text = text;
-    vipd_put(args, vipd_args_root(args), "text", pieces);
-    args_put_text(args, vipd_args_root(args), "name", streq(path, "-") ? "stdin" : path);
+    args_put(args, "text", pieces);
+    args_text(args, "name", streq(path, "-") ? "stdin" : path);
     return args;
 }
 
@@ -308,14 +287,14 @@ static void show_changes(struct cli *cli, const struct vipd_value *result)
     }
     if (add + change + gone > vips) {
         uint64_t more = add + change + gone - vips;
-        say(cli, "and %" PRIu64 " more VIP%s\n", more, plural(more));
+        say(cli, "and %ju more VIP%s\n", more, plural(more));
     }
-    say(cli, "VIPs: %" PRIu64 " to add, %" PRIu64 " to change, %" PRIu64 " to delete\n", add, change, gone);
+    say(cli, "VIPs: %ju to add, %ju to change, %ju to delete\n", add, change, gone);
 }
 
 int run_diff(struct cli *cli)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     char *text = NULL;
     int r;
     struct vipd_args *args = document_args(cli, &r, &text);
@@ -325,7 +304,6 @@ int run_diff(struct cli *cli)
         return r;
     }
     r = cli_call(cli, "diff", args, &reply);
-    vipd_args_free(args);
     if (r != 0) {
         return r;
     }
@@ -333,7 +311,7 @@ int run_diff(struct cli *cli)
     if (is_json(cli)) {
         print_map(cli, result, NULL);
     } else if (!get_bool(result, "differs")) {
-        say(cli, "nothing would change: the cluster is so already (revision %" PRIu64 ")\n",
+        say(cli, "nothing would change: the cluster is so already (revision %ju)\n",
                get_uint(result, "revision"));
     } else {
         show_changes(cli, result);
@@ -342,7 +320,7 @@ int run_diff(struct cli *cli)
             show_planned_moves(cli, vipd_get(result, "moves"));
         }
         show_effects(cli, result);
-        say(cli, "the cluster is at revision %" PRIu64 "\n", get_uint(result, "revision"));
+        say(cli, "the cluster is at revision %ju\n", get_uint(result, "revision"));
     }
     if (vipd_get(result, "unsafe") != NULL) {
         struct cli aloud = *cli;
@@ -350,7 +328,6 @@ int run_diff(struct cli *cli)
         r = complain(&aloud, VIPD_UNSAFE, get_text_or(result, "hint", NULL), "%s",
                      get_text(result, "unsafe"));
     }
-    vipd_reply_free(reply);
     return r;
 }
 
@@ -360,8 +337,6 @@ static int change(struct cli *cli, const char *op, struct vipd_args *args, bool 
 {
     struct vipd_reply *reply = NULL;
     int r = cli_ask(cli, op, args, &reply);
-
-    vipd_args_free(args);
     *ret_committed = r == 0 && (vipd_reply_code(reply) == VIPD_DONE || vipd_reply_index(reply) != 0);
     if (r != 0 || vipd_reply_code(reply) != VIPD_DONE) {
         return cli_failed(cli, r, reply);
@@ -371,7 +346,7 @@ static int change(struct cli *cli, const char *op, struct vipd_args *args, bool 
     if (is_json(cli)) {
         print_answer(cli, reply);
     } else if (!vipd_bool(vipd_get(result, "changed"), true) && !cli->options.dry_run) {
-        say(cli, "nothing to change: the cluster is so already (revision %" PRIu64 ")\n", revision);
+        say(cli, "nothing to change: the cluster is so already (revision %ju)\n", revision);
     } else {
         show_changes(cli, result);
         if (cli->options.dry_run) {
@@ -380,9 +355,9 @@ static int change(struct cli *cli, const char *op, struct vipd_args *args, bool 
                 show_planned_moves(cli, vipd_get(result, "moves"));
             }
             show_effects(cli, result);
-            say(cli, "nothing was changed (--dry-run); the cluster is at revision %" PRIu64 "\n", revision);
+            say(cli, "nothing was changed (--dry-run); the cluster is at revision %ju\n", revision);
         } else {
-            say(cli, "%s: revision %" PRIu64 "\n", cli->options.wait ? "done, and real" : "done", revision);
+            say(cli, "%s: revision %ju\n", cli->options.wait ? "done, and real" : "done", revision);
             tell_warnings(cli, result);
         }
     }
@@ -406,14 +381,14 @@ int run_apply(struct cli *cli)
         return r;
     }
     if (if_rev != NULL) {
-        vipd_put(args, vipd_args_root(args), "if_rev", vipd_new_int(args, (int64_t)revision));
+        args_int(args, "if_rev", revision);
     }
-    if (arguments_option(cli, "when-free") != NULL) {
-        vipd_put(args, vipd_args_root(args), "when_free", vipd_new_bool(args, true));
+    if (has_option(cli, "when-free")) {
+        args_bool(args, "when_free", true);
         cli->options.timeout_ms = cli->options.timeout_ms == 0 ? WHEN_FREE_MS : cli->options.timeout_ms;
     }
     r = change(cli, "apply", args, &committed);
-    if (committed && arguments_option(cli, "state") != NULL && !cli->options.dry_run) {
+    if (committed && has_option(cli, "state") && !cli->options.dry_run) {
         int done = state_apply(cli, text);
         r = r != 0 || done == 0 ? r : done == VIPD_TIMEOUT ? VIPD_TIMEOUT : VIPD_FAILED; /* a refusal would say that nothing was changed */
     }
@@ -434,9 +409,9 @@ int run_rollback(struct cli *cli)
         return not_a_revision(cli, if_rev);
     }
     struct vipd_args *args = vipd_args_new();
-    vipd_put(args, vipd_args_root(args), "revision", vipd_new_int(args, (int64_t)revision));
+    args_int(args, "revision", revision);
     if (if_rev != NULL) {
-        vipd_put(args, vipd_args_root(args), "if_rev", vipd_new_int(args, (int64_t)present));
+        args_int(args, "if_rev", present);
     }
     return change(cli, "rollback", args, &committed);
 }
@@ -445,7 +420,7 @@ int run_rollback(struct cli *cli)
 
 static void print_export(struct cli *cli, const struct vipd_value *result)
 {
-    say(cli, "# cluster %s, revision %" PRIu64 "\n", get_text(result, "cluster"), get_uint(result, "revision"));
+    say(cli, "# cluster %s, revision %ju\n", get_text(result, "cluster"), get_uint(result, "revision"));
     FOR_EACH (piece, vipd_get(result, "text")) {
         fputs(vipd_text(piece, ""), cli->out);
     }
@@ -453,22 +428,21 @@ static void print_export(struct cli *cli, const struct vipd_value *result)
 
 int run_export(struct cli *cli)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     struct vipd_args *args = vipd_args_new();
 
     /* in full for who may apply it; else without the secrets of webhooks */
-    vipd_put(args, vipd_args_root(args), "secrets", vipd_new_bool(args, true));
+    args_bool(args, "secrets", true);
     bool quiet = cli->quiet;
     cli->quiet = true;
     int r = cli_call(cli, "export", args, &reply);
     cli->quiet = quiet;
-    vipd_args_free(args);
     r = r == 0 ? 0 : cli_call(cli, "export", NULL, &reply);
     if (r != 0) {
         return r;
     }
     const struct vipd_value *result = vipd_reply_result(reply);
-    bool state = arguments_option(cli, "state") != NULL;
+    bool state = has_option(cli, "state");
     if (!is_json(cli) || cli->format == FORMAT_YAML) { /* the document is YAML */
         print_export(cli, result);
         r = state ? state_write(cli) : 0;
@@ -485,7 +459,6 @@ int run_export(struct cli *cli)
     if (get_bool(result, "secrets")) {
         secret_printed("the URLs of webhooks, which are passwords");
     }
-    vipd_reply_free(reply);
     return r;
 }
 

@@ -4,10 +4,8 @@
  * away is waited for, and the events of that time are told when it is back: other nodes brought them about, and this one
  * learned of them. What the cluster itself has forgotten by then is told as a number. */
 
-#include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <stddef.h>
 
 #include "cli/cli.h"
 
@@ -38,30 +36,27 @@ static void show_line(struct cli *cli, struct lines *lines, const struct vipd_va
 {
     int64_t at_ms = get_int(row, "at_ms");
     const char *who = get_text_or(row, "who", NULL);
-    char clean[SENTENCE_SIZE], time[TEXT_SIZE];
+    char time[TEXT_SIZE];
 
     text_time(at_ms, time);
     if (strncmp(lines->day, time, 10) != 0) {
-        snprintf(lines->day, sizeof lines->day, "%.10s", time);
+        TEXT_PRINT(lines->day, "%.10s", time);
         say(cli, "%s\n", COLOURED(lines->day, COLOUR_FAINT));
     }
     say(cli, "%.8s.%03d  %s", strlen(time) > 11 ? time + 11 : "-", (int)(at_ms % 1000),
-           COLOURED(text_clean(text, clean, sizeof clean), colour_of(row)));
+           COLOURED(CLEAN(text), colour_of(row)));
     if (vipd_get(row, "took_ms") != NULL && vipd_get(row, "until") == NULL) {
         say(cli, " (%s)", TOOK(get_int(row, "took_ms")));
     }
     if (who != NULL) {
-        say(cli, ", by %s", text_clean(who, clean, sizeof clean));
+        say(cli, ", by %s", CLEAN(who));
     }
     say(cli, "\n");
 }
 
 static void show_event(struct cli *cli, struct lines *lines, const struct vipd_value *row)
 {
-    char text[TEXT_SIZE];
-
-    snprintf(text, sizeof text, "%.100s %.100s", get_text(row, "kind"), get_text(row, "subject"));
-    show_line(cli, lines, row, get_text_or(row, "text", text)); /* an older daemon sends no sentence */
+    show_line(cli, lines, row, get_text_or(row, "text", PHRASE("%.100s %.100s", get_text(row, "kind"), get_text(row, "subject")))); /* an older daemon sends no sentence */
 }
 
 static void show_events(struct cli *cli, struct lines *lines, const struct vipd_value *rows)
@@ -91,8 +86,8 @@ static const struct vipd_value *end_of(const struct vipd_value *row, const struc
     const struct vipd_value *next = vipd_next(row);
     bool heads = false;
 
-    for (size_t i = 0; i < LENGTH(causes); i++) {
-        heads = heads || has_text(row, "kind", causes[i]);
+    FOR_ALL(cause, causes) {
+        heads = heads || has_text(row, "kind", *cause);
     }
     heads = heads && next != NULL && has_text(next, "kind", "move") && has_text(next, "from", get_text(row, "subject")) &&
             (has_text(next, "reason", "crash") || has_text(next, "reason", "drain"));
@@ -180,9 +175,7 @@ static void show_missed(struct cli *cli, uint64_t missed)
         print_uint(cli, "count", missed);
         print_close(cli);
     } else if (missed > 0) {
-        char text[96];
-        snprintf(text, sizeof text, "%" PRIu64 " events are missing here: they came and went too fast", missed);
-        say(cli, "%s\n", COLOURED(text, COLOUR_WARN));
+        say(cli, "%s\n", COLOURED(PHRASE("%ju events are missing here: they came and went too fast", missed), COLOUR_WARN));
     }
 }
 
@@ -271,36 +264,29 @@ static int follow(struct cli *cli, const struct vipd_args *args, uint32_t newest
 
 int run_events(struct cli *cli)
 {
-    struct vipd_args *args = vipd_args_new();
-    struct vipd_reply *reply;
+    struct vipd_args *args = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     uint32_t newest = NEWEST;
-    bool follows = arguments_option(cli, "follow") != NULL || cli->watch;
     int r = history_limit(cli, &newest);
 
-    r = r != 0 ? r : history_args(cli, args);
-    if (r == 0 && follows && arguments_option(cli, "since") != NULL && arguments_option(cli, "limit") == NULL) {
-        newest = PAGE_MAX;
+    r = r != 0 ? r : history_args(cli, &args);
+    if (r == 0 && (has_option(cli, "follow") || cli->watch)) {
+        newest = has_option(cli, "since") && !has_option(cli, "limit") ? PAGE_MAX : newest;
+        r = newest <= PAGE_MAX ? follow(cli, args, newest)
+                               : complain(cli, VIPD_USAGE, "vipctl events without --follow shows more", "following begins with %d events at most", PAGE_MAX);
+        vipd_args_free(args);
+        return r;
     }
-    if (r == 0 && follows && newest > PAGE_MAX) {
-        r = complain(cli, VIPD_USAGE, "vipctl events without --follow shows more",
-                     "following begins with %d events at most", PAGE_MAX);
+    r = r != 0 ? r : history_rows(cli, args, !is_json(cli) && !has_option(cli, "limit") ? PAGE_MAX : newest, &reply);
+    if (r != 0) {
+        return r;
     }
-    if (r == 0 && follows) {
-        r = follow(cli, args, newest);
-    } else if (r == 0) {
-        r = history_rows(cli, args, !is_json(cli) && arguments_option(cli, "limit") == NULL ? PAGE_MAX : newest, &reply);
-        if (r == 0) {
-            struct lines lines = { .day = "" };
-            if (is_json(cli)) {
-                print_rows(cli, vipd_reply_result(reply));
-            } else if (vipd_count(vipd_reply_result(reply)) == 0) {
-                say(cli, "nothing of that kind happened\n");
-            } else {
-                show_causes(cli, &lines, vipd_reply_result(reply), newest);
-            }
-            vipd_reply_free(reply);
-        }
+    if (is_json(cli)) {
+        print_rows(cli, vipd_reply_result(reply));
+    } else if (vipd_count(vipd_reply_result(reply)) == 0) {
+        say(cli, "nothing of that kind happened\n");
+    } else {
+        show_causes(cli, &(struct lines){ .day = "" }, vipd_reply_result(reply), newest);
     }
-    vipd_args_free(args);
-    return r;
+    return 0;
 }

@@ -1,7 +1,5 @@
 /* vipctl group list, group show, hook list */
 
-#include <stdlib.h>
-
 #include "cli/cli.h"
 
 /* ----------------------------------------------------------------------------------------------------------- groups */
@@ -20,7 +18,7 @@ int run_group_list(struct cli *cli)
 
 static const char *field(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
 {
-    snprintf(buf, TEXT_SIZE, "%" PRIu64 ", %" PRIu64 " held", get_uint(row, "vips"), get_uint(row, "held"));
+    snprintf(buf, TEXT_SIZE, "%ju, %ju held", get_uint(row, "vips"), get_uint(row, "held"));
     return streq(key, "vips") ? buf : NULL;
 }
 
@@ -28,7 +26,7 @@ static void show_group(struct cli *cli, const struct vipd_value *row)
 {
     fields_show(cli, "name:name owner:owner:- vips:vips prefer:prefer require:require failback:failback", row, field);
     FOR_EACH (hook, vipd_get(row, "hooks")) {
-        say(cli, "%-12s%s: %s, at most %" PRIu64 " ms\n", "hook", vipd_key(hook), get_text(hook, "run"), get_uint(hook, "timeout_ms"));
+        say(cli, "%-12s%s: %s, at most %ju ms\n", "hook", vipd_key(hook), get_text(hook, "run"), get_uint(hook, "timeout_ms"));
     }
     FOR_EACH (name, vipd_get(row, "members")) {
         say(cli, "%-12s%s\n", "vip", vipd_text(name, "?"));
@@ -37,7 +35,7 @@ static void show_group(struct cli *cli, const struct vipd_value *row)
 
 int run_group_show(struct cli *cli)
 {
-    return cli_show(cli, "group.show", args_texts("name", cli->args[0], NULL), show_group);
+    return cli_show(cli, "group.show", args_named(cli), show_group);
 }
 
 /* ------------------------------------------------------------------------------------------------------------ hooks */
@@ -61,18 +59,13 @@ static int compare(const void *a, const void *b)
 static struct hook *gather(const struct vipd_value *rows, size_t *ret_n)
 {
     struct hook *hooks = NULL;
-    size_t n = 0, size = 0;
+    size_t n = 0;
 
     FOR_EACH (row, rows) {
         FOR_EACH (of, vipd_get(row, "hooks")) {
-            if (n == size) {
-                size = size * 2 + 16;
-                struct hook *more = reallocarray(hooks, size, sizeof *more);
-                if (more == NULL) {
-                    free(hooks);
-                    return NULL;
-                }
-                hooks = more;
+            if (!HEAP_GROW(hooks, n)) {
+                free(hooks);
+                return NULL;
             }
             hooks[n++] = (struct hook){ vipd_key(of), get_text(of, "run"), get_text(row, "name"),
                                         get_uint(of, "timeout_ms") };
@@ -113,7 +106,7 @@ static void show_hooks(struct cli *cli, const struct hook *hooks, size_t n)
 
 int run_hook_list(struct cli *cli)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     size_t n = 0;
     int r = cli_list(cli, "vip.list", NULL, 0, &reply);
 
@@ -127,6 +120,5 @@ int run_hook_list(struct cli *cli)
         show_hooks(cli, hooks, n);
     }
     free(hooks);
-    vipd_reply_free(reply);
     return r;
 }

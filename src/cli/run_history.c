@@ -1,7 +1,5 @@
 /* vipctl history */
 
-#include <stdlib.h>
-
 #include "cli/cli.h"
 
 #define LIMIT 1000
@@ -13,31 +11,25 @@ static const char *change_of(const struct vipd_value *row, char buf[TEXT_SIZE])
     const char *mac = get_text_or(row, "mac", NULL);
 
     if (mac != NULL) {
-        snprintf(buf, TEXT_SIZE, "%.63s at %.63s", mac, get_text(row, "node"));
-        return buf;
+        return text_format(buf, TEXT_SIZE, "%.63s at %.63s", mac, get_text(row, "node"));
     }
     if (vipd_get(row, "took_ms") != NULL) {
-        snprintf(buf, TEXT_SIZE, "took %s", TOOK(get_int(row, "took_ms")));
-        return buf;
+        return text_format(buf, TEXT_SIZE, "took %s", TOOK(get_int(row, "took_ms")));
     }
     if (vipd_get(row, "pinned") != NULL) {
-        snprintf(buf, TEXT_SIZE, has_text(row, "pinned", "") ? "unpinned" : "pinned to %s", get_text(row, "pinned"));
-        return buf;
+        return text_format(buf, TEXT_SIZE, has_text(row, "pinned", "") ? "unpinned" : "pinned to %s", get_text(row, "pinned"));
     }
     if (vipd_count(vipd_get(row, "changed")) > 0) {
         const char *was = get_text(row, "was");
-        snprintf(buf, TEXT_SIZE, "%.150s%s%.63s", JOIN(vipd_get(row, "changed")), was[0] != '\0' ? "; it was " : "", was);
-        return buf;
+        return text_format(buf, TEXT_SIZE, "%.150s%s%.63s", JOIN(vipd_get(row, "changed")), was[0] != '\0' ? "; it was " : "", was);
     }
     if (vipd_get(row, "backend") != NULL) {
         return get_text(row, "backend");
     }
     if (from == NULL && to == NULL) {
-        snprintf(buf, TEXT_SIZE, "%s%.63s", vipd_get(row, "node") != NULL ? "on " : "", get_text(row, "node"));
-        return buf;
+        return text_format(buf, TEXT_SIZE, "%s%.63s", vipd_get(row, "node") != NULL ? "on " : "", get_text(row, "node"));
     }
-    snprintf(buf, TEXT_SIZE, "%s > %s", from != NULL ? from : "nobody", to != NULL ? to : "nobody");
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%s > %s", from != NULL ? from : "nobody", to != NULL ? to : "nobody");
 }
 
 /* "released 2ms, held 5ms" */
@@ -50,10 +42,10 @@ static const char *took_of(const struct vipd_value *row, char buf[TEXT_SIZE])
                    { "fenced_ms", "", " after the fence" } };
     struct buffer text = buffer_of(buf, TEXT_SIZE);
 
-    for (size_t i = 0; i < LENGTH(stages); i++) {
-        const struct vipd_value *ms = vipd_get(row, stages[i].key);
+    FOR_ALL(stage, stages) {
+        const struct vipd_value *ms = vipd_get(row, stage->key);
         if (ms != NULL) {
-            buffer_print(buffer_next(&text, ", "), "%s%" PRIu64 "ms%s", stages[i].before, vipd_uint(ms, 0), stages[i].after);
+            buffer_print(buffer_next(&text, ", "), "%s%jums%s", stage->before, vipd_uint(ms, 0), stage->after);
         }
     }
     return buf;
@@ -95,21 +87,18 @@ int history_limit(struct cli *cli, uint32_t *ret)
     return 0;
 }
 
-int history_args(struct cli *cli, struct vipd_args *args)
+int history_args(struct cli *cli, struct vipd_args **ret)
 {
-    static const char *const keys[] = { "vip", "node", "service" };
     const char *since = arguments_option(cli, "since");
     int64_t since_ms;
 
-    for (size_t i = 0; i < LENGTH(keys); i++) {
-        args_put_text(args, vipd_args_root(args), keys[i], arguments_option(cli, keys[i]));
+    if (since != NULL && !text_since(since, &since_ms)) {
+        return complain(cli, VIPD_USAGE, "30m (ago), 12:30, today, @UNIX-SECONDS, \"2026-01-31 12:30\" or 2026-01-31T12:30:00Z",
+                        "\"%s\" is not a time", since);
     }
+    *ret = args_texts("vip", arguments_option(cli, "vip"), "node", arguments_option(cli, "node"), "service", arguments_option(cli, "service"), NULL);
     if (since != NULL) {
-        if (!text_since(since, &since_ms)) {
-            return complain(cli, VIPD_USAGE, "30m (ago), 12:30, today, @UNIX-SECONDS, \"2026-01-31 12:30\" or 2026-01-31T12:30:00Z",
-                            "\"%s\" is not a time", since);
-        }
-        vipd_put(args, vipd_args_root(args), "since_ms", vipd_new_int(args, since_ms));
+        args_int(*ret, "since_ms", since_ms);
     }
     return 0;
 }
@@ -127,19 +116,11 @@ static int check_named(struct cli *cli)
     return r;
 }
 
-int history_rows(struct cli *cli, const struct vipd_args *args, uint32_t limit, struct vipd_reply **ret)
+int history_rows(struct cli *cli, struct vipd_args *args, uint32_t limit, struct vipd_reply **ret)
 {
-    struct vipd_reply *reply;
-    int r = cli_list(cli, "history", args, limit, &reply);
+    int r = cli_list(cli, "history", args, limit, ret);
 
-    if (r == 0 && vipd_count(vipd_reply_result(reply)) == 0) {
-        r = check_named(cli);
-        if (r != 0) {
-            vipd_reply_free(reply);
-        }
-    }
-    *ret = r == 0 ? reply : NULL;
-    return r;
+    return r == 0 && vipd_count(vipd_reply_result(*ret)) == 0 ? check_named(cli) : r;
 }
 
 /* On standard error: the rows stay as they are. */
@@ -149,20 +130,19 @@ static void tell_missed(const struct vipd_reply *reply)
     bool begins = streq(first, "vip-add") || streq(first, "node-add"); /* nothing was before that */
 
     if (vipd_reply_missed(reply) > 0 && !begins) {
-        fprintf(stderr, "vipctl: %" PRIu64 " older events are not remembered any more\n", vipd_reply_missed(reply));
+        fprintf(stderr, "vipctl: %ju older events are not remembered any more\n", vipd_reply_missed(reply));
     }
 }
 
 int run_history(struct cli *cli)
 {
-    struct vipd_args *args = vipd_args_new();
-    struct vipd_reply *reply;
+    struct vipd_args *args = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     uint32_t limit = LIMIT;
     int r = history_limit(cli, &limit);
 
-    r = r != 0 ? r : history_args(cli, args);
+    r = r != 0 ? r : history_args(cli, &args);
     r = r != 0 ? r : history_rows(cli, args, limit, &reply);
-    vipd_args_free(args);
     if (r != 0) {
         return r;
     }
@@ -174,6 +154,5 @@ int run_history(struct cli *cli)
         show_history(cli, vipd_reply_result(reply), false);
     }
     tell_missed(reply);
-    vipd_reply_free(reply);
     return 0;
 }

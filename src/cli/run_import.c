@@ -1,9 +1,7 @@
 /* vipctl import: configurations of keepalived and others as a document. It asks no daemon and changes no cluster. */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -104,8 +102,7 @@ static void tell_notes(const struct import *import)
     size_t n;
     const struct import_note *notes = import_notes(import, &n);
 
-    for (size_t i = 0; i < n; i++) {
-        const struct import_note *note = &notes[i];
+    FOR_FIRST(note, notes, n) {
         char word[128], text[2048], file[PATH_SIZE];
 
         fprintf(stderr, "%s:", utf8_reveal(note->file, file, sizeof file));
@@ -124,7 +121,6 @@ static void write_json(struct cli *cli, const struct import *import, bool is_don
     static const char *const WORDS[] = {[IMPORT_NOTE] = "note", [IMPORT_LOST] = "lost", [IMPORT_WARNING] = "warning", [IMPORT_ERROR] = "error"};
     size_t n;
     const struct import_note *notes = import_notes(import, &n), *error = NULL;
-    char text[2048];
 
     print_open(cli, NULL, '{');
     print_text(cli, "document", is_done ? import_document(import) : NULL);
@@ -151,8 +147,7 @@ static void write_json(struct cli *cli, const struct import *import, bool is_don
     }
     print_close(cli);
     if (!is_done && error != NULL) { /* as every command tells why it failed */
-        snprintf(text, sizeof text, "%s:%d: %s", error->file, error->line, error->text);
-        print_text(cli, "error", text);
+        print_text(cli, "error", PHRASE("%s:%d: %s", error->file, error->line, error->text));
         print_uint(cli, "code", VIPD_USAGE);
     }
     print_close(cli);
@@ -177,10 +172,10 @@ static int write_products(struct cli *cli, const struct import *import, const ch
         const char *slash = strchr(products[i].path, '/');
 
         if (slash != NULL) {
-            snprintf(path, sizeof path, "%s/%.*s", directory, (int)(slash - products[i].path), products[i].path);
+            TEXT_PRINT(path, "%s/%.*s", directory, (int)(slash - products[i].path), products[i].path);
             r = make_directory(cli, path);
         }
-        if (snprintf(path, sizeof path, "%s/%s", directory, products[i].path) >= (int)sizeof path) {
+        if (TEXT_PRINT(path, "%s/%s", directory, products[i].path) >= (int)sizeof path) {
             return complain(cli, VIPD_USAGE, NULL, "%s is too long for a path", directory);
         }
         r = r != 0 ? r : write_new(cli, path, products[i].text, products[i].is_program ? 0755 : 0644, NULL);
@@ -201,7 +196,7 @@ int run_import(struct cli *cli)
     char(*nodes)[64] = calloc((size_t)cli->n_args, sizeof *nodes);
     int r = nodes == NULL ? complain(cli, VIPD_FAILED, NULL, "no memory") : 0;
 
-    if (arguments_option(cli, "no-probe") != NULL) {
+    if (has_option(cli, "no-probe")) {
         import_no_probe(import);
     }
     for (int i = 0; i < cli->n_args && r == 0; i++) {

@@ -1,9 +1,6 @@
 /* vipctl init, invite */
 
 #include <poll.h>
-#include <errno.h>
-#include <net/if.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "cli/host.h"
@@ -16,22 +13,20 @@
 static int invite(struct cli *cli, struct vipd_reply **ret)
 {
     const char *ttl = arguments_option(cli, "ttl");
-    struct vipd_args *args = vipd_args_new();
     uint64_t ttl_ms = 3600000;
 
     if (ttl != NULL && (!arguments_duration(ttl, TTL_MAX_MS, &ttl_ms) || ttl_ms < 60000)) {
-        vipd_args_free(args);
         return complain(cli, VIPD_USAGE, "for example 1h: 1m to 24h", "\"%s\" is no time for which an invitation can be good", ttl);
     }
-    vipd_put(args, vipd_args_root(args), "ttl_ms", vipd_new_int(args, (int64_t)ttl_ms));
-    int r = cli_call(cli, "invite", args, ret);
-    vipd_args_free(args);
-    return r;
+    struct vipd_args *args = vipd_args_new();
+
+    args_int(args, "ttl_ms", ttl_ms);
+    return cli_call(cli, "invite", args, ret);
 }
 
 int run_invite(struct cli *cli)
 {
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = invite(cli, &reply);
 
     if (r != 0) {
@@ -48,7 +43,6 @@ int run_invite(struct cli *cli)
         }
     }
     secret_printed("an invitation, with which everybody can join");
-    vipd_reply_free(reply);
     return 0;
 }
 
@@ -104,7 +98,7 @@ int run_init(struct cli *cli)
     char at[HOST_AT_SIZE], dev[IF_NAMESIZE];
     const char *cluster = arguments_option(cli, "cluster");
     struct host_file file = { .cluster = cluster != NULL ? cluster : "vipd", .listen = at, .timing = arguments_option(cli, "timing") };
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = host_open(cli, &host);
 
     r = r != 0 ? r : host_address(cli, arguments_option(cli, "address"), at, dev);
@@ -130,6 +124,5 @@ int run_init(struct cli *cli)
     if (r == 0) {
         secret_printed("an invitation, with which everybody can join");
     }
-    vipd_reply_free(reply);
     return r;
 }

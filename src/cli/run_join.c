@@ -3,9 +3,7 @@
  * The invitation is a secret for an hour. It is taken out of this process' arguments at once, goes to vipd through a pipe, and is
  * written nowhere. sudo would log it: so without root's rights vipctl calls sudo itself, and hands it over in a pipe as well. */
 
-#include <errno.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/secret.h"
@@ -63,20 +61,10 @@ static const struct secret INVITATION = {
 /* The same command as root. Does not return, unless there is no sudo. */
 static void call_sudo(struct cli *cli, const char *token)
 {
-    const char *words[2 * CLI_OPTIONS_MAX + 8] = { "sudo", "--", "/proc/self/exe", "join", "-" };
-    static char options[CLI_OPTIONS_MAX][64], self[4096];
-    ssize_t len = readlink("/proc/self/exe", self, sizeof self - 1);
-    int n = 5, pipe_fds[2];
+    const char *words[2 * CLI_OPTIONS_MAX + 8] = { "sudo", "--", own_path((char[PATH_MAX]){ 0 }), "join", "-" };
+    int pipe_fds[2];
 
-    self[len < 0 ? 0 : len] = '\0';
-    words[2] = self;
-    for (int i = 0; i < cli->n_given; i++) {
-        snprintf(options[i], sizeof options[i], "--%s", cli->given[i].option->name);
-        words[n++] = options[i];
-        if (cli->given[i].value != NULL) {
-            words[n++] = cli->given[i].value;
-        }
-    }
+    options_pass_on(cli, words, 5);
     if (pipe(pipe_fds) == 0 && write(pipe_fds[1], token, strlen(token)) == (ssize_t)strlen(token)) { /* a pipe takes it at once */
         close(pipe_fds[1]);
         dup2(pipe_fds[0], STDIN_FILENO);
@@ -101,13 +89,13 @@ static int ask_cluster(struct cli *cli, const struct host *host, const char *tok
     if (r != 0) {
         return r;
     }
-    snprintf(whom, sizeof whom, "%s%s%s", host->node, address != NULL ? "=" : "", own);
+    TEXT_PRINT(whom, "%s%s%s", host->node, address != NULL ? "=" : "", own);
     const char *words[] = { host->vipd, "--join", whom, "--data", host->data, NULL };
     r = host_run(words, token, text, sizeof text);
     if (r != 0) {
         const char *hint = host_line(text, "hint", 0, line, sizeof line), *why = host_line(text, "error", 0, error, sizeof error);
         if (r == VIPD_CONFLICT && hint == NULL) {
-            snprintf(line, sizeof line, "if that was this host, and its data is lost: vipctl node remove %s --wait on a member, and join again; else --name or --address gives it another one", host->node);
+            TEXT_PRINT(line, "if that was this host, and its data is lost: vipctl node remove %s --wait on a member, and join again; else --name or --address gives it another one", host->node);
             hint = line;
         }
         return complain(cli, r < 0 ? VIPD_FAILED : (enum vipd_code)r, hint, "%s", why != NULL ? why : "vipd could not ask the cluster");
@@ -151,7 +139,7 @@ struct cluster
 
 static void look(struct cli *cli, const struct host *host, struct cluster *ret)
 {
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_ask(cli, "node.list", NULL, &reply);
 
     *ret = (struct cluster){ .nodes = 0 };
@@ -163,20 +151,18 @@ static void look(struct cli *cli, const struct host *host, struct cluster *ret)
             ret->voters += streq(role, "voter");
             if (has_text(row, "name", host->node)) {
                 ret->up = has_text(row, "status", "up");
-                snprintf(ret->role, sizeof ret->role, "%s", role);
+                TEXT_COPY(ret->role, role);
             }
         }
     }
-    vipd_reply_free(reply);
 }
 
 /* By its own word: others may hear a node that hears nobody. */
 static bool has_quorum(struct cli *cli)
 {
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     bool has = cli_ask(cli, "daemon", NULL, &reply) == 0 && get_bool(vipd_reply_result(reply), "quorum");
 
-    vipd_reply_free(reply);
     return has;
 }
 
@@ -226,7 +212,7 @@ static void show(struct cli *cli, const struct host *host, const struct answer *
         print_close(cli);
         return;
     }
-    say(cli, "It is up, a %s: %u node%s, of which %u vote%s.\n", arguments_option(cli, "witness") != NULL ? "witness" : cluster->role, cluster->nodes, plural(cluster->nodes), cluster->voters,
+    say(cli, "It is up, a %s: %u node%s, of which %u vote%s.\n", has_option(cli, "witness") ? "witness" : cluster->role, cluster->nodes, plural(cluster->nodes), cluster->voters,
            cluster->voters == 1 ? "s" : "");
     if (cluster->nodes == 2) {
         say(cli, "With two nodes, VIPs still depend on one of them: neither is a majority without the other. Join a third host; one that\n"
@@ -247,7 +233,7 @@ static int join(struct cli *cli, struct host *host, const char *token)
     }
     judge_clock(&answer);
     const struct host_file file = { .cluster = answer.cluster, .listen = answer.listen, .members = answer.members,
-                                    .witness = arguments_option(cli, "witness") != NULL };
+                                    .witness = has_option(cli, "witness") };
     r = host_write(cli, host, &file, answer.keys);
     explicit_bzero(answer.keys, sizeof answer.keys);
     if (r != 0) {

@@ -6,7 +6,6 @@
  * every node reads them from its own file. */
 
 #include <poll.h>
-#include <stdlib.h>
 
 #include "cli/cli.h"
 
@@ -62,19 +61,17 @@ static bool has(const struct vipd_value *ids, const char *id)
 /* Asks one node; its answer, or its trouble, is noted. 0, or a negative errno: this host's daemon is gone. */
 static int ask(struct cli *cli, struct holder *holder, const char *op, const char *key)
 {
-    struct vipd_args *args = vipd_args_new();
+    struct vipd_args *args = args_texts("node", holder->name, "key", key, NULL);
     struct vipd_options options = { .timeout_ms = 5000 };
     struct vipd_reply *reply;
 
-    args_put_text(args, vipd_args_root(args), "node", holder->name);
-    args_put_text(args, vipd_args_root(args), "key", key);
     int r = vipd_call(cli->client, op, args, &options, &reply);
     vipd_args_free(args);
     if (r < 0) {
         return r;
     }
     holder->reached = vipd_reply_code(reply) == VIPD_DONE;
-    snprintf(holder->trouble, sizeof holder->trouble, "%s", holder->reached ? get_text(vipd_reply_result(reply), "file_error") : vipd_reply_error(reply));
+    TEXT_COPY(holder->trouble, holder->reached ? get_text(vipd_reply_result(reply), "file_error") : vipd_reply_error(reply));
     if (holder->reached) {
         vipd_reply_free(holder->answer);
         holder->answer = reply;
@@ -91,8 +88,7 @@ static int ask_all(struct cli *cli, struct holders *holders, const char *op, con
 {
     bool shows = streq(op, "key.show");
 
-    for (unsigned i = 0; i < holders->n; i++) {
-        struct holder *holder = &holders->node[i];
+    FOR_FIRST(holder, holders->node, holders->n) {
         bool asked = shows || holder->reached; /* --force goes on without it */
         int r = asked ? ask(cli, holder, op, key) : 0;
         if (r < 0) {
@@ -107,7 +103,7 @@ static int ask_all(struct cli *cli, struct holders *holders, const char *op, con
 
 static int look(struct cli *cli, struct holders *holders)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_list(cli, "node.list", NULL, 0, &reply);
 
     if (r != 0) {
@@ -118,7 +114,6 @@ static int look(struct cli *cli, struct holders *holders)
             snprintf(holders->node[holders->n++].name, sizeof holders->node[0].name, "%s", get_text(row, "name"));
         }
     }
-    vipd_reply_free(reply);
     return ask_all(cli, holders, "key.show", NULL);
 }
 
@@ -142,8 +137,7 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     if (!streq(key, "connections") || other == 0) {
         return streq(key, "connections") && !get_bool(row, "reached") ? "-" : NULL;
     }
-    snprintf(buf, TEXT_SIZE, "%" PRIu64 ", %" PRIu64 " by another key", get_uint(row, key), other);
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%ju, %ju by another key", get_uint(row, key), other);
 }
 
 static struct vipd_value *ids_of(struct vipd_args *args, const struct vipd_value *ids)
@@ -161,8 +155,7 @@ static void show_holders(struct cli *cli, const struct holders *holders)
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *rows = vipd_new_array(args);
 
-    for (unsigned i = 0; i < holders->n; i++) {
-        const struct holder *holder = &holders->node[i];
+    FOR_FIRST(holder, holders->node, holders->n) {
         struct vipd_value *row = vipd_new_map(args);
         args_put_text(args, row, "name", holder->name);
         vipd_put(args, row, "reached", vipd_new_bool(args, holder->reached));
@@ -197,8 +190,7 @@ int run_key_list(struct cli *cli)
 /* Every node can be asked and can read its file; or --force. */
 static int check_reached(struct cli *cli, const struct holders *holders)
 {
-    for (unsigned i = 0; i < holders->n; i++) {
-        const struct holder *holder = &holders->node[i];
+    FOR_FIRST(holder, holders->node, holders->n) {
         if (!holder->reached && !cli->options.force) {
             return complain(cli, VIPD_UNSAFE, "--force goes on without it; it is cut off until its key-file has the new key",
                             "%s", holder->trouble);
@@ -212,8 +204,7 @@ static int check_reached(struct cli *cli, const struct holders *holders)
 
 static const struct holder *who_lacks(struct holders *holders, const char *key)
 {
-    for (unsigned i = 0; i < holders->n; i++) {
-        struct holder *holder = &holders->node[i];
+    FOR_FIRST(holder, holders->node, holders->n) {
         if (holder->reached && !has(holder->file, key)) {
             return holder;
         }
@@ -268,13 +259,12 @@ static int renew(struct cli *cli, struct holders *holders)
         (void)poll(NULL, 0, LOOK_EVERY_MS);
     }
     return complain(cli, VIPD_TIMEOUT, "every node uses the new key and accepts the old one; run it again to finish",
-                    "%" PRIu64 " connections are still of the old key", others(holders));
+                    "%ju connections are still of the old key", others(holders));
 }
 
 static bool is_done(const struct holders *holders, const char *key)
 {
-    for (unsigned i = 0; i < holders->n; i++) {
-        const struct holder *holder = &holders->node[i];
+    FOR_FIRST(holder, holders->node, holders->n) {
         if (holder->reached && (vipd_count(holder->keys) != 1 || !has(holder->keys, key) || other_of(holder) > 0)) {
             return false;
         }
@@ -296,8 +286,7 @@ static void advise(struct cli *cli, struct holders *holders, const char *key, bo
     const char *sep = " ";
 
     say(cli, "\nevery node uses key %s%s\n", key, changed ? " and no other" : ", as before");
-    for (unsigned i = 0; i < holders->n; i++) {
-        struct holder *holder = &holders->node[i];
+    FOR_FIRST(holder, holders->node, holders->n) {
         if (holder->reached && vipd_count(holder->file) > 1) {
             say(cli, "%s%s", *sep == ' ' ? "take the other key out of key-file on " : sep, holder->name);
             sep = ", ";

@@ -1,8 +1,6 @@
 /* vipctl maintenance run, status, pause, resume, abort */
 
-#include <errno.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <strings.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -19,7 +17,7 @@ static void put_nodes(struct cli *cli, struct vipd_args *args)
     const char *given = arguments_option(cli, "nodes");
 
     if (given != NULL && strcasecmp(given, "all") != 0) {
-        vipd_put(args, vipd_args_root(args), "nodes", option_list(cli, args, "nodes"));
+        args_put(args, "nodes", option_list(cli, args, "nodes"));
     }
 }
 
@@ -75,9 +73,8 @@ static const char *plan_cell(const struct vipd_value *node, const char *key, cha
         return NULL;
     }
     bool same = back == away && all_to(vipd_get(node, "back_rows"), get_text(node, "name"));
-    snprintf(buf, TEXT_SIZE, "%.240s%s", get_bool(node, "drained") ? "stays drained, as now" : back == 0 ? "nothing moves back" : same ? "they come back"
+    return text_format(buf, TEXT_SIZE, "%.240s%s", get_bool(node, "drained") ? "stays drained, as now" : back == 0 ? "nothing moves back" : same ? "they come back"
              : where_to(vipd_get(node, "back_rows"), back, rows), get_bool(node, "leader") ? "; leads now" : "");
-    return buf;
 }
 
 static void show_plan(struct cli *cli, const struct vipd_value *plan)
@@ -85,10 +82,10 @@ static void show_plan(struct cli *cli, const struct vipd_value *plan)
     const struct vipd_value *nodes = vipd_get(plan, "nodes");
     uint64_t n = get_uint(plan, "n");
 
-    say(cli, "maintenance of %" PRIu64 " %s, one after the other, as the planner sees it now:\n\n", n, n == 1 ? "node" : "nodes");
+    say(cli, "maintenance of %ju %s, one after the other, as the planner sees it now:\n\n", n, n == 1 ? "node" : "nodes");
     table_show(cli, "NODE:name WHEN_IT_IS_DRAINED:moves WHEN_IT_IS_BACK:back", nodes, plan_cell);
     if (n > vipd_count(nodes)) {
-        say(cli, "and %" PRIu64 " more nodes\n", n - vipd_count(nodes));
+        say(cli, "and %ju more nodes\n", n - vipd_count(nodes));
     }
     if (cli->format == FORMAT_WIDE) {
         FOR_EACH (node, nodes) {
@@ -103,11 +100,11 @@ static void show_plan(struct cli *cli, const struct vipd_value *plan)
 /* A command that restarts this very host ends the runner with it. */
 static void warn_of_own_node(struct cli *cli, const struct vipd_value *plan)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     const char *last = NULL;
     bool among = false;
 
-    if (arguments_option(cli, "restart") == NULL || cli_call(cli, "version", NULL, &reply) != 0) {
+    if (!has_option(cli, "restart") || cli_call(cli, "version", NULL, &reply) != 0) {
         return;
     }
     const char *own = get_text(vipd_reply_result(reply), "node");
@@ -119,22 +116,19 @@ static void warn_of_own_node(struct cli *cli, const struct vipd_value *plan)
         say(cli, "this host is %s: should it restart, the maintenance is paused after its turn, and\n"
                "vipctl maintenance resume goes on\n\n", own);
     }
-    vipd_reply_free(reply);
 }
 
 static int maintenance_plan(struct cli *cli)
 {
     struct vipd_args *args = vipd_args_new();
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
     put_nodes(cli, args);
     int r = cli_call(cli, "maintenance.plan", args, &reply);
-    vipd_args_free(args);
     if (r != 0) {
         return r;
     }
     if (vipd_reply_local(reply) && !cli->options.dry_run) {
-        vipd_reply_free(reply);
         return complain(cli, VIPD_NO_QUORUM, "vipctl status and vipctl doctor show which nodes are missing",
                         "no quorum: there is no leader, so no maintenance can begin now");
     }
@@ -152,7 +146,6 @@ static int maintenance_plan(struct cli *cli)
         r = complain(&text, VIPD_UNSAFE, "mend that first, or leave nodes out with --nodes; --force does it nevertheless", "%s",
                      unsafe);
     }
-    vipd_reply_free(reply);
     return r;
 }
 
@@ -161,11 +154,6 @@ static int maintenance_plan(struct cli *cli)
 #define SETTLE_MS 3000u
 #define DRAIN_MS 60000u
 #define RETURN_MS 600000u
-
-static void put_int(struct vipd_args *args, const char *key, uint64_t n)
-{
-    vipd_put(args, vipd_args_root(args), key, vipd_new_int(args, (int64_t)n));
-}
 
 /* ------------------------------------------------------------------------------------------------------------- options */
 
@@ -195,7 +183,7 @@ static bool agreed(struct cli *cli, const char *question)
 {
     char answer[16] = "";
 
-    if (arguments_option(cli, "yes") != NULL || is_json(cli) || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
+    if (has_option(cli, "yes") || is_json(cli) || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
         return true;
     }
     say(cli, "%s [y/N] ", question);
@@ -215,39 +203,23 @@ static void say_dry_run(struct cli *cli)
     }
 }
 
-static int begin(struct cli *cli, struct runner *runner)
+/* A change that hands the maintenance to this runner, which then goes on with it: --wait and --timeout are for that. */
+static int go_on(struct cli *cli, const char *op, struct vipd_args *args, struct runner *runner)
 {
-    struct vipd_args *args = vipd_args_new();
-    struct vipd_value *words = vipd_new_array(args);
     const struct vipd_options given = cli->options;
-    uint64_t settle_ms, drain_ms, return_ms;
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
-    int r = time_option(cli, "settle", SETTLE_MS, &settle_ms);
-    r = r != 0 ? r : time_option(cli, "drain-timeout", DRAIN_MS, &drain_ms);
-    r = r != 0 ? r : time_option(cli, "return-timeout", RETURN_MS, &return_ms);
-    for (int i = 0; i < runner->n_words; i++) {
-        vipd_push(args, words, vipd_new_text(args, runner->words[i]));
+    args_int(args, "runner", runner->id);
+    cli->options.wait = false;
+    cli->options.timeout_ms = 0;
+    int r = cli_call(cli, op, args, &reply);
+
+    cli->options = given;
+    if (r == 0 && cli->options.dry_run) {
+        say_dry_run(cli);
+        return 0;
     }
-    put_nodes(cli, args);
-    vipd_put(args, vipd_args_root(args), "command", words);
-    put_int(args, "runner", runner->id);
-    vipd_put(args, vipd_args_root(args), "restart", vipd_new_bool(args, arguments_option(cli, "restart") != NULL));
-    if (r == 0) {
-        put_int(args, "settle_ms", settle_ms);
-        put_int(args, "drain_ms", drain_ms);
-        put_int(args, "return_ms", return_ms);
-        cli->options.wait = false;
-        cli->options.timeout_ms = 0;
-        r = cli_call(cli, "maintenance.begin", args, &reply);
-        cli->options = given;
-    }
-    vipd_args_free(args);
-    if (r == 0) {
-        r = maintenance_go_on(cli, vipd_get(vipd_reply_result(reply), "maintenance"), runner);
-        vipd_reply_free(reply);
-    }
-    return r;
+    return r != 0 ? r : maintenance_go_on(cli, vipd_get(vipd_reply_result(reply), "maintenance"), runner);
 }
 
 static int runner_of(struct cli *cli, struct runner *ret)
@@ -270,12 +242,12 @@ static int runner_of(struct cli *cli, struct runner *ret)
 int run_maintenance_run(struct cli *cli)
 {
     struct runner runner = { 0 };
-    uint64_t ms;
+    uint64_t settle_ms = 0, drain_ms = 0, return_ms = 0;
     int r = runner_of(cli, &runner);
 
-    r = r != 0 ? r : time_option(cli, "settle", 0, &ms);
-    r = r != 0 ? r : time_option(cli, "drain-timeout", 0, &ms);
-    r = r != 0 ? r : time_option(cli, "return-timeout", 0, &ms);
+    r = r != 0 ? r : time_option(cli, "settle", SETTLE_MS, &settle_ms);
+    r = r != 0 ? r : time_option(cli, "drain-timeout", DRAIN_MS, &drain_ms);
+    r = r != 0 ? r : time_option(cli, "return-timeout", RETURN_MS, &return_ms);
     r = r != 0 ? r : maintenance_plan(cli);
     if (r != 0 || cli->options.dry_run) {
         return r;
@@ -284,7 +256,15 @@ int run_maintenance_run(struct cli *cli)
         say(cli, "nothing was begun\n");
         return VIPD_FAILED;
     }
-    return begin(cli, &runner);
+    struct vipd_args *args = vipd_args_new();
+
+    put_nodes(cli, args);
+    args_put_texts(args, "command", runner.words, runner.n_words);
+    args_bool(args, "restart", has_option(cli, "restart"));
+    args_int(args, "settle_ms", settle_ms);
+    args_int(args, "drain_ms", drain_ms);
+    args_int(args, "return_ms", return_ms);
+    return go_on(cli, "maintenance.begin", args, &runner);
 }
 
 /* --------------------------------------------------------------------------------------------------------------- resume */
@@ -326,49 +306,19 @@ static int judge_command(struct cli *cli, const struct vipd_value *row, const ch
         return 0;
     }
     if (sscanf(who, "uid %u ", &uid) == 1 && uid == (unsigned)geteuid()) {
-        char question[4200];
-        snprintf(question, sizeof question, "Go on with the command \"%s\"?", progress_command(row, text, sizeof text));
-        return cli->options.dry_run || agreed(cli, question) ? 0 : complain(cli, VIPD_FAILED, NULL, "nothing was resumed");
+        return cli->options.dry_run || agreed(cli, PHRASE("Go on with the command \"%s\"?", progress_command(row, text, sizeof text))) ? 0 : complain(cli, VIPD_FAILED, NULL, "nothing was resumed");
     }
     return complain(cli, VIPD_UNSAFE, "if that is what you want to run, repeat it behind vipctl maintenance resume --",
                     "it was begun by %s, with the command: %s", who, progress_command(row, text, sizeof text));
 }
 
-static int resume(struct cli *cli, const struct vipd_value *shown, struct runner *runner)
-{
-    const struct vipd_options given = cli->options;
-    struct vipd_args *args = vipd_args_new();
-    struct vipd_reply *reply;
-
-    put_int(args, "run", get_uint(shown, "run"));
-    put_int(args, "runner", runner->id);
-    args_put_text(args, vipd_args_root(args), "again", arguments_option(cli, "retry") != NULL  ? "retry"
-                            : arguments_option(cli, "done") != NULL ? "done"
-                                                                    : NULL);
-    cli->options.wait = false;
-    cli->options.timeout_ms = 0;
-    int r = cli_call(cli, "maintenance.resume", args, &reply);
-    cli->options = given;
-    vipd_args_free(args);
-    if (r != 0) {
-        return r;
-    }
-    if (cli->options.dry_run) {
-        say_dry_run(cli);
-    } else {
-        r = maintenance_go_on(cli, vipd_get(vipd_reply_result(reply), "maintenance"), runner);
-    }
-    vipd_reply_free(reply);
-    return r;
-}
-
 int run_maintenance_resume(struct cli *cli)
 {
     struct runner runner = { 0 };
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = runner_of(cli, &runner);
 
-    if (r == 0 && arguments_option(cli, "retry") != NULL && arguments_option(cli, "done") != NULL) {
+    if (r == 0 && has_option(cli, "retry") && has_option(cli, "done")) {
         return complain(cli, VIPD_USAGE, "--retry runs the command again, --done takes it as done", "--retry and --done exclude each other");
     }
     r = r != 0 ? r : cli_call(cli, "maintenance.show", NULL, &reply);
@@ -384,11 +334,13 @@ int run_maintenance_resume(struct cli *cli)
         r = judge_command(cli, row, words, runner.n_words);
     }
     if (r == 0) {
+        struct vipd_args *args = args_texts("again", has_option(cli, "retry") ? "retry" : has_option(cli, "done") ? "done" : NULL, NULL);
+
         runner.words = words;
-        r = resume(cli, row, &runner);
+        args_int(args, "run", get_uint(row, "run"));
+        r = go_on(cli, "maintenance.resume", args, &runner);
     }
     free(words);
-    vipd_reply_free(reply);
     return r;
 }
 
@@ -396,7 +348,7 @@ int run_maintenance_resume(struct cli *cli)
 
 static int change(struct cli *cli, const char *op)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, op, NULL, &reply);
 
     if (r != 0) {
@@ -412,7 +364,6 @@ static int change(struct cli *cli, const char *op)
     } else {
         say(cli, "done\n");
     }
-    vipd_reply_free(reply);
     return 0;
 }
 
@@ -428,7 +379,7 @@ int run_maintenance_abort(struct cli *cli)
 
 static int status_once(struct cli *cli, struct progress *progress, bool *ret_over)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, "maintenance.show", NULL, &reply);
 
     if (r != 0) {
@@ -450,7 +401,6 @@ static int status_once(struct cli *cli, struct progress *progress, bool *ret_ove
     if (!is_json(cli) && *ret_over && !streq(state, "none")) {
         progress_verdict(cli, row);
     }
-    vipd_reply_free(reply);
     return 0;
 }
 

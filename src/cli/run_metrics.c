@@ -47,12 +47,12 @@ static void write_sample(struct metrics *metrics, const char *suffix, const stru
     struct cli *cli = metrics->cli;
     char name[TEXT_SIZE];
 
-    snprintf(name, sizeof name, "vipd_%s%s", metrics->name, suffix);
+    TEXT_PRINT(name, "vipd_%s%s", metrics->name, suffix);
     if (is_json(cli)) {
         print_open(cli, NULL, '{');
         print_text(cli, "name", name);
-        for (unsigned i = 0; i < n; i++) {
-            print_text(cli, labels[i].name, labels[i].value);
+        FOR_FIRST(label, labels, n) {
+            print_text(cli, label->name, label->value);
         }
         print_number(cli, "value", value);
         print_close(cli);
@@ -72,10 +72,7 @@ static void write_sample(struct metrics *metrics, const char *suffix, const stru
 
 static void sample_of(struct metrics *metrics, const struct label *labels, unsigned n, uint64_t value)
 {
-    char text[32];
-
-    snprintf(text, sizeof text, "%" PRIu64, value);
-    write_sample(metrics, "", labels, n, text);
+    write_sample(metrics, "", labels, n, PHRASE("%ju", value));
 }
 
 /* label: NULL for none. */
@@ -147,14 +144,9 @@ static void show_reached(struct metrics *metrics, const struct vipd_value *rows,
 /* One figure of each backend of the services that this node forwards: what other nodes say of theirs adds up with it. */
 static void show_backends(struct metrics *metrics, const struct vipd_value *rows, const char *node, const char *key)
 {
-    char text[TEXT_SIZE];
-
     FOR_EACH (row, rows) {
-        const struct vipd_value *at = vipd_first(vipd_get(row, "backends"));
-        for (; at != NULL && has_text(row, "node", node); at = vipd_next(at)) {
-            const char *address = get_text(at, "address");
-            struct label labels[] = { { "service", get_text(row, "name") }, { "backend", text } };
-            snprintf(text, sizeof text, strchr(address, ':') != NULL ? "[%s]:%" PRIu64 : "%s:%" PRIu64, address, get_uint(at, "port"));
+        FOR_EACH (at, has_text(row, "node", node) ? vipd_get(row, "backends") : NULL) {
+            struct label labels[] = { { "service", get_text(row, "name") }, { "backend", BACKEND(at) } };
             sample_of(metrics, labels, 2,
                       streq(key, "state") ? !has_text(at, key, "down") : get_uint(at, key));
         }
@@ -214,11 +206,10 @@ static const char *help_of(const char *counter, char ret[TEXT_SIZE])
 
 static void show_counters(struct metrics *metrics, const struct vipd_value *counters)
 {
-    char name[TEXT_SIZE], help[TEXT_SIZE];
+    char help[TEXT_SIZE];
 
     FOR_EACH (each, counters) {
-        snprintf(name, sizeof name, "%s_total", vipd_key(each));
-        family(metrics, name, "counter", help_of(vipd_key(each), help));
+        family(metrics, PHRASE("%s_total", vipd_key(each)), "counter", help_of(vipd_key(each), help));
         sample(metrics, NULL, NULL, vipd_uint(each, 0));
     }
 }
@@ -226,7 +217,7 @@ static void show_counters(struct metrics *metrics, const struct vipd_value *coun
 /* Seconds, as short as they can be: 0.25 */
 static const char *seconds(uint64_t us, char ret[32])
 {
-    int n = snprintf(ret, 32, "%" PRIu64 ".%06" PRIu64, us / 1000000, us % 1000000);
+    int n = snprintf(ret, 32, "%ju.%06ju", us / 1000000, us % 1000000);
 
     while (ret[n - 1] == '0') {
         n--;
@@ -243,7 +234,7 @@ static void show_histogram(struct metrics *metrics, const struct vipd_value *sam
     FOR_EACH (each, samples) {
         const struct vipd_value *le = vipd_get(each, "le_us");
         struct label label = { "le", le != NULL ? seconds(vipd_uint(le, 0), bound) : "+Inf" };
-        snprintf(text, sizeof text, "%" PRIu64, get_uint(each, "value"));
+        TEXT_PRINT(text, "%ju", get_uint(each, "value"));
         write_sample(metrics, "_bucket", &label, 1, text);
         if (le == NULL) {
             write_sample(metrics, "_sum", NULL, 0, seconds(get_uint(each, "sum_us"), bound));
@@ -310,7 +301,7 @@ static void show(struct metrics *metrics, const struct vipd_value *own, const st
 int run_metrics(struct cli *cli)
 {
     struct metrics metrics = { .cli = cli };
-    struct vipd_reply *own = NULL, *status = NULL, *vips = NULL, *services = NULL, *counted = NULL;
+    AUTO_REPLY struct vipd_reply *own = NULL, *status = NULL, *vips = NULL, *services = NULL, *counted = NULL;
 
     cli->quiet = true;
     int r = cli_try(cli, "daemon", &own);
@@ -339,10 +330,5 @@ int run_metrics(struct cli *cli)
     if (r == 0) {
         show(&metrics, result_of(own), result_of(status), result_of(vips), result_of(services), result_of(counted));
     }
-    vipd_reply_free(counted);
-    vipd_reply_free(services);
-    vipd_reply_free(vips);
-    vipd_reply_free(status);
-    vipd_reply_free(own);
     return r;
 }

@@ -48,12 +48,11 @@ void show_nodes(struct cli *cli, const struct vipd_value *rows, bool (*only)(con
 
 int run_node_list(struct cli *cli)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_list(cli, "node.list", NULL, 0, &reply);
 
     if (r == 0) {
         is_json(cli) ? print_rows(cli, vipd_reply_result(reply)) : show_nodes(cli, vipd_reply_result(reply), NULL, UINT32_MAX);
-        vipd_reply_free(reply);
     }
     return r;
 }
@@ -68,7 +67,7 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
     } else if (streq(key, "membership")) {
         snprintf(buf, TEXT_SIZE, "%s %.60s (%.60s)", streq(membership, "cleared") ? "out of service, since" : membership, AGO(since_ms), TIME(since_ms));
     } else if (streq(key, "vips")) {
-        snprintf(buf, TEXT_SIZE, "%" PRIu64 " held, %" PRIu64 " owned", get_uint(row, "vips"), get_uint(row, "owns"));
+        snprintf(buf, TEXT_SIZE, "%ju held, %ju owned", get_uint(row, "vips"), get_uint(row, "owns"));
     } else {
         return streq(key, "version") && has_text(row, key, "") ? "not known yet" : cell(row, key, buf, ret);
     }
@@ -87,7 +86,7 @@ static void show_node(struct cli *cli, const struct vipd_value *row)
 
 int run_node_show(struct cli *cli)
 {
-    return cli_show(cli, "node.show", args_texts("name", cli->args[0], NULL), show_node);
+    return cli_show(cli, "node.show", args_named(cli), show_node);
 }
 
 /* A change of one node. `done` and `real` are what is said of it, without and with --wait. */
@@ -146,7 +145,7 @@ int run_leader_transfer(struct cli *cli)
 
 int run_leader(struct cli *cli)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, "leader", NULL, &reply);
 
     if (r != 0) {
@@ -160,6 +159,5 @@ int run_leader(struct cli *cli)
     } else {
         say(cli, "%s\n", leader);
     }
-    vipd_reply_free(reply);
     return r;
 }

@@ -1,7 +1,6 @@
 /* vipctl notify ... */
 
 #include <poll.h>
-#include <stdlib.h>
 
 #include "cli/cli.h"
 
@@ -20,8 +19,7 @@ static int take_url(struct cli *cli, char ret[SECRET_SIZE])
         "URL", "://", "for example https://hooks.slack.com/services/...; a file that has it, or - for standard input"
     };
 
-    for (int i = 0; i < cli->n_given; i++) {
-        struct given *given = &cli->given[i];
+    FOR_FIRST(given, cli->given, cli->n_given) {
         if (streq(given->option->name, "webhook") && given->value[0] != '\0' && strstr(given->value, URL.mark) == NULL) {
             int r = secret_take(cli, &URL, given->value, ret);
             if (r != 0) {
@@ -46,7 +44,7 @@ static int define(struct cli *cli, const char *op, const char *done)
     if (r != 0) {
         return r;
     }
-    struct vipd_args *args = args_texts("name", cli->args[0], NULL);
+    struct vipd_args *args = args_named(cli);
     struct vipd_value *set = vipd_new_map(args);
     const char *to = cli->n_args > 1 ? cli->args[1] : NULL;
 
@@ -87,15 +85,13 @@ struct before
 /* 0: it is out; -1: nothing is known yet; else an exit code after the complaint. */
 static int look(struct cli *cli, const char *name, const struct before *before, struct vipd_reply **ret)
 {
-    struct vipd_args *args = args_texts("name", name, NULL);
-    struct vipd_reply *reply = NULL;
-    int r = cli_call(cli, "notify.show", args, &reply);
-
-    vipd_args_free(args);
+    vipd_reply_free(*ret);
+    *ret = NULL;
+    int r = cli_call(cli, "notify.show", args_texts("name", name, NULL), ret);
     if (r != 0) {
         return r;
     }
-    const struct vipd_value *row = vipd_reply_result(reply);
+    const struct vipd_value *row = vipd_reply_result(*ret);
     uint64_t tries = get_uint(row, "tries");
     bool lost = get_uint(row, "lost") > before->lost;
     bool tried = tries > 0 && (tries != before->tries || get_int(row, "next_ms") > before->next_ms + 1000);
@@ -105,18 +101,13 @@ static int look(struct cli *cli, const char *name, const struct before *before, 
     } else if (get_uint(row, "told") <= before->event) {
         r = -1;
     }
-    if (r == 0) {
-        *ret = reply;
-    } else {
-        vipd_reply_free(reply);
-    }
     return r;
 }
 
 static int follow(struct cli *cli, const char *name, const struct before *before)
 {
     uint64_t begun = now_ms(), until = begun + (cli->options.timeout_ms > 0 ? cli->options.timeout_ms : TEST_MS);
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r;
 
     cli->options.timeout_ms = 0;
@@ -132,17 +123,13 @@ static int follow(struct cli *cli, const char *name, const struct before *before
         say(cli, "notification %s: delivered to %s after %s\n", name, get_text(vipd_reply_result(reply), "to"),
                DURATION(now_ms() - begun));
     }
-    vipd_reply_free(reply);
     return r;
 }
 
 int run_notify_test(struct cli *cli)
 {
-    struct vipd_args *args = args_texts("name", cli->args[0], NULL);
-    struct vipd_reply *reply;
-    int r = cli_call(cli, "notify.test", args, &reply);
-
-    vipd_args_free(args);
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+    int r = cli_call(cli, "notify.test", args_named(cli), &reply);
     if (r != 0) {
         return r;
     }
@@ -154,7 +141,6 @@ int run_notify_test(struct cli *cli)
     } else {
         r = follow(cli, cli->args[0], &before);
     }
-    vipd_reply_free(reply);
     return r;
 }
 
@@ -185,8 +171,7 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     }
     bool fails = has_text(row, key, "failing");
     *ret = fails ? COLOUR_BAD : get_uint(row, "lost") > 0 ? COLOUR_WARN : COLOUR_NONE;
-    snprintf(buf, TEXT_SIZE, "%.10s%s%.200s", get_text(row, key), fails ? ": " : "", fails ? get_text(row, "why") : "");
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%.10s%s%.200s", get_text(row, key), fails ? ": " : "", fails ? get_text(row, "why") : "");
 }
 
 int run_notify_list(struct cli *cli)
@@ -202,19 +187,19 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
 
     say(cli, "%s: %s to %s\n", get_text(row, "name"), get_text(row, "way"), get_text(row, "to"));
     say(cli, "told of: %s and worse, of %s\n", get_text(row, "severity"), only_of(row, buf));
-    say(cli, "delivered: %" PRIu64 " message%s%s%s\n", sent, plural(sent), sent > 0 ? ", the last one " : "",
+    say(cli, "delivered: %ju message%s%s%s\n", sent, plural(sent), sent > 0 ? ", the last one " : "",
            sent > 0 ? AGO(get_int(row, "sent_ms")) : "");
     if (lost > 0) {
-        say(cli, "lost: %" PRIu64 ", the last one %s: ", lost, AGO(get_int(row, "lost_ms")));
+        say(cli, "lost: %ju, the last one %s: ", lost, AGO(get_int(row, "lost_ms")));
         say(cli, "%s\n", COLOURED(text_clean(get_text(row, "lost_why"), buf, sizeof buf), COLOUR_WARN));
     }
     if (tries > 0) {
-        say(cli, "now: tried %" PRIu64 " time%s in vain, again soon: ", tries, plural(tries));
+        say(cli, "now: tried %ju time%s in vain, again soon: ", tries, plural(tries));
         say(cli, "%s\n", COLOURED(text_clean(get_text(row, "why"), buf, sizeof buf), COLOUR_BAD));
     }
 }
 
 int run_notify_show(struct cli *cli)
 {
-    return cli_show(cli, "notify.show", args_texts("name", cli->args[0], NULL), show_one);
+    return cli_show(cli, "notify.show", args_named(cli), show_one);
 }

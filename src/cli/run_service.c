@@ -1,7 +1,5 @@
 /* vipctl service ..., vipctl explain service. What is given is passed on as text: the daemon reads it as it reads a document. */
 
-#include <stdlib.h>
-
 #include "cli/cli.h"
 
 /* --------------------------------------------------------------------------------------------------------- changes */
@@ -18,7 +16,7 @@ static const char *const changes[][2] = { { "add", "add" }, { "remove", "remove"
 
 static int define(struct cli *cli, const char *op, const char *done)
 {
-    struct vipd_args *args = args_texts("name", cli->args[0], NULL);
+    struct vipd_args *args = args_named(cli);
     struct vipd_value *set = vipd_new_map(args);
 
     args_put_lists(cli, args, set, keys, LENGTH(keys));
@@ -48,43 +46,40 @@ int run_service_del(struct cli *cli)
 
 static struct vipd_args *drain_args(struct cli *cli)
 {
-    struct vipd_args *args = args_texts("name", cli->args[0], NULL);
+    return args_texts("name", cli->args[0], "backend", cli->args[1], NULL);
+}
 
-    args_put_text(args, vipd_args_root(args), "backend", cli->args[1]);
+/* What "wait" gets, for the change in that entry. */
+static struct vipd_args *wait_args(const char *service, const char *backend, const char *until, uint64_t index)
+{
+    struct vipd_args *args = args_texts("service", service, "backend", backend, "until", until, NULL);
+
+    args_int(args, "index", index);
     return args;
 }
 
 /* Tells how many connections remain, each time that it is another number, and returns when none does. */
 static int wait_for_none(struct cli *cli, uint64_t index)
 {
-    struct vipd_args *args = vipd_args_new();
-    struct vipd_value *root = vipd_args_root(args);
     const struct vipd_options given = cli->options;
     uint64_t until_ms = now_ms() + (given.timeout_ms > 0 ? given.timeout_ms : WAIT_MS);
     char told[TEXT_SIZE] = "";
     bool settled = false;
     int r = 0;
 
-    vipd_put(args, root, "service", vipd_new_text(args, cli->args[0]));
-    vipd_put(args, root, "backend", vipd_new_text(args, cli->args[1]));
-    vipd_put(args, root, "until", vipd_new_text(args, "service.drain"));
-    vipd_put(args, root, "index", vipd_new_int(args, (int64_t)index));
     cli->options = (struct vipd_options){ .timeout_ms = TURN_MS };
     while (!settled && r == 0 && now_ms() < until_ms) {
-        struct vipd_reply *reply = NULL;
-        r = cli_call(cli, "wait", args, &reply);
-        const char *why = r == 0 ? get_text(vipd_reply_result(reply), "why") : "";
-        settled = r == 0 && get_bool(vipd_reply_result(reply), "settled");
+        AUTO_REPLY struct vipd_reply *reply = NULL;
+
+        r = cli_call(cli, "wait", wait_args(cli->args[0], cli->args[1], "service.drain", index), &reply);
+        const char *why = get_text(result_of(reply), "why");
+        settled = get_bool(result_of(reply), "settled");
         if (!settled && r == 0 && !streq(told, why) && !is_json(cli)) {
             say(cli, "%s: %s\n", cli->args[1], why);
             fflush(cli->out);
         }
-        snprintf(told, sizeof told, "%s", why);
-        if (r == 0) {
-            vipd_reply_free(reply);
-        }
+        TEXT_COPY(told, why);
     }
-    vipd_args_free(args);
     cli->options = given;
     if (r == 0 && !settled) {
         return complain(cli, VIPD_TIMEOUT, "it stays drained; --timeout 10m waits longer", "%s: %s", cli->args[1],
@@ -107,13 +102,11 @@ static bool others_take(const struct vipd_value *service, const char *backend)
 int run_service_drain(struct cli *cli)
 {
     const struct vipd_options given = cli->options;
-    struct vipd_args *args = drain_args(cli);
     struct vipd_reply *reply = NULL;
 
     cli->options.wait = false; /* done below, where one sees it */
-    int r = cli_call(cli, "service.drain", args, &reply);
+    int r = cli_call(cli, "service.drain", drain_args(cli), &reply);
     cli->options = given;
-    vipd_args_free(args);
     if (r == 0 && given.wait && !given.dry_run) {
         r = wait_for_none(cli, vipd_reply_index(reply));
     }
@@ -140,8 +133,7 @@ int run_service_undrain(struct cli *cli)
 /* "443", "53/udp", "25,587" */
 static const char *ports_of(const struct vipd_value *row, char buf[TEXT_SIZE])
 {
-    snprintf(buf, TEXT_SIZE, "%.240s%s", text_join(vipd_get(row, "ports"), ",", (char[TEXT_SIZE]){ 0 }), has_text(row, "protocol", "udp") ? "/udp" : "");
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%.240s%s", text_join(vipd_get(row, "ports"), ",", (char[TEXT_SIZE]){ 0 }), has_text(row, "protocol", "udp") ? "/udp" : "");
 }
 
 /* "2 of 3 up, 1 draining; nobody holds web", and how many connections there are */
@@ -157,8 +149,7 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
         connections += get_uint(at, "connections");
     }
     if (streq(key, "connections")) {
-        snprintf(buf, TEXT_SIZE, "%" PRIu64, connections);
-        return buf;
+        return text_format(buf, TEXT_SIZE, "%ju", connections);
     }
     if (!streq(key, "backends")) {
         return streq(key, "ports") ? ports_of(row, buf) : NULL;
@@ -189,8 +180,7 @@ static const char *backend_cell(const struct vipd_value *row, const char *key, c
     if (!streq(key, "why") || elsewhere == NULL) {
         return NULL;
     }
-    snprintf(buf, TEXT_SIZE, "%.120s%selsewhere: %.100s", why, why[0] != '\0' ? "; " : "", JOIN(elsewhere));
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%.120s%selsewhere: %.100s", why, why[0] != '\0' ? "; " : "", JOIN(elsewhere));
 }
 
 static void show_check(struct cli *cli, const struct vipd_value *check)
@@ -201,9 +191,9 @@ static void show_check(struct cli *cli, const struct vipd_value *check)
     bool is_port = streq(kind, "port");
 
     if (port != 0) {
-        snprintf(at, sizeof at, is_port ? " %" PRIu64 : " at port %" PRIu64, port);
+        TEXT_PRINT(at, is_port ? " %ju" : " at port %ju", port);
     }
-    say(cli, "check: %s%s%s%s%s every %s, for at most %s; fails after %" PRIu64 " in a row, passes after %" PRIu64 "\n", is_port && port == 0 ? "the " : "", kind,
+    say(cli, "check: %s%s%s%s%s every %s, for at most %s; fails after %ju in a row, passes after %ju\n", is_port && port == 0 ? "the " : "", kind,
         target[0] != '\0' ? " " : "", target, at, DURATION(get_uint(check, "every_ms")), DURATION(get_uint(check, "timeout_ms")),
         get_uint(check, "fall"), get_uint(check, "rise"));
 }
@@ -211,7 +201,7 @@ static void show_check(struct cli *cli, const struct vipd_value *check)
 static void show_one(struct cli *cli, const struct vipd_value *row)
 {
     const struct vipd_value *backends = vipd_get(row, "backends"), *leaving = vipd_get(row, "leaving");
-    char buf[TEXT_SIZE], line[TEXT_SIZE + 80];
+    char buf[TEXT_SIZE];
 
     say(cli, "%s: port %s of ", get_text(row, "name"), ports_of(row, buf));
     say(cli, "%s, mode %s%s%s\n", JOIN(vipd_get(row, "vips")), get_text(row, "mode"), has_text(row, "sticky", "client") ? ", sticky: client" : "",
@@ -229,20 +219,19 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
                                          : "every backend fails its check, so all are used", COLOUR_BAD));
     }
     if (vipd_get(row, "unheld") != NULL) {
-        snprintf(line, sizeof line, "nobody holds %s, so nobody serves it (vipctl explain vip)", JOIN(vipd_get(row, "unheld")));
-        say(cli, "%s\n", COLOURED(line, COLOUR_BAD));
+        say(cli, "%s\n", COLOURED(PHRASE("nobody holds %s, so nobody serves it (vipctl explain vip)", JOIN(vipd_get(row, "unheld"))), COLOUR_BAD));
     }
     say(cli, "as %s has it:\n\n", get_text_or(row, "node", "this node"));
     table_show(cli, "BACKEND:address >WEIGHT:weight STATE:state SINCE:since_ms >CONNECTIONS:connections >NEW/S:new_per_second WHY:why", backends, backend_cell);
     FOR_EACH (at, leaving) {
-        say(cli, "%s%s was taken out of the service; connections that go on: %" PRIu64 "\n", at == vipd_first(leaving) ? "\n" : "", BACKEND(at),
+        say(cli, "%s%s was taken out of the service; connections that go on: %ju\n", at == vipd_first(leaving) ? "\n" : "", BACKEND(at),
             get_uint(at, "connections"));
     }
 }
 
 int run_service_show(struct cli *cli)
 {
-    return cli_show(cli, "service.show", args_texts("name", cli->args[0], NULL), show_one);
+    return cli_show(cli, "service.show", args_named(cli), show_one);
 }
 
 /* --------------------------------------------------------------------------------------------------------- explain */
@@ -264,11 +253,7 @@ static void explain(struct cli *cli, const struct vipd_value *result)
 
 int run_explain_service(struct cli *cli)
 {
-    struct vipd_args *args = vipd_args_new();
-
-    args_put_text(args, vipd_args_root(args), "service", cli->args[1]);
-    args_put_text(args, vipd_args_root(args), "client", arguments_option(cli, "client"));
-    return cli_show(cli, "explain", args, explain);
+    return cli_show(cli, "explain", args_texts("service", cli->args[1], "client", arguments_option(cli, "client"), NULL), explain);
 }
 
 /* ---------------------------------------------------------------------------------------------------- after a change */
@@ -289,7 +274,7 @@ static void tell_failing(const struct vipd_value *service)
     if (first != NULL) {
         char buf[32] = "";
         if (more > 0) {
-            snprintf(buf, sizeof buf, " and %" PRIu32 " more", more);
+            TEXT_PRINT(buf, " and %u more", more);
         }
         fprintf(stderr, "vipctl: backend %s%s: %s\n", get_text(first, "address"), buf, get_text(first, "why"));
     }
@@ -302,36 +287,30 @@ static const struct vipd_value *first_check(struct cli *cli, const struct vipd_r
 {
     const struct vipd_options given = cli->options;
     const char *name = get_text(vipd_get(vipd_reply_result(changed), "service"), "name");
-    struct vipd_args *args = vipd_args_new();
     uint64_t until_ms = now_ms() + FIRST_MS;
     bool settled = false;
 
-    args_put_text(args, vipd_args_root(args), "service", name);
-    args_put_text(args, vipd_args_root(args), "until", "service.check");
-    vipd_put(args, vipd_args_root(args), "index", vipd_new_int(args, (int64_t)vipd_reply_index(changed)));
     cli->options = (struct vipd_options){ .timeout_ms = FIRST_MS };
     while (!settled && now_ms() < until_ms) {
         vipd_reply_free(*ret);
         *ret = NULL;
-        if (cli_ask(cli, "wait", args, ret) < 0 || vipd_reply_code(*ret) != VIPD_DONE) {
+        if (cli_ask(cli, "wait", wait_args(name, NULL, "service.check", vipd_reply_index(changed)), ret) < 0 || vipd_reply_code(*ret) != VIPD_DONE) {
             break;
         }
         settled = get_bool(vipd_reply_result(*ret), "settled");
     }
     cli->options = given;
-    vipd_args_free(args);
     return settled ? vipd_get(vipd_reply_result(*ret), "service") : NULL;
 }
 
 void service_tell(struct cli *cli, const struct vipd_reply *changed)
 {
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
     fflush(cli->out);
     if (cli->options.wait) {
         tell_failing(vipd_get(vipd_reply_result(changed), "service"));
-    } else if (arguments_option(cli, "exec") != NULL) { /* a program that no node has */
+    } else if (has_option(cli, "exec")) { /* a program that no node has */
         tell_failing(first_check(cli, changed, &reply));
     }
-    vipd_reply_free(reply);
 }

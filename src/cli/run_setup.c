@@ -1,8 +1,7 @@
 /* vipctl settings, keygen, version, web */
 
-#include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
+#include <libgen.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -23,7 +22,7 @@ static void show_setting(struct cli *cli, const struct vipd_value *part, const s
         say(cli, "%-20s%s\n", vipd_key(part), vipd_text(item, ""));
         return;
     }
-    snprintf(name, sizeof name, "%s.%.*s", vipd_key(part), (int)(unit != NULL ? (size_t)(unit - key) : strlen(key)), key);
+    TEXT_PRINT(name, "%s.%.*s", vipd_key(part), (int)(unit != NULL ? (size_t)(unit - key) : strlen(key)), key);
     for (char *at = name; (at = strchr(at, '_')) != NULL;) {
         *at = '-';
     }
@@ -32,20 +31,18 @@ static void show_setting(struct cli *cli, const struct vipd_value *part, const s
     } else if (unit != NULL) {
         say(cli, "%-20s%s\n", name, DURATION(n));
     } else {
-        say(cli, "%-20s%" PRIu64 "\n", name, n);
+        say(cli, "%-20s%ju\n", name, n);
     }
 }
 
 /* Which timing the cluster chose, between which, and why. */
 static void show_auto_timing(struct cli *cli, const struct vipd_value *timing)
 {
-    char clean[TEXT_SIZE];
-
     say(cli, "%-20sauto, now %s\n", "timing", get_text(timing, "now"));
     say(cli, "%-20s%s\n", "timing.fastest", get_text(timing, "fastest"));
     say(cli, "%-20s%s\n", "timing.slowest", get_text(timing, "slowest"));
     say(cli, "%-20s", "timing, why:");
-    text_wrap(cli->out, text_clean(get_text(timing, "why"), clean, sizeof clean), 80, 20);
+    text_wrap(cli->out, CLEAN(get_text(timing, "why")), 80, 20);
 }
 
 static void show_settings(struct cli *cli, const struct vipd_value *settings)
@@ -156,7 +153,7 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
         return 0;
     }
     char name[128];
-    snprintf(name, sizeof name, "%.*s", (int)n, word);
+    TEXT_PRINT(name, "%.*s", (int)n, word);
     const char *near = vipd_near(name, names, SETTINGS_N);
     return complain(cli, VIPD_USAGE, "vipctl settings set --help lists them",
                     near != NULL ? "there is no setting \"%s\"; did you mean \"%s\"?" : "there is no setting \"%s\"",
@@ -169,15 +166,15 @@ int run_settings_set(struct cli *cli)
     struct vipd_value *maps[LENGTH(MAPS)];
     int r = 0;
 
-    for (size_t i = 0; i < LENGTH(MAPS); i++) {
-        maps[i] = vipd_new_map(args);
+    FOR_FIRST(map, maps, LENGTH(MAPS)) {
+        *map = vipd_new_map(args);
     }
     for (int i = 0; i < cli->n_args && r == 0; i++) {
         r = put_setting(cli, args, maps, cli->args[i]);
     }
     for (size_t i = 0; i < LENGTH(MAPS); i++) {
         if (vipd_first(maps[i]) != NULL) {
-            vipd_put(args, vipd_args_root(args), MAPS[i], maps[i]);
+            args_put(args, MAPS[i], maps[i]);
         }
     }
     if (r != 0) {
@@ -198,9 +195,7 @@ bool random_key(char ret[KEY_TEXT_SIZE])
             return false;
         }
     }
-    for (size_t i = 0; i < KEY_BYTES; i++) {
-        snprintf(ret + 2 * i, 3, "%02x", key[i]);
-    }
+    hex_format(key, KEY_BYTES, ret);
     strcpy(ret + 2 * KEY_BYTES, "\n");
     explicit_bzero(key, sizeof key);
     return true;
@@ -248,13 +243,13 @@ int run_keygen(struct cli *cli)
 
 int run_version(struct cli *cli)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_try(cli, "version", &reply);
 
     if (r != 0) {
         return r;
     }
-    const struct vipd_value *daemon = reply == NULL ? NULL : vipd_reply_result(reply);
+    const struct vipd_value *daemon = result_of(reply);
     const char *version = get_text_or(daemon, "version", NULL);
     if (is_json(cli)) {
         print_open(cli, NULL, '{');
@@ -276,14 +271,13 @@ int run_version(struct cli *cli)
             say(cli, "vipd   %s on node %s, reads format %s\n", version, get_text(daemon, "node"),
                    get_text(daemon, "reads"));
             if (format > 0) {
-                say(cli, "the cluster uses format %" PRIu64 "\n", format);
+                say(cli, "the cluster uses format %ju\n", format);
             }
             if (mixed != NULL) {
                 say(cli, "nodes run different versions: %s\n", mixed);
             }
         }
     }
-    vipd_reply_free(reply);
     return 0;
 }
 
@@ -291,16 +285,9 @@ int run_version(struct cli *cli)
 /* The command that only the pretended next version has. */
 int run_mark(struct cli *cli)
 {
-    struct vipd_args *args = vipd_args_new();
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
-    args_put_text(args, vipd_args_root(args), "text", cli->args[0]);
-    int r = cli_call(cli, "mark", args, &reply);
-    vipd_args_free(args);
-    if (r == 0) {
-        vipd_reply_free(reply);
-    }
-    return r;
+    return cli_call(cli, "mark", args_texts("text", cli->args[0], NULL), &reply);
 }
 #endif
 
@@ -313,31 +300,13 @@ static const char *const places[] = { "", "../libexec/vipd/" };
 
 int run_web(struct cli *cli)
 {
-    char self[512], path[1024], names[CLI_OPTIONS_MAX][32];
-    char *words[2 * CLI_OPTIONS_MAX + 4];
-    ssize_t len = readlink("/proc/self/exe", self, sizeof self - 1);
-    int n = 0;
+    const char *words[2 * CLI_OPTIONS_MAX + 4] = { PROGRAM, "--socket", cli->socket }, *folder = dirname(own_path((char[PATH_MAX]){ 0 }));
+    char path[PATH_MAX];
 
-    self[len > 0 ? len : 0] = '\0';
-    char *slash = strrchr(self, '/');
-    self[slash != NULL ? slash - self + 1 : 0] = '\0';
-    words[n++] = (char *)(uintptr_t)PROGRAM;
-    if (cli->socket != NULL) {
-        words[n++] = (char *)(uintptr_t)"--socket";
-        words[n++] = (char *)(uintptr_t)cli->socket;
-    }
-    for (int i = 0; i < cli->n_given; i++) {
-        snprintf(names[i], sizeof names[i], "--%s", cli->given[i].option->name);
-        words[n++] = names[i];
-        if (cli->given[i].value != NULL && cli->given[i].option->value != NULL) {
-            words[n++] = (char *)(uintptr_t)cli->given[i].value;
-        }
-    }
-    words[n] = NULL;
+    options_pass_on(cli, words, cli->socket != NULL ? 3 : 1);
     fflush(cli->out);
-    for (size_t i = 0; i < LENGTH(places); i++) {
-        snprintf(path, sizeof path, "%s%s%s", self, places[i], PROGRAM);
-        execv(path, words);
+    FOR_ALL(place, places) {
+        execv(text_format(path, sizeof path, "%s/%s" PROGRAM, folder, *place), (char *const *)(uintptr_t)words);
     }
     return complain(cli, VIPD_FAILED, "it belongs to the package vipctl, and to a build of the sources", "%s cannot be started: %s", path, strerror(errno));
 }

@@ -1,7 +1,5 @@
 /* vipctl vip ...: what changes VIPs. */
 
-#include <stdlib.h>
-
 #include "cli/cli.h"
 
 #define SO_ALREADY "was so already"
@@ -80,22 +78,18 @@ static void show_change(struct cli *cli, struct vipd_reply *reply, const char *d
 static int change(struct cli *cli, const char *op, struct vipd_args *args, const char *done, const char *const *names,
                   int n)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, op, args, &reply);
-
-    vipd_args_free(args);
     if (r == 0) {
         show_change(cli, reply, done, names, n);
-        vipd_reply_free(reply);
     }
     return r;
 }
 
 /* Sends a change of any number of VIPs in as many requests as it takes, each all or nothing, and shows what became of it.
- * Where a later one is refused, the refusal is the answer in JSON, and names what was done. `fill` makes the arguments for n of them; 0, or an
- * exit code after the complaint. */
+ * Where a later one is refused, the refusal is the answer in JSON, and names what was done. `fill` makes the arguments for n of them. */
 static int change_many(struct cli *cli, const char *op, const char *done,
-                       int (*fill)(struct cli *cli, struct vipd_args *args, const char *const *names, int n))
+                       struct vipd_args *(*fill)(struct cli *cli, const char *const *names, int n))
 {
     int parts = (cli->n_args + VIPD_VIPS_MAX - 1) / VIPD_VIPS_MAX, n = 0, r = 0;
     struct vipd_reply **replies = calloc((size_t)parts + 1, sizeof *replies);
@@ -104,11 +98,8 @@ static int change_many(struct cli *cli, const char *op, const char *done,
         return complain(cli, VIPD_FAILED, NULL, "no memory");
     }
     for (int at = 0; at < cli->n_args && r == 0; at += VIPD_VIPS_MAX) {
-        int some = cli->n_args - at < VIPD_VIPS_MAX ? cli->n_args - at : VIPD_VIPS_MAX;
-        struct vipd_args *args = vipd_args_new();
-        r = args == NULL ? complain(cli, VIPD_FAILED, NULL, "no memory") : fill(cli, args, cli->args + at, some);
-        r = r != 0 ? r : cli_call(cli, op, args, &replies[n]);
-        vipd_args_free(args);
+        int some = MIN(cli->n_args - at, VIPD_VIPS_MAX);
+        r = cli_call(cli, op, fill(cli, cli->args + at, some), &replies[n]);
         if (r == 0) {
             cli_done(cli, replies[n++], at + some);
         }
@@ -117,7 +108,7 @@ static int change_many(struct cli *cli, const char *op, const char *done,
         print_changes(cli, replies, n);
     }
     for (int i = 0; i < n; i++) {
-        int at = i * VIPD_VIPS_MAX, some = cli->n_args - at < VIPD_VIPS_MAX ? cli->n_args - at : VIPD_VIPS_MAX;
+        int at = i * VIPD_VIPS_MAX, some = MIN(cli->n_args - at, VIPD_VIPS_MAX);
         if (!is_json(cli) || (r == 0 && n == 1)) {
             show_change(cli, replies[i], done, cli->args + at, some);
         }
@@ -127,74 +118,54 @@ static int change_many(struct cli *cli, const char *op, const char *done,
     return r;
 }
 
-static int fill_to_add(struct cli *cli, struct vipd_args *args, const char *const *addresses, int n)
+static struct vipd_args *args_to_add(struct cli *cli, const char *const *addresses, int n)
 {
+    struct vipd_args *args = vipd_args_new();
     struct vipd_value *vips = vipd_new_array(args);
 
-    for (int i = 0; i < n; i++) {
+    FOR_FIRST(address, addresses, n) {
         struct vipd_value *vip = vipd_new_map(args);
-        vipd_put(args, vip, "address", vipd_new_text(args, addresses[i]));
+        vipd_put(args, vip, "address", vipd_new_text(args, *address));
         vip_options_put(cli, args, vip);
-        if (arguments_option(cli, "disabled") != NULL) {
+        if (has_option(cli, "disabled")) {
             vipd_put(args, vip, "enabled", vipd_new_bool(args, false));
         }
         vipd_push(args, vips, vip);
     }
-    vipd_put(args, vipd_args_root(args), "vips", vips);
-    return 0;
+    args_put(args, "vips", vips);
+    return args;
 }
 
 int run_vip_add(struct cli *cli)
 {
-    if (cli->n_args > 1 && arguments_option(cli, "name") != NULL) {
+    if (cli->n_args > 1 && has_option(cli, "name")) {
         return complain(cli, VIPD_USAGE, "add them one by one", "--name is for one VIP");
     }
-    return change_many(cli, "vip.add", "added", fill_to_add);
-}
-
-static int fill_names(struct cli *cli, struct vipd_args *args, const char *const *names, int n)
-{
-    struct vipd_value *vips = vipd_new_array(args);
-
-    for (int i = 0; i < n; i++) {
-        vipd_push(args, vips, vipd_new_text(args, names[i]));
-    }
-    vipd_put(args, vipd_args_root(args), "vips", vips);
-    return 0;
+    return change_many(cli, "vip.add", "added", args_to_add);
 }
 
 /* Arguments that name the VIPs names[0..n). */
-static struct vipd_args *args_for(const char *const *names, int n)
+static struct vipd_args *args_for(struct cli *cli, const char *const *names, int n)
 {
     struct vipd_args *args = vipd_args_new();
 
-    (void)fill_names(NULL, args, names, n);
+    args_put_texts(args, "vips", names, n);
     return args;
 }
 
 int run_vip_del(struct cli *cli)
 {
-    return change_many(cli, "vip.del", "deleted", fill_names);
+    return change_many(cli, "vip.del", "deleted", args_for);
 }
 
 int run_vip_set(struct cli *cli)
 {
-    struct vipd_args *args = args_for(cli->args, 1);
+    struct vipd_args *args = args_for(cli, cli->args, 1);
     struct vipd_value *set = vipd_new_map(args);
 
     vip_options_put(cli, args, set);
-    vipd_put(args, vipd_args_root(args), "set", set);
+    args_put(args, "set", set);
     return change(cli, "vip.set", args, "changed", cli->args, 1);
-}
-
-static int ask_for(struct cli *cli, const char *name, struct vipd_reply **ret)
-{
-    struct vipd_args *args = vipd_args_new();
-
-    args_put_text(args, vipd_args_root(args), "name", name);
-    int r = cli_call(cli, "vip.show", args, ret);
-    vipd_args_free(args);
-    return r;
 }
 
 /* Where the VIP goes, and where it is to be. What the replies before have moved took its group along: such a VIP goes where that was sent,
@@ -202,18 +173,17 @@ static int ask_for(struct cli *cli, const char *name, struct vipd_reply **ret)
 static void put_where(struct cli *cli, struct vipd_args *args, const char *name, struct vipd_reply *const *replies, int n)
 {
     const char *to = arguments_option(cli, "to"), *from = arguments_option(cli, "from"), *sent = NULL;
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
-    if (n > 0 && (to == NULL || from != NULL) && ask_for(cli, name, &reply) == 0) {
+    if (n > 0 && (to == NULL || from != NULL) && cli_call(cli, "vip.show", args_texts("name", name, NULL), &reply) == 0) {
         const char *group = get_text_or(vipd_reply_result(reply), "group", NULL);
         for (int i = 0; i < n && group != NULL; i++) {
             const struct vipd_value *row = vipd_first(vipd_get(vipd_reply_result(replies[i]), "vips"));
             sent = has_text(row, "group", group) ? get_text_or(row, "pinned", sent) : sent;
         }
     }
-    args_put_text(args, vipd_args_root(args), "to", to != NULL ? to : sent);
-    args_put_text(args, vipd_args_root(args), "from", sent != NULL ? NULL : from);
-    vipd_reply_free(reply);
+    args_text(args, "to", to != NULL ? to : sent);
+    args_text(args, "from", sent != NULL ? NULL : from);
 }
 
 struct moving
@@ -226,12 +196,11 @@ struct moving
  * exit code after the complaint. */
 static bool move_together(struct cli *cli, const char *const *names, int n, struct vipd_reply **ret, int *ret_r)
 {
-    struct vipd_args *args = args_for(names, n);
+    struct vipd_args *args = args_for(cli, names, n);
 
-    args_put_text(args, vipd_args_root(args), "to", arguments_option(cli, "to"));
-    args_put_text(args, vipd_args_root(args), "from", arguments_option(cli, "from"));
+    args_text(args, "to", arguments_option(cli, "to"));
+    args_text(args, "from", arguments_option(cli, "from"));
     int r = cli_ask(cli, "vip.move", args, ret);
-    vipd_args_free(args);
     enum vipd_code code = r < 0 ? VIPD_FAILED : vipd_reply_code(*ret);
     bool answered = r == 0 && code != VIPD_TIMEOUT && code != VIPD_NO_QUORUM;
     *ret_r = answered ? 0 : cli_failed(cli, r, *ret);
@@ -246,8 +215,8 @@ static bool move_together(struct cli *cli, const char *const *names, int n, stru
  * code after the complaint. */
 static int move_some(struct cli *cli, struct moving *moving, int at, struct vipd_reply **replies, int n, int *ret_some)
 {
-    bool alone = arguments_option(cli, "to") == NULL || cli->options.dry_run;
-    int left = cli->n_args - at, some = alone ? 1 : left < moving->most ? left : moving->most, r = 0;
+    bool alone = !has_option(cli, "to") || cli->options.dry_run;
+    int left = cli->n_args - at, some = alone ? 1 : MIN(left, moving->most), r = 0;
 
     for (;; some /= 2) {
         r = some < cli->n_args && !moving->known ? cli_know_all(cli, "vip.show") : 0;
@@ -257,10 +226,9 @@ static int move_some(struct cli *cli, struct moving *moving, int at, struct vipd
         }
     }
     if (r == 0 && some == 1) {
-        struct vipd_args *args = args_for(cli->args + at, 1);
+        struct vipd_args *args = args_for(cli, cli->args + at, 1);
         put_where(cli, args, cli->args[at], replies, n);
         r = cli_call(cli, "vip.move", args, &replies[n]);
-        vipd_args_free(args);
     }
     moving->most = some < VIPD_VIPS_MAX / 2 ? 2 * some : VIPD_VIPS_MAX;
     *ret_some = some;
@@ -282,9 +250,7 @@ static int each(struct cli *cli, const char *op, const char *done,
         if (moves) {
             r = move_some(cli, &moving, i, replies, n, &some);
         } else {
-            struct vipd_args *args = args_for(cli->args + i, 1);
-            r = cli_call(cli, op, args, &replies[n]);
-            vipd_args_free(args);
+            r = cli_call(cli, op, args_for(cli, cli->args + i, 1), &replies[n]);
         }
         if (r == 0) {
             cli_done(cli, replies[n++], i + some);
@@ -296,8 +262,8 @@ static int each(struct cli *cli, const char *op, const char *done,
     if (is_json(cli) && r == 0 && cli->n_args > 1) {
         print_changes(cli, replies, n);
     }
-    for (int i = 0; i < n; i++) {
-        vipd_reply_free(replies[i]);
+    FOR_FIRST(reply, replies, n) {
+        vipd_reply_free(*reply);
     }
     free(replies);
     return r;
@@ -313,7 +279,6 @@ static void show_announced(struct cli *cli, struct vipd_reply *reply, const char
     const struct vipd_value *result = vipd_reply_result(reply), *row = vipd_first(vipd_get(result, "vips"));
     bool changed = vipd_bool(vipd_get(result, "changed"), true);
 
-    (void)n;
     if (is_json(cli)) {
         print_map(cli, result, NULL);
         return;
@@ -331,15 +296,14 @@ int run_vip_announce(struct cli *cli)
 /* Since format 2 many of them are one change. */
 static int set_able(struct cli *cli, const char *op, const char *done)
 {
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli->n_args > 1 ? cli_call(cli, "version", NULL, &reply) : 0;
 
     if (r != 0) {
         return r;
     }
-    bool many = reply != NULL && get_uint(vipd_reply_result(reply), "format") >= 2;
-    vipd_reply_free(reply);
-    return many ? change_many(cli, op, done, fill_names) : each(cli, op, done, show_change);
+    bool many = get_uint(result_of(reply), "format") >= 2;
+    return many ? change_many(cli, op, done, args_for) : each(cli, op, done, show_change);
 }
 
 int run_vip_enable(struct cli *cli)

@@ -13,8 +13,7 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     if (!streq(key, "owner")) {
         return NULL;
     }
-    snprintf(buf, TEXT_SIZE, "%s%s%s", from, from[0] != '\0' ? ">" : "", get_text_or(row, key, "-"));
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%s%s%s", from, from[0] != '\0' ? ">" : "", get_text_or(row, key, "-"));
 }
 
 int run_vip_list(struct cli *cli)
@@ -22,8 +21,8 @@ int run_vip_list(struct cli *cli)
     static const char *const filters[] = { "node", "state", "group" };
     struct vipd_args *args = vipd_args_new();
 
-    for (size_t i = 0; i < LENGTH(filters); i++) {
-        args_put_text(args, vipd_args_root(args), filters[i], arguments_option(cli, filters[i]));
+    FOR_ALL(filter, filters) {
+        args_text(args, *filter, arguments_option(cli, *filter));
     }
     return cli_rows(cli, "vip.list", args, cli->n_given > 0 ? "no VIPs of that kind" : "no VIPs; vipctl vip add --help has examples",
                     "NAME:name ADDRESS:address DEV:dev OWNER:owner STATE:state >SINCE:state_since_ms REASON:reason +NODES:nodes +GROUP:group +PREFER:prefer "
@@ -39,12 +38,10 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
     text_ago(since_ms, ago);
     *ret = streq(key, "reached") && !get_bool(row, key) ? COLOUR_BAD : COLOUR_NONE;
     if (streq(key, "since_ms")) {
-        snprintf(buf, TEXT_SIZE, "%.60s (%.60s)", ago, TIME(since_ms));
-        return buf;
+        return text_format(buf, TEXT_SIZE, "%.60s (%.60s)", ago, TIME(since_ms));
     }
     if (streq(key, "foreign") && foreign != NULL) {
-        snprintf(buf, TEXT_SIZE, "%.63s, %.63s%s%.60s", get_text(foreign, "mac"), get_text(foreign, "outcome"), since_ms != 0 ? " " : "", since_ms != 0 ? ago : "");
-        return buf;
+        return text_format(buf, TEXT_SIZE, "%.63s, %.63s%s%.60s", get_text(foreign, "mac"), get_text(foreign, "outcome"), since_ms != 0 ? " " : "", since_ms != 0 ? ago : "");
     }
     return streq(key, "nodes") && vipd_get(row, key) == NULL                     ? "all"
            : streq(key, "reset_connections") && vipd_type(vipd_get(row, key)) == VIPD_BOOL && !get_bool(row, key) ? "not reset on a planned move"
@@ -55,14 +52,12 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
 static void show_attributes(struct cli *cli, const struct vipd_value *row)
 {
     struct vipd_attribute attribute;
-    char line[TEXT_SIZE];
 
     for (unsigned i = 0; vipd_attribute(i, &attribute); i++) {
         const char *key = attribute.key, *label = streq(key, "apart_from") ? "apart_from" : streq(key, "pinned") ? "pinned_to"
                                                   : streq(key, "reset_connections") ? "connections" : attribute.name;
         if (vipd_get(row, key) != NULL && !streq(key, "name") && !streq(key, "dev") && !streq(key, "enabled") && !streq(key, "hooks")) {
-            snprintf(line, sizeof line, "%s:%s", label, key);
-            fields_show(cli, line, row, field);
+            fields_show(cli, PHRASE("%s:%s", label, key), row, field);
         }
     }
 }
@@ -71,30 +66,28 @@ static void show_attributes(struct cli *cli, const struct vipd_value *row)
 static void show_hooks(struct cli *cli, const struct vipd_value *row)
 {
     const struct vipd_value *hooks = vipd_get(row, "hooks");
-    struct vipd_reply *own = NULL;
+    AUTO_REPLY struct vipd_reply *own = NULL;
 
     if (vipd_first(hooks) == NULL) {
         return;
     }
-    struct vipd_args *args = args_texts("name", get_text(row, "name"), NULL);
-    const struct vipd_value *result = cli_call(cli, "hook.own", args, &own) == 0 ? vipd_reply_result(own) : NULL;
-    vipd_args_free(args);
+    (void)cli_call(cli, "hook.own", args_texts("name", get_text(row, "name"), NULL), &own);
+    const struct vipd_value *result = result_of(own);
     say(cli, "\n");
     FOR_EACH (hook, hooks) {
         const struct vipd_value *run = vipd_get(vipd_get(result, "hooks"), vipd_key(hook));
         const char *why = get_text(run, "detail");
-        say(cli, "%s: %s, at most %" PRId64 " ms", vipd_key(hook), get_text(hook, "run"), get_int(hook, "timeout_ms"));
+        say(cli, "%s: %s, at most %jd ms", vipd_key(hook), get_text(hook, "run"), get_int(hook, "timeout_ms"));
         if (run != NULL) {
             say(cli, "; on %s %s: ", get_text_or(result, "node", "this node"), AGO(get_int(run, "at_ms")));
         }
         if (get_bool(run, "failed")) {
             say(cli, "failed%s%s", why[0] != '\0' ? ": " : "", why);
         } else if (run != NULL) {
-            say(cli, "done in %" PRId64 " ms", get_int(run, "took_ms"));
+            say(cli, "done in %jd ms", get_int(run, "took_ms"));
         }
         say(cli, "\n");
     }
-    vipd_reply_free(result != NULL ? own : NULL);
 }
 
 static void show(struct cli *cli, const struct vipd_value *row)
@@ -115,5 +108,5 @@ static void show(struct cli *cli, const struct vipd_value *row)
 
 int run_vip_show(struct cli *cli)
 {
-    return cli_show(cli, "vip.show", args_texts("name", cli->args[0], NULL), show);
+    return cli_show(cli, "vip.show", args_named(cli), show);
 }

@@ -36,7 +36,6 @@ static void explain_vip(struct cli *cli, const struct vipd_value *result)
     const struct vipd_value *vip = vipd_get(result, "vip");
     const char *state = get_text(vip, "state"), *owner = get_text_or(vip, "owner", NULL);
     const char *why = get_text_or(vip, "why", NULL);
-    char buf[TEXT_SIZE];
 
     say(cli, "%s (%s) is %s", get_text(vip, "name"), get_text(vip, "address"),
            COLOURED(state, text_state_colour(state)));
@@ -85,7 +84,7 @@ static void explain_vip(struct cli *cli, const struct vipd_value *result)
     for (int i = 0; i < 2; i++) {
         const char *text = get_text_or(result, i == 0 ? "hosts" : "asked", NULL);
         if (text != NULL) {
-            text_wrap(cli->out, text_clean(text, buf, sizeof buf), 80, 0);
+            text_wrap(cli->out, CLEAN(text), 80, 0);
         }
     }
 }
@@ -112,7 +111,7 @@ static void explain_node(struct cli *cli, const struct vipd_value *result)
     const struct vipd_value *node = vipd_get(result, "node");
     bool can = get_bool(result, "can_hold");
 
-    say(cli, "%s is %s and %s%s; it owns %" PRIu64 "\n", get_text(node, "name"), get_text(node, "status"), can ? "can be given VIPs" : "cannot be given VIPs: ",
+    say(cli, "%s is %s and %s%s; it owns %ju\n", get_text(node, "name"), get_text(node, "status"), can ? "can be given VIPs" : "cannot be given VIPs: ",
         get_text_or(has_text(node, "status", "down") ? node : result, has_text(node, "status", "down") ? "why" : "because", ""), get_uint(node, "owns"));
     FOR_EACH (row, vipd_get(result, "checks")) {
         bool ok = get_bool(row, "ok");
@@ -137,7 +136,7 @@ static void show_voters(struct cli *cli, const struct vipd_value *result)
     bool quorum = vipd_bool(vipd_get(result, "quorum"), true);
     uint64_t left = get_uint(result, "voters_left"), voters = get_uint(result, "voters");
 
-    say(cli, "%s (%" PRIu64 " of %" PRIu64 " left)\n",
+    say(cli, "%s (%ju of %ju left)\n",
            quorum ? "a majority of the voters would remain"
                   : COLOURED("the majority of the voters would be lost: nothing would be held", COLOUR_BAD),
            left, voters);
@@ -150,14 +149,14 @@ static void show_plan(struct cli *cli, const struct vipd_value *result)
     uint64_t moves = get_uint(result, "moves");
     uint32_t nowhere = vipd_count(vipd_get(result, "nowhere"));
 
-    say(cli, "%" PRIu64 " %s\n", moves, moves == 1 ? "move" : "moves");
-    if (arguments_option(cli, "fail") != NULL || !vipd_bool(vipd_get(result, "quorum"), true)) {
+    say(cli, "%ju %s\n", moves, moves == 1 ? "move" : "moves");
+    if (has_option(cli, "fail") || !vipd_bool(vipd_get(result, "quorum"), true)) {
         show_voters(cli, result);
     }
     if (nowhere > 0) {
         say(cli, "%s: ", COLOURED("nowhere to go", COLOUR_BAD));
         if (nowhere > 10) {
-            say(cli, "%s%" PRIu32 " VIPs, among them ", nowhere >= PLAN_NAMES ? "at least " : "", nowhere);
+            say(cli, "%s%u VIPs, among them ", nowhere >= PLAN_NAMES ? "at least " : "", nowhere);
         }
         say(cli, "%s\n", JOIN(vipd_get(result, "nowhere")));
     }
@@ -167,7 +166,7 @@ static void show_plan(struct cli *cli, const struct vipd_value *result)
         show_planned_moves(cli, rows);
     }
     if (moves > vipd_count(rows)) {
-        say(cli, "and %" PRIu64 " more\n", moves - vipd_count(rows));
+        say(cli, "and %ju more\n", moves - vipd_count(rows));
     }
     show_effects(cli, result);
 }
@@ -176,8 +175,8 @@ int run_plan(struct cli *cli)
 {
     struct vipd_args *args = vipd_args_new();
 
-    vipd_put(args, vipd_args_root(args), "fail", option_list(cli, args, "fail"));
-    vipd_put(args, vipd_args_root(args), "drain", option_list(cli, args, "drain"));
+    args_put(args, "fail", option_list(cli, args, "fail"));
+    args_put(args, "drain", option_list(cli, args, "drain"));
     return cli_show(cli, "plan", args, show_plan);
 }
 
@@ -197,7 +196,7 @@ static void show_findings(struct cli *cli, const struct vipd_value *result)
 
 int run_doctor(struct cli *cli)
 {
-    struct vipd_reply *reply;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, "doctor", NULL, &reply);
 
     if (r != 0) {
@@ -209,6 +208,5 @@ int run_doctor(struct cli *cli)
     } else {
         show_findings(cli, vipd_reply_result(reply));
     }
-    vipd_reply_free(reply);
     return healthy ? 0 : VIPD_FAILED;
 }

@@ -6,12 +6,8 @@
  * else is begun); another runner has taken over (then this one's word counts no more, and
  * it ends); the terminal is gone (the output goes nowhere). */
 
-
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
-#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -43,12 +39,11 @@ struct running
 static struct vipd_args *arguments(const struct running *r, bool node)
 {
     struct vipd_args *args = vipd_args_new();
-    struct vipd_value *root = vipd_args_root(args);
 
-    vipd_put(args, root, "run", vipd_new_int(args, (int64_t)r->runner->run));
-    vipd_put(args, root, "runner", vipd_new_int(args, (int64_t)r->runner->id));
+    args_int(args, "run", r->runner->run);
+    args_int(args, "runner", r->runner->id);
     if (node) {
-        vipd_put(args, root, "node", vipd_new_text(args, r->node));
+        args_text(args, "node", r->node);
     }
     return args;
 }
@@ -109,24 +104,16 @@ static void beat(struct running *r)
 
 static void put_line(struct running *r)
 {
-    char text[LINE_SIZE + 160];
-    int n = snprintf(text, sizeof text, "%s | %.*s\n", r->node, (int)r->line_len, r->line);
-    size_t done = 0;
+    const char *text = PHRASE("%s | %.*s\n", r->node, (int)r->line_len, r->line);
 
-    while (r->runner->out >= 0 && n > 0 && done < (size_t)n) {
-        ssize_t wrote = write(r->runner->out, text + done, (size_t)n - done);
-        if (wrote <= 0 && errno != EINTR) {
-            break; /* nobody reads it any more */
-        }
-        done += wrote > 0 ? (size_t)wrote : 0;
-    }
+    (void)file_write(r->runner->out, text, strlen(text)); /* perhaps nobody reads it any more */
     r->line_len = 0;
 }
 
 static void take_output(struct running *r, const char *bytes, size_t len)
 {
-    for (size_t i = 0; i < len; i++) {
-        char c = bytes[i] == '\0' ? '?' : bytes[i];
+    FOR_FIRST(byte, bytes, len) {
+        char c = *byte == '\0' ? '?' : *byte;
         if (r->tail_len == TAIL_SIZE - 1) {
             memmove(r->tail, r->tail + 1, --r->tail_len);
         }
@@ -276,11 +263,10 @@ static void report(struct running *r, int status, const char *why)
 {
     for (;;) {
         struct vipd_args *args = arguments(r, true);
-        struct vipd_value *root = vipd_args_root(args);
 
-        vipd_put(args, root, "status", vipd_new_int(args, status));
-        vipd_put(args, root, "why", vipd_new_text(args, why));
-        vipd_put(args, root, "tail", vipd_new_text(args, tail_of(r)));
+        args_int(args, "status", status);
+        args_text(args, "why", why);
+        args_text(args, "tail", tail_of(r));
         struct vipd_reply *reply = ask(r, "maintenance.end", args);
         bool answered = reply != NULL;
         vipd_reply_free(reply);
@@ -300,7 +286,7 @@ static void run_command(struct running *r)
     r->line_len = r->tail_len = 0;
     pid_t pid = start(r, &fd);
     if (pid < 0) {
-        snprintf(why, sizeof why, "the command could not be started: %s", strerror(-(int)pid));
+        TEXT_PRINT(why, "the command could not be started: %s", strerror(-(int)pid));
         report(r, 126, why);
         return;
     }
@@ -308,10 +294,10 @@ static void run_command(struct running *r)
     close(fd);
     status = WIFEXITED(ended) ? WEXITSTATUS(ended) : -WTERMSIG(ended);
     if (late) {
-        snprintf(why, sizeof why, "the command did not end in time, and was ended");
+        TEXT_PRINT(why, "the command did not end in time, and was ended");
         status = status != 0 ? status : -SIGTERM;
     } else if (status != 0) {
-        snprintf(why, sizeof why, status > 0 ? "the command ended with %d" : "the command was ended by signal %d",
+        TEXT_PRINT(why, status > 0 ? "the command ended with %d" : "the command was ended by signal %d",
                  status > 0 ? status : -status);
     }
     report(r, status, why);
@@ -321,8 +307,8 @@ static void run_command(struct running *r)
 
 static void take_turn(struct running *r, const struct vipd_value *row)
 {
-    snprintf(r->node, sizeof r->node, "%s", get_text(row, "node"));
-    snprintf(r->address, sizeof r->address, "%s", get_text(row, "address"));
+    TEXT_COPY(r->node, get_text(row, "node"));
+    TEXT_COPY(r->address, get_text(row, "address"));
     if (has_text(row, "step", "running")) {
         run_command(r); /* the claim was not answered, but it was taken */
         return;

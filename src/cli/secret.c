@@ -1,6 +1,5 @@
 /* Passwords that users give to vipctl, or get from it: invitations, URLs of webhooks, the key. */
 
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

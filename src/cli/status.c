@@ -22,7 +22,7 @@ static void show_head(struct cli *cli, const struct vipd_value *status, const st
     const char *leader = get_text_or(status, "leader", NULL);
     bool quorum = get_bool(own, "quorum");
 
-    say(cli, "cluster %s: %s, leader %s, index %" PRIu64 "\n", get_text(status, "cluster"),
+    say(cli, "cluster %s: %s, leader %s, index %ju\n", get_text(status, "cluster"),
            quorum ? COLOURED("quorum", COLOUR_GOOD)
                   : COLOURED("no quorum: this node holds nothing", COLOUR_BAD),
            leader != NULL ? leader : "unknown", get_uint(status, "index"));
@@ -30,18 +30,16 @@ static void show_head(struct cli *cli, const struct vipd_value *status, const st
            get_text(own, "version"), AGO(get_int(own, "started_ms")),
            get_text(own, "fence"));
     const struct vipd_value *timing = vipd_get(status, "timing");
-    if (vipd_get(timing, "mode") != NULL && strcmp(get_text(timing, "now"), get_text(timing, "fastest")) != 0) {
-        char line[TEXT_SIZE], clean[TEXT_SIZE];
-        snprintf(line, sizeof line, "timing auto, now %s: %s", get_text(timing, "now"), get_text(timing, "why"));
-        text_wrap(cli->out, text_clean(line, clean, sizeof clean), 80, 2);
+    if (vipd_get(timing, "mode") != NULL && !streq(get_text(timing, "now"), get_text(timing, "fastest"))) {
+        text_wrap(cli->out, CLEAN(PHRASE("timing auto, now %s: %s", get_text(timing, "now"), get_text(timing, "why"))), 80, 2);
     }
     uint64_t total = get_uint(vips, "total");
     uint64_t unknown = get_uint(vips, "unknown");
-    say(cli, "%" PRIu64 " VIP%s%s: %" PRIu64 " held, %" PRIu64 " moving, %" PRIu64 " unheld, %" PRIu64 " disabled", total,
+    say(cli, "%ju VIP%s%s: %ju held, %ju moving, %ju unheld, %ju disabled", total,
            plural(total), quorum ? "" : ", as far as this node knows", get_uint(vips, "held"), get_uint(vips, "moving"),
            get_uint(vips, "unheld"), get_uint(vips, "disabled"));
     if (unknown > 0) {
-        say(cli, ", %" PRIu64 " unknown", unknown);
+        say(cli, ", %ju unknown", unknown);
     }
     say(cli, "\n");
 }
@@ -55,7 +53,7 @@ static void show_maintenance(struct cli *cli, const struct vipd_value *m)
     if (state == NULL) {
         return;
     }
-    say(cli, "\nmaintenance %s, %" PRIu64 " of %" PRIu64 " nodes done",
+    say(cli, "\nmaintenance %s, %ju of %ju nodes done",
            COLOURED(state, streq(state, "stopped") ? COLOUR_BAD : COLOUR_WARN),
            get_uint(m, "done"), get_uint(m, "n"));
     if (node != NULL) {
@@ -80,7 +78,7 @@ static void show_loss(struct cli *cli, const struct vipd_value *loss)
     say(cli, "nobody could hold %s%s\n", JOIN(vipd_get(loss, "vips")),
            unheld > vipd_count(vipd_get(loss, "vips")) ? ", ..." : "");
     if (unheld > vipd_count(vipd_get(loss, "vips"))) {
-        say(cli, "  (%" PRIu64 " VIPs: vipctl plan --fail %s)\n", unheld, node);
+        say(cli, "  (%ju VIPs: vipctl plan --fail %s)\n", unheld, node);
     }
 }
 
@@ -116,7 +114,7 @@ static void show_survives(struct cli *cli, const struct vipd_value *status)
         n++;
     }
     if (vipd_count(losses) > n) {
-        say(cli, "  and without each of %" PRIu32 " more nodes\n", vipd_count(losses) - n);
+        say(cli, "  and without each of %u more nodes\n", vipd_count(losses) - n);
     }
 }
 
@@ -129,10 +127,10 @@ static unsigned show_services(struct cli *cli, const struct vipd_value *services
     if (total == 0) {
         return 0;
     }
-    say(cli, "%" PRIu64 " service%s: %" PRIu64 " of %" PRIu64 " backends up", total, plural(total), get_uint(services, "up"),
+    say(cli, "%ju service%s: %ju of %ju backends up", total, plural(total), get_uint(services, "up"),
            get_uint(services, "backends"));
     if (draining > 0) {
-        say(cli, ", %" PRIu64 " draining", draining);
+        say(cli, ", %ju draining", draining);
     }
     if (vipd_count(down) > 0) {
         say(cli, "; %s: %s", COLOURED("down", COLOUR_BAD), JOIN(down));
@@ -162,9 +160,9 @@ static void show_unheld(struct cli *cli, const struct vipd_value *status, unsign
         table_row(table, row);
     }
     table_close(table);
-    named = named < max ? named : max;
+    named = MIN(named, max);
     if (all > named) {
-        say(cli, "and %" PRIu64 " more: vipctl vip list --state unheld\n", all - named);
+        say(cli, "and %ju more: vipctl vip list --state unheld\n", all - named);
     }
 }
 
@@ -177,7 +175,7 @@ unsigned status_problem(struct cli *cli, const struct vipd_value *row, const cha
 
     text_clean(text, clean, sizeof clean);
     bool fits = command != NULL && indent + text_width(clean) + 2 + text_width(command) <= WIDTH;
-    snprintf(line, sizeof line, "%s%s%.*s", clean, fits ? ": " : "", WIDTH, fits ? command : "");
+    TEXT_PRINT(line, "%s%s%.*s", clean, fits ? ": " : "", WIDTH, fits ? command : "");
     say(cli, "%s ", COLOURED(mark, of));
     text_wrap(cli->out, line, WIDTH, indent);
     if (effect != NULL) {
@@ -244,8 +242,7 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     bool fails = vipd_get(row, "failing") != NULL;
 
     if (streq(key, "owner")) {
-        snprintf(buf, TEXT_SIZE, "%s%s%s", from, from[0] != '\0' ? " > " : "", get_text_or(row, key, "-"));
-        return buf;
+        return text_format(buf, TEXT_SIZE, "%s%s%s", from, from[0] != '\0' ? " > " : "", get_text_or(row, key, "-"));
     }
     if (streq(key, "state_since_ms")) {
         return text_ago(vipd_int(vipd_get(row, key), get_int(row, "since_ms")), buf);
@@ -281,7 +278,7 @@ static void show_vips(struct cli *cli, const struct vipd_value *rows, uint64_t t
     }
     table_close(table);
     if (total > n) {
-        say(cli, "and %" PRIu64 " more: vipctl vip list\n", total - n);
+        say(cli, "and %ju more: vipctl vip list\n", total - n);
     }
 }
 
@@ -322,15 +319,15 @@ static void sum_nodes(struct cli *cli, const struct vipd_value *rows)
     FOR_EACH (row, rows) {
         uint64_t vips = get_uint(row, "vips");
         if (has_text(row, "status", "up") && !get_bool(row, "witness")) {
-            least = vips < least ? vips : least;
+            least = MIN(vips, least);
             empty = vips == 0 ? get_text(row, "name") : empty;
-            most = vips > most ? vips : most;
+            most = MAX(vips, most);
         }
         up += has_text(row, "status", "up");
     }
-    say(cli, "%" PRIu32 " nodes: %u up", vipd_count(rows), up);
+    say(cli, "%u nodes: %u up", vipd_count(rows), up);
     if (least <= most) {
-        say(cli, up == 1 ? ", with %" PRIu64 " VIPs" : least == most ? ", %" PRIu64 " VIPs on each" : ", %" PRIu64 " to %" PRIu64 " VIPs on each", least, most);
+        say(cli, up == 1 ? ", with %ju VIPs" : least == most ? ", %ju VIPs on each" : ", %ju to %ju VIPs on each", least, most);
     }
     say(cli, ": vipctl node list\n");
     if (empty != NULL && most > 1) {
@@ -353,7 +350,7 @@ static void status_show(struct cli *cli, const struct vipd_value *status, const 
     unsigned problems = status_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
     unsigned services = show_services(cli, vipd_get(status, "services"));
     show_survives(cli, status);
-    unsigned listed = many ? (odd < NODES_ALL ? odd : NODES_ALL) + 3 : vipd_count(nodes);
+    unsigned listed = many ? MIN(odd, NODES_ALL) + 3 : vipd_count(nodes);
     unsigned used = 10 + services + problems + listed, room = rows > used + VIPS_MIN ? rows - used : VIPS_MIN;
     show_maintenance(cli, vipd_get(status, "maintenance"));
     show_unheld(cli, status, wide ? UINT32_MAX : room);
@@ -381,8 +378,8 @@ static void status_json(struct cli *cli, const struct vipd_value *status, const 
     print_open(cli, NULL, '{');
     FOR_EACH (item, status) {
         bool is_own = false;
-        for (size_t i = 0; i < LENGTH(own_keys); i++) {
-            is_own |= streq(own_keys[i], vipd_key(item));
+        FOR_ALL(own_key, own_keys) {
+            is_own |= streq(*own_key, vipd_key(item));
         }
         if (!is_own) {
             print_value(cli, vipd_key(item), item);
@@ -405,7 +402,7 @@ static void show(struct cli *cli, const struct vipd_value *status, const struct 
 {
     uint64_t total = get_uint(vipd_get(status, "vips"), "total");
     struct vipd_args *args = args_texts("state", total > STATUS_VIPS_MAX ? "moving" : NULL, NULL);
-    struct vipd_reply *vips = NULL, *events = NULL;
+    AUTO_REPLY struct vipd_reply *vips = NULL, *events = NULL;
 
     if (total > STATUS_VIPS_FEW) {
         (void)!vipd_list(cli->client, "history", NULL, &cli->options, STATUS_EVENTS, &events);
@@ -415,13 +412,11 @@ static void show(struct cli *cli, const struct vipd_value *status, const struct 
     }
     status_show(cli, status, own, result_of(vips), result_of(events));
     vipd_args_free(args);
-    vipd_reply_free(events);
-    vipd_reply_free(vips);
 }
 
 int run_status(struct cli *cli)
 {
-    struct vipd_reply *own, *status;
+    AUTO_REPLY struct vipd_reply *own = NULL, *status = NULL;
     int r = cli_call(cli, "daemon", NULL, &own);
 
     if (r != 0) {
@@ -431,9 +426,7 @@ int run_status(struct cli *cli)
     if (r == 0) {
         const struct vipd_value *result = vipd_reply_result(status);
         is_json(cli) ? status_json(cli, result, vipd_reply_result(own), vipd_reply_local(status)) : show(cli, result, vipd_reply_result(own));
-        vipd_reply_free(status);
     }
-    vipd_reply_free(own);
     cli->local = false; /* the status says it itself */
     return r;
 }

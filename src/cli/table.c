@@ -4,7 +4,6 @@
 #include <ctype.h>
 #include <libsmartcols/libsmartcols.h>
 #include <locale.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
@@ -27,7 +26,7 @@ struct table
     struct column columns[COLUMNS_MAX];
 };
 
-static void must(bool ok)
+void must(bool ok)
 {
     if (!ok) {
         fputs("vipctl: out of memory\n", stderr);
@@ -50,8 +49,7 @@ const char *coloured(const char *text, enum colour colour, char *buf, size_t siz
 {
     bool on = colour != COLOUR_NONE && colours();
 
-    snprintf(buf, size, "%s%s%s", on ? escapes[colour] : "", text, on ? "\033[0m" : "");
-    return buf;
+    return text_format(buf, size, "%s%s%s", on ? escapes[colour] : "", text, on ? "\033[0m" : "");
 }
 
 /* ------------------------------------------------------------------------------------------------------------- cells */
@@ -75,8 +73,7 @@ static const char *text_of(const struct vipd_value *item, const char *key, char 
         if (len > 3 && streq(key + len - 3, "_ms")) {
             return text_duration(vipd_uint(item, 0), buf);
         }
-        snprintf(buf, TEXT_SIZE, "%" PRId64, vipd_int(item, 0));
-        return buf;
+        return text_format(buf, TEXT_SIZE, "%jd", vipd_int(item, 0));
     case VIPD_ARRAY:
     case VIPD_MAP:
         return text_join(item, ",", buf); /* one word: as options take it, and awk */
@@ -271,8 +268,8 @@ void table_close(struct table *table)
     size_t terminal = isatty(STDOUT_FILENO) ? scols_table_get_termwidth(table->table) : 0, others = 0;
     size_t last = table->n - 1;
 
-    for (size_t i = 0; i < last; i++) {
-        others += table->columns[i].width + 1;
+    FOR_FIRST(column, table->columns, last) {
+        others += column->width + 1;
     }
     if (terminal == 0 || last == 0 || others + table->columns[last].width <= terminal) {
         scols_print_table(table->table);

@@ -1,7 +1,6 @@
 /* Values as people read and type them. */
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <time.h>
 
 #include "base/utf8.h"
@@ -34,18 +33,15 @@ const char *text_ago(int64_t ms, char buf[TEXT_SIZE])
     size_t i = 0;
 
     if (ms <= 0) {
-        snprintf(buf, TEXT_SIZE, "-");
-        return buf;
+        return text_format(buf, TEXT_SIZE, "-");
     }
     if (age_s <= 0) { /* also when the clocks of two hosts differ a little */
-        snprintf(buf, TEXT_SIZE, "now");
-        return buf;
+        return text_format(buf, TEXT_SIZE, "now");
     }
     while (age_s >= steps[i].below_s) {
         i++;
     }
-    snprintf(buf, TEXT_SIZE, "%" PRId64 "%c ago", age_s / steps[i].unit_s, steps[i].letter);
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%jd%c ago", age_s / steps[i].unit_s, steps[i].letter);
 }
 
 const char *text_time(int64_t ms, char buf[TEXT_SIZE])
@@ -57,21 +53,20 @@ const char *text_duration(uint64_t ms, char buf[TEXT_SIZE])
 {
     bool seconds = ms > 0 && ms % 1000 == 0;
 
-    snprintf(buf, TEXT_SIZE, "%" PRIu64 "%s", seconds ? ms / 1000 : ms, seconds ? "s" : "ms");
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%ju%s", seconds ? ms / 1000 : ms, seconds ? "s" : "ms");
 }
 
 const char *text_took(int64_t ms, char buf[32])
 {
-    ms = ms < 0 ? 0 : ms; /* clocks of two hosts */
+    ms = MAX(ms, 0); /* clocks of two hosts */
     if (ms < 1000) {
-        snprintf(buf, 32, "%" PRId64 "ms", ms);
+        snprintf(buf, 32, "%jdms", ms);
     } else if (ms < 60000) {
-        snprintf(buf, 32, "%" PRId64 ".%" PRId64 "s", ms / 1000, ms % 1000 / 100);
+        snprintf(buf, 32, "%jd.%jds", ms / 1000, ms % 1000 / 100);
     } else if (ms < 3600000) {
-        snprintf(buf, 32, "%" PRId64 "m %02" PRId64 "s", ms / 60000, ms % 60000 / 1000);
+        snprintf(buf, 32, "%jdm %02jds", ms / 60000, ms % 60000 / 1000);
     } else {
-        snprintf(buf, 32, "%" PRId64 "h %02" PRId64 "m", ms / 3600000, ms % 3600000 / 60000);
+        snprintf(buf, 32, "%jdh %02jdm", ms / 3600000, ms % 3600000 / 60000);
     }
     return buf;
 }
@@ -88,7 +83,7 @@ const char *text_clean(const char *text, char *buf, size_t size)
         if (to + (control ? 1 : n) >= size) {
             break;
         }
-        memcpy(buf + to, control ? "?" : text, control ? 1 : n);
+        memmove(buf + to, control ? "?" : text, control ? 1 : n);
         to += control ? 1 : n;
     }
     buf[to] = '\0';
@@ -159,7 +154,7 @@ const char *text_join(const struct vipd_value *list, const char *between, char b
     struct buffer text = buffer_of(buf, TEXT_SIZE);
 
     FOR_EACH (item, list) {
-        snprintf(number, sizeof number, "%" PRIu64, vipd_uint(item, 0));
+        TEXT_PRINT(number, "%ju", vipd_uint(item, 0));
         buffer_print(buffer_next(&text, between), "%s%s%s", map ? vipd_key(item) : "", map ? "=" : "",
                      vipd_text(item, vipd_type(item) == VIPD_MAP ? get_text(item, "run") : number));
     }
@@ -174,8 +169,7 @@ const char *text_backend(const struct vipd_value *row, char buf[TEXT_SIZE])
     const char *address = get_text(row, "address");
     bool six = strchr(address, ':') != NULL;
 
-    snprintf(buf, TEXT_SIZE, "%s%s%s:%" PRIu64, six ? "[" : "", address, six ? "]" : "", get_uint(row, "port"));
-    return buf;
+    return text_format(buf, TEXT_SIZE, "%s%s%s:%ju", six ? "[" : "", address, six ? "]" : "", get_uint(row, "port"));
 }
 
 enum colour text_state_colour(const char *state)
@@ -364,11 +358,9 @@ static bool ago(const char *text, uint64_t *ret_ms)
 bool text_since(const char *text, int64_t *ret_ms)
 {
     const struct tm midnight = { 0 };
-    struct timespec now = { 0 };
-    uint64_t ago_ms;
+    int64_t now = wall_ms();
+    uint64_t ago_ms = 0;
     char *end;
-
-    (void)clock_gettime(CLOCK_REALTIME, &now);
     if (text[0] == '@') {
         long long seconds = strtoll(text + 1, &end, 10);
         if (text[1] == '\0' || *end != '\0' || seconds < 0 || seconds > INT64_MAX / 1000) {
@@ -377,17 +369,13 @@ bool text_since(const char *text, int64_t *ret_ms)
         *ret_ms = seconds * 1000;
         return true;
     }
-    if (ago(text, &ago_ms)) {
-        *ret_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 - (int64_t)ago_ms;
-        return true;
-    }
-    if (streq(text, "now")) {
-        *ret_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    if (streq(text, "now") || ago(text, &ago_ms)) {
+        *ret_ms = now - (int64_t)ago_ms;
         return true;
     }
     if (streq(text, "today") || streq(text, "yesterday")) {
-        *ret_ms = days_ago(now.tv_sec, text[0] == 'y', &midnight);
+        *ret_ms = days_ago(now / 1000, text[0] == 'y', &midnight);
         return true;
     }
-    return clock_of(text, now.tv_sec, ret_ms) || date_of(text, ret_ms);
+    return clock_of(text, now / 1000, ret_ms) || date_of(text, ret_ms);
 }

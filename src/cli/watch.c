@@ -4,7 +4,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -35,7 +34,7 @@ static void enter(void)
     for (size_t i = 0; i < LENGTH(signals); i++) {
         sigaction(signals[i], &(struct sigaction){ .sa_handler = i == 0 ? on_resize : on_end }, NULL);
     }
-    (void)output_write(ENTER, sizeof ENTER - 1);
+    (void)file_write(STDOUT_FILENO, ENTER, sizeof ENTER - 1);
 }
 
 /* The bytes of one character of the picture at `at`, and how many columns it takes. */
@@ -97,7 +96,7 @@ static void draw(const char *text, const char *last)
     }
     fprintf(out, "\033[0m\033[J%.*s", (int)line_of(last, width, &next), last);
     fclose(out);
-    (void)output_write(picture, bytes);
+    (void)file_write(STDOUT_FILENO, picture, bytes);
     free(picture);
 }
 
@@ -133,9 +132,9 @@ static void show(struct cli *cli, const char *text, const char *heard)
 
     text_time(wall_ms(), now);
     if (bad) {
-        snprintf(last, sizeof last, "%.8s  %.200s; this is as it was at %.8s", now + 11, cli->said, heard + 11);
+        TEXT_PRINT(last, "%.8s  %.200s; this is as it was at %.8s", now + 11, cli->said, heard + 11);
     } else {
-        snprintf(last, sizeof last, "%s  %s", now + 11, cli->local ? "there is no leader: this is what this node knows" : "Ctrl-C ends");
+        TEXT_PRINT(last, "%s  %s", now + 11, cli->local ? "there is no leader: this is what this node knows" : "Ctrl-C ends");
     }
     draw(text, COLOURED(last, bad || cli->local ? COLOUR_WARN : COLOUR_FAINT));
 }

@@ -2,7 +2,6 @@
  * No daemon is asked. */
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <strings.h>
 
 #include "cli/cli.h"
@@ -55,14 +54,13 @@ static const struct command *exactly(const char *first, const char *second, int 
 const struct command *words_command(const char *first, const char *second, int *ret_n)
 {
     const struct command *found = exactly(first, second, ret_n);
-    char typed[64], meant[64];
+    char meant[64];
 
     for (size_t i = 0; found == NULL && i < LENGTH(synonyms); i++) {
         bool one = strchr(synonyms[i][0], ' ') == NULL;
-        snprintf(typed, sizeof typed, one ? "%s" : "%s %s", first, second != NULL ? second : "");
-        if (streq(synonyms[i][0], typed)) {
+        if (streq(synonyms[i][0], PHRASE(one ? "%s" : "%s %s", first, second != NULL ? second : ""))) {
             int n;
-            snprintf(meant, sizeof meant, "%s", synonyms[i][1]);
+            TEXT_COPY(meant, synonyms[i][1]);
             char *space = strchr(meant, ' ');
             if (space != NULL) {
                 *space++ = '\0';
@@ -241,13 +239,12 @@ static void put(FILE *to, const char *word)
 static const struct option_spec *option_like(const struct command *command, const char *word, int least)
 {
     const struct option_spec *both[] = { command->options, global_options }, *found = NULL;
-    char name[64], typed[64];
+    char typed[64];
 
-    snprintf(typed, sizeof typed, "%.*s", (int)strcspn(word, "="), word);
+    TEXT_PRINT(typed, "%.*s", (int)strcspn(word, "="), word);
     for (int i = 0; i < 2; i++) {
         for (const struct option_spec *option = both[i]; option != NULL && option->name != NULL; option++) {
-            snprintf(name, sizeof name, "--%s", option->name);
-            int is = alike(typed, name);
+            int is = alike(typed, PHRASE("--%s", option->name));
             if (is >= least) {
                 found = option;
                 least = is + 1;
@@ -405,7 +402,7 @@ static int fit_line(const char *line, int n, int first, char **typed, char **tai
     if (fit.used == NULL || fit.args == NULL || fit.options == NULL) {
         abort();
     }
-    snprintf(copy, sizeof copy, "%s", line);
+    TEXT_COPY(copy, line);
     for (char *word = strtok_r(copy, " ", &save); word != NULL && n_words < 16; word = strtok_r(NULL, " ", &save)) {
         words[n_words++] = word;
     }
@@ -462,12 +459,11 @@ char *words_nearest(int argc, char **argv)
     }
     for (size_t i = 0; i < n_lines + commands_n; i++) {
         const struct command *command = i < commands_n ? &commands[i] : NULL;
-        char line[256], *fitted;
+        char *fitted;
         if (command != NULL && strchr(command->args, '|') != NULL) {
             continue;
         }
-        snprintf(line, sizeof line, "%s %s", command == NULL ? lines[i - commands_n] : command->words, command == NULL ? "" : command->args);
-        int is = fit_line(line, n - 1, first - 2, argv + 1, argv + n, &command, &fitted);
+        int is = fit_line(PHRASE("%s %s", command == NULL ? lines[i - commands_n] : command->words, command == NULL ? "" : command->args), n - 1, first - 2, argv + 1, argv + n, &command, &fitted);
         is -= command->run == run_web && n > 2 && argv[2][0] != '-' ? 3 : 0; /* it is what many call a VIP */
         int at = is > score[0] ? 0 : is > score[1] && command != of[0] ? 1 : 2;
         if (at == 0 && command != of[0]) {

@@ -9,9 +9,6 @@
  * index asks for it and sends the change at once behind that, without one: it is the first time. Where no answer comes
  * any more although a daemon may have the request, the reply is `unknown`, whatever was lost. */
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "client/client_private.h"
 
 /* For which the index of an answer is good: far too short for the cluster to forget a client. That of a client which was idle may be so old
@@ -74,10 +71,9 @@ static int encode(struct sending *sending)
 /* The index that an answer tells, for repetitions; false: it is a refusal. Where no index is told, by an older daemon, they go without. */
 static bool learn(const struct asking *asking, struct sending *sending, const void *body, size_t len)
 {
-    struct value_arena arena;
+    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     struct control_reply reply;
 
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
     bool told = control_reply_decode(&arena, body, len, &reply) == 0 && reply.code == CONTROL_DONE;
     if (told) {
         asking->client->index = reply.index;
@@ -88,7 +84,6 @@ static bool learn(const struct asking *asking, struct sending *sending, const vo
         free(sending->frame);
         sending->frame = NULL; /* a repetition has another one */
     }
-    value_arena_close(&arena);
     return told;
 }
 
@@ -154,10 +149,11 @@ static int try_once(const struct asking *asking, struct value_mark mark, struct 
 }
 
 /* Whether an answer is the last one. `took_ms`: it came after that; another try that has less (half as much again, because
- * the daemon may be busier) would likely end without an answer, and nobody would know what came of it. */
-static bool is_last(const struct asking *asking, uint64_t now_ms, uint64_t took_ms)
+ * the daemon may be busier) would likely end without an answer, and nobody would know what came of it. A change that may have been made is repeated for
+ * as long as there is time: no daemon does that. */
+static bool is_last(const struct asking *asking, bool unsure, uint64_t now_ms, uint64_t took_ms)
 {
-    return !asking->reply->reply.retry || now_ms + ASK_PAUSE_MS >= asking->retry_ms ||
+    return !asking->reply->reply.retry || (!unsure && now_ms + ASK_PAUSE_MS >= asking->retry_ms) ||
            now_ms + ASK_PAUSE_MS + took_ms + took_ms / 2 >= asking->deadline_ms;
 }
 
@@ -178,7 +174,7 @@ static int ask_sending(const struct asking *asking, struct sending *sending)
         if (r == 0) {
             answered = true;
             unsure = unsure || (asking->changes && asking->reply->reply.unknown); /* whatever a later try is told */
-            if (is_last(asking, now_ms, now_ms - begun_ms)) {
+            if (is_last(asking, unsure, now_ms, now_ms - begun_ms)) {
                 if (unsure && asking->reply->reply.code == CONTROL_NO_QUORUM) {
                     say_unanswered(asking, unsure);
                 }

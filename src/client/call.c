@@ -1,12 +1,11 @@
 /* The calls of the client library: one request, a list of many pages, and events as they come. */
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 
 #include "client/client_private.h"
+
+static const struct vipd_options NO_OPTIONS;
 
 int vipd_client_open(const char *socket, struct vipd_client **ret)
 {
@@ -48,8 +47,8 @@ static bool only_reads(const char *op)
                                          "events", "daemon", "doctor", "metrics", "version", "wait", "list", "show", "own" };
     const char *word = strrchr(op, '.') != NULL ? strrchr(op, '.') + 1 : op;
 
-    for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++) {
-        if (strcmp(reads[i], word) == 0) {
+    FOR_ALL(read, reads) {
+        if (text_is(*read, word)) {
             return true;
         }
     }
@@ -92,7 +91,7 @@ static int fill_request(struct vipd_client *client, const char *op, const struct
 static uint32_t timeout_of(const struct vipd_options *options)
 {
     if (options->timeout_ms > 0) {
-        return options->timeout_ms < VIPD_TIMEOUT_MAX_MS ? options->timeout_ms : VIPD_TIMEOUT_MAX_MS;
+        return MIN(options->timeout_ms, VIPD_TIMEOUT_MAX_MS);
     }
     return options->wait ? VIPD_WAIT_TIMEOUT_MS : VIPD_TIMEOUT_MS;
 }
@@ -121,23 +120,33 @@ static int call(struct vipd_client *client, const char *op, const struct vipd_ar
     return r;
 }
 
-int vipd_call(struct vipd_client *client, const char *op, const struct vipd_args *args,
-              const struct vipd_options *options, struct vipd_reply **ret)
+static struct vipd_reply *reply_new(void)
 {
-    static const struct vipd_options none = { 0 };
     struct vipd_reply *reply = calloc(1, sizeof *reply);
 
-    if (reply == NULL) {
-        return -ENOMEM;
+    if (reply != NULL) {
+        value_arena_init(&reply->arena, CONTROL_LIST_ARENA_MAX);
     }
-    value_arena_init(&reply->arena, CONTROL_LIST_ARENA_MAX);
-    int r = call(client, op, args, options != NULL ? options : &none, reply);
+    return reply;
+}
+
+/* The end of a call, with its result. */
+static int hand_over(int r, struct vipd_reply *reply, struct vipd_reply **ret)
+{
     if (r < 0) {
         vipd_reply_free(reply);
         return r;
     }
     *ret = reply;
     return 0;
+}
+
+int vipd_call(struct vipd_client *client, const char *op, const struct vipd_args *args,
+              const struct vipd_options *options, struct vipd_reply **ret)
+{
+    struct vipd_reply *reply = reply_new();
+
+    return reply == NULL ? -ENOMEM : hand_over(call(client, op, args, options != NULL ? options : &NO_OPTIONS, reply), reply, ret);
 }
 
 /* ----------------------------------------------------------------------------------------------------------- lists */
@@ -149,8 +158,8 @@ static const struct value *page_args(struct value_arena *arena, const struct vip
     struct value *all = value_map(arena);
     const struct value *parts[] = { args == NULL ? NULL : args->root, next };
 
-    for (int i = 0; i < 2; i++) {
-        for (const struct value *item = value_first(parts[i]); item != NULL; item = item->next) {
+    FOR_FIRST(part, parts, 2) {
+        FOR_ITEMS(item, *part) {
             struct value *copy = value_nil(arena);
             if (copy != NULL) {
                 *copy = *item;
@@ -204,7 +213,7 @@ static int list_pages(struct vipd_client *client, const char *op, const struct v
         take_rows(list, value_get(reply->reply.result, "rows"), backwards);
         next = value_get(reply->reply.result, "next");
         local |= reply->reply.local;
-        reply->missed = value_as_uint(value_get(reply->reply.result, "missed"), 0);
+        reply->missed = value_get_uint(reply->reply.result, "missed", 0);
     } while (next != NULL && (limit == 0 || list->n < limit));
     reply->reply.result = list;
     reply->reply.local = local;
@@ -214,49 +223,28 @@ static int list_pages(struct vipd_client *client, const char *op, const struct v
 int vipd_list(struct vipd_client *client, const char *op, const struct vipd_args *args,
               const struct vipd_options *options, uint32_t limit, struct vipd_reply **ret)
 {
-    static const struct vipd_options none = { 0 };
-    struct vipd_reply *reply = calloc(1, sizeof *reply);
+    struct vipd_reply *reply = reply_new();
 
-    if (reply == NULL) {
-        return -ENOMEM;
-    }
-    value_arena_init(&reply->arena, CONTROL_LIST_ARENA_MAX);
-    int r = list_pages(client, op, args, options != NULL ? options : &none, limit, reply);
-    if (r < 0) {
-        vipd_reply_free(reply);
-        return r;
-    }
-    *ret = reply;
-    return 0;
+    return reply == NULL ? -ENOMEM : hand_over(list_pages(client, op, args, options != NULL ? options : &NO_OPTIONS, limit, reply), reply, ret);
 }
 
 /* ---------------------------------------------------------------------------------------------------------- events */
 
 #define EVENTS_TURN_MS 2000 /* what the daemon waits at most */
 
-static const struct value *position_value(struct value_arena *arena, const struct vipd_position *position)
-{
-    struct value *inner = value_map(arena), *outer = value_map(arena);
-
-    value_put_uint(arena, inner, "cluster", position->cluster);
-    value_put_uint(arena, inner, "number", position->number);
-    value_put(arena, outer, "position", inner);
-    return outer;
-}
-
 static int ask_events(struct vipd_client *client, const struct vipd_args *args, const struct vipd_position *position,
                       uint32_t newest, struct vipd_reply *reply)
 {
-    static const struct vipd_options none = { 0 };
     struct vipd_args all = { .root = NULL };
     struct control_request request;
     struct asking asking = { .client = client, .reply = reply,
                              .deadline_ms = exchange_now_ms() + EVENTS_TURN_MS + VIPD_TIMEOUT_MS };
 
     value_arena_init(&all.arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct value *at = position->begun ? position_value(&all.arena, position) : NULL;
+    const struct value *at =
+        position->begun ? value_row(&all.arena, "position %p", value_row(&all.arena, "cluster %ju, number %ju", position->cluster, position->number)) : NULL;
     all.root = (struct value *)page_args(&all.arena, args, at, position->begun ? 0 : newest > 0 ? newest : 1);
-    int r = fill_request(client, "events", &all, &none, &request);
+    int r = fill_request(client, "events", &all, &NO_OPTIONS, &request);
     request.timeout_ms = EVENTS_TURN_MS;
     r = r < 0 ? r : ask(&asking, &request);
     value_arena_close(&all.arena);
@@ -266,30 +254,24 @@ static int ask_events(struct vipd_client *client, const struct vipd_args *args, 
 int vipd_events(struct vipd_client *client, const struct vipd_args *args, struct vipd_position *position,
                 uint32_t newest, struct vipd_reply **ret)
 {
-    struct vipd_reply *reply = calloc(1, sizeof *reply);
+    struct vipd_reply *reply = reply_new();
 
     if (reply == NULL) {
         return -ENOMEM;
     }
-    value_arena_init(&reply->arena, CONTROL_LIST_ARENA_MAX);
     int r = ask_events(client, args, position, newest, reply);
     const struct value *at = value_get(reply->reply.result, "position");
     if (r == 0 && reply->reply.code == CONTROL_DONE && !value_is(at, VALUE_MAP)) {
         r = -EPROTO;
     }
-    if (r < 0) {
-        vipd_reply_free(reply);
-        return r;
-    }
-    if (reply->reply.code == CONTROL_DONE) {
+    if (r >= 0 && reply->reply.code == CONTROL_DONE) {
         struct value *rows = (struct value *)value_get(reply->reply.result, "rows");
         if (!position->begun && newest == 0 && value_is(rows, VALUE_ARRAY)) {
             rows->items.first = rows->items.last = NULL;
             rows->n = 0;
         }
-        *position = (struct vipd_position){ .cluster = value_as_uint(value_get(at, "cluster"), 0),
-                                            .number = value_as_uint(value_get(at, "number"), 0), .begun = true };
+        *position = (struct vipd_position){ .cluster = value_get_uint(at, "cluster", 0),
+                                            .number = value_get_uint(at, "number", 0), .begun = true };
     }
-    *ret = reply;
-    return 0;
+    return hand_over(r, reply, ret);
 }

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/heap.h"
 #include "client/client_private.h"
 
 uint64_t exchange_now_ms(void)
@@ -29,10 +30,7 @@ void exchange_pause(uint32_t ms)
 
 void exchange_close(struct vipd_client *client)
 {
-    if (client->fd >= 0) {
-        close(client->fd);
-        client->fd = -1;
-    }
+    fd_close(&client->fd);
 }
 
 int exchange_connect(struct vipd_client *client)

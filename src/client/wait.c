@@ -1,10 +1,5 @@
 /* `wait`: a change that was committed is followed until it is real. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "client/client_private.h"
 
 #define WAIT_TURN_MS 3000 /* for one answer to "wait", which takes about a second */
@@ -49,7 +44,7 @@ static void wait_over(struct vipd_reply *reply, const struct vipd_reply *turn, u
     value_put_bool(&reply->arena, result, "changed", changed);
     for (const struct value *item = value_first(first); item != NULL; item = item->next) {
         struct value *own = value_nil(&reply->arena);
-        bool kept = strcmp(item->key, "changed") != 0 && strcmp(item->key, "wait") != 0 && value_get(told, item->key) == NULL;
+        bool kept = !text_is(item->key, "changed") && !text_is(item->key, "wait") && value_get(told, item->key) == NULL;
 
         if (own != NULL && kept) {
             *own = *item;
@@ -74,7 +69,7 @@ static void wait_failed(struct vipd_reply *reply, const char *why, uint32_t time
 {
     char text[512];
 
-    snprintf(text, sizeof text, "committed, but not in effect after %u.%u s: %s", timeout_ms / 1000,
+    TEXT_PRINT(text, "committed, but not in effect after %u.%u s: %s", timeout_ms / 1000,
              timeout_ms % 1000 / 100, why);
     ask_say(reply, CONTROL_TIMEOUT, "it goes on by itself; vipctl status and vipctl explain show how it stands", text);
 }
@@ -83,7 +78,7 @@ static void wait_gone(struct vipd_reply *reply)
 {
     char text[128];
 
-    snprintf(text, sizeof text, "committed; whether it is real is not known: no daemon has run here for %d s", ASK_GONE_S);
+    TEXT_PRINT(text, "committed; whether it is real is not known: no daemon has run here for %d s", ASK_GONE_S);
     ask_say(reply, CONTROL_TIMEOUT, "vipctl status on another node shows how it stands; here, journalctl -u vipd why it ended", text);
 }
 
@@ -92,7 +87,7 @@ static int wait_turn(const struct asking *asking, const struct value *args, stru
 {
     uint64_t now_ms = exchange_now_ms();
     uint64_t left_ms = asking->deadline_ms > now_ms ? asking->deadline_ms - now_ms : 0;
-    uint32_t turn_ms = (uint32_t)(left_ms < WAIT_TURN_MS ? left_ms : WAIT_TURN_MS);
+    uint32_t turn_ms = (uint32_t)MIN(left_ms, WAIT_TURN_MS);
     /* Half of it, so that the last answer, which tells why, still comes in time. */
     struct control_request request = { .op = "wait", .args = args, .timeout_ms = turn_ms / 2 + 1 };
     struct asking asking_turn = *asking;
@@ -106,12 +101,12 @@ static int wait_turn(const struct asking *asking, const struct value *args, stru
     if (r < 0) {
         return r;
     }
-    return turn->reply.code == CONTROL_DONE && value_as_bool(value_get(turn->reply.result, "settled"), false);
+    return turn->reply.code == CONTROL_DONE && value_get_bool(turn->reply.result, "settled", false);
 }
 
 static const char *why_not(const struct vipd_reply *turn)
 {
-    const char *why = value_as_string(value_get(turn->reply.result, "why"), turn->reply.error);
+    const char *why = value_get_string(turn->reply.result, "why", turn->reply.error);
 
     return why != NULL ? why : "unknown";
 }
@@ -120,7 +115,7 @@ int wait_until_real(const struct asking *asking, uint32_t timeout_ms)
 {
     struct vipd_reply *reply = asking->reply;
     const struct value *named = value_get(reply->reply.result, "wait");
-    bool changed = value_as_bool(value_get(reply->reply.result, "changed"), true);
+    bool changed = value_get_bool(reply->reply.result, "changed", true);
     uint64_t index = reply->reply.index;
     char why[400] = "the daemon did not answer";
     bool told = false; /* `why` is what a node that knows has said */
@@ -137,7 +132,7 @@ int wait_until_real(const struct asking *asking, uint32_t timeout_ms)
             wait_over(reply, &turn, index, changed);
         } else if (r == 0 && (turn.reply.code == CONTROL_DONE || !told)) {
             told = turn.reply.code == CONTROL_DONE;
-            snprintf(why, sizeof why, "%s", why_not(&turn));
+            TEXT_COPY(why, why_not(&turn));
         }
         bool refused = r == 0 && turn.reply.code != CONTROL_DONE && turn.reply.code != CONTROL_NO_QUORUM &&
                        turn.reply.code != CONTROL_TIMEOUT && turn.reply.code != CONTROL_FAILED;
@@ -147,7 +142,7 @@ int wait_until_real(const struct asking *asking, uint32_t timeout_ms)
             return 0;
         }
         if (r != 0) {
-            return r < 0 ? r : 0;
+            return MIN(r, 0);
         }
         if (refused || exchange_now_ms() + ASK_PAUSE_MS >= asking->deadline_ms) {
             wait_failed(reply, why, timeout_ms);

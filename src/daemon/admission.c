@@ -3,14 +3,6 @@
  * A stranger, a node of another cluster or with another data directory is refused and told why; this node itself is the stranger (its
  * disk was wiped, restored from a backup, or it was removed): it ends. */
 
-#include "daemon/admission.h"
-
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "base/log.h"
-#include "base/loop.h"
 #include "daemon/daemon.h"
 
 /* ----------------------------------------------------------------
@@ -22,17 +14,12 @@
  * cluster was recovered without this node (vipd --recover): the old voters could outvote the recovered ones. Where members have
  * credentials, each of these words is one of a member: the cluster's key alone ends nobody. */
 
-static const char *text_of(enum verdict verdict)
-{
-    static const char *const texts[VERDICTS_N] = {
-        [VERDICT_REMOVED] = "it was removed",
-        [VERDICT_WIPED] = "it had another data directory",
-        [VERDICT_RESTORED] = "its data directory is older than it was",
-        [VERDICT_OLD] = "its version does not read the cluster's format",
-    };
-
-    return texts[verdict];
-}
+static const char *const VERDICTS[VERDICTS_N] = {
+    [VERDICT_REMOVED] = "it was removed",
+    [VERDICT_WIPED] = "it had another data directory",
+    [VERDICT_RESTORED] = "its data directory is older than it was",
+    [VERDICT_OLD] = "its version does not read the cluster's format",
+};
 
 bool verdict_stands(struct daemon *d, enum verdict verdict, const struct hello *hello)
 {
@@ -52,7 +39,7 @@ bool verdict_stands(struct daemon *d, enum verdict verdict, const struct hello *
     }
     if (!has_bit(d->judges[verdict], judge)) {
         d->judges[verdict] |= 1ull << judge;
-        log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, text_of(verdict));
+        log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, VERDICTS[verdict]);
     }
     return __builtin_popcountll(d->judges[verdict] & others) > __builtin_popcountll(others) / 2;
 }
@@ -90,39 +77,35 @@ static bool is_backup(const struct daemon *d, const struct hello *hello)
 /* The same of this node, by what the other one has heard of it. */
 static bool restored(struct daemon *d, const struct hello *hello)
 {
-    if (!d->consensus || !hello->seen_run || hello->seen_run == d->run ||
-        !is_older(d->replica.last_term, d->replica.last_index, hello->seen_term, hello->seen_index)) {
-        return false;
+    bool is = d->consensus && hello->seen_run && hello->seen_run != d->run &&
+              is_older(d->replica.last_term, d->replica.last_index, hello->seen_term, hello->seen_index);
+
+    if (is && verdict_stands(d, VERDICT_RESTORED, hello)) {
+        log_write(LOG_FATAL,
+                  "what=\"the data directory of node %s is older than it was\" advice=\"it was restored from a backup or a "
+                  "snapshot of its disk: votes and promises that it made since are not in it, so it must not come back; put the "
+                  "newer one back, or remove the node and add it anew\"",
+                  d->name);
+        daemon_stop(d, DAEMON_UNWANTED);
     }
-    if (!verdict_stands(d, VERDICT_RESTORED, hello)) {
-        return true;
-    }
-    log_write(LOG_FATAL,
-              "what=\"the data directory of node %s is older than it was\" advice=\"it was restored from a backup or a "
-              "snapshot of its disk: votes and promises that it made since are not in it, so it must not come back; put the "
-              "newer one back, or remove the node and add it anew\"",
-              d->config->node);
-    daemon_stop(d, DAEMON_UNWANTED);
-    return true;
+    return is;
 }
 
 /* This node is the stranger: the other one knows another identity for it. */
 static bool wiped(struct daemon *d, const struct hello *hello)
 {
-    if (!hello->pinned || hello->pinned == d->identity) {
-        return false;
+    bool is = hello->pinned && hello->pinned != d->identity;
+
+    if (is && verdict_stands(d, VERDICT_WIPED, hello)) {
+        log_write(LOG_FATAL,
+                  "what=\"node %s of this cluster had another data directory\" advice=\"this one was emptied, "
+                  "restored or copied: a node's votes and promises live there, so it must not come back under the old "
+                  "id; put the old directory back, or remove the node, add it anew, and start it with join: in its file in "
+                  "place of peers:\"",
+                  d->name);
+        daemon_stop(d, DAEMON_UNWANTED);
     }
-    if (!verdict_stands(d, VERDICT_WIPED, hello)) {
-        return true;
-    }
-    log_write(LOG_FATAL,
-              "what=\"node %s of this cluster had another data directory\" advice=\"this one was emptied, "
-              "restored or copied: a node's votes and promises live there, so it must not come back under the old "
-              "id; put the old directory back, or remove the node, add it anew, and start it with join: in its file in "
-              "place of peers:\"",
-              d->config->node);
-    daemon_stop(d, DAEMON_UNWANTED);
-    return true;
+    return is;
 }
 
 /* Its id was given out, and is in the table no more. A founder that has never been started does not know of a cluster yet. */
@@ -131,31 +114,7 @@ static bool was_removed(const struct daemon *d, const struct hello *hello)
     if (hello->cluster_id && table_was(d->table, hello->cluster_id)) {
         return true; /* of the cluster that was recovered without it */
     }
-    return d->table->cluster_id && (!hello->cluster_id || hello->cluster_id == d->table->cluster_id) &&
-           !table_may_have(d->table, hello->from);
-}
-
-/* A member that was added later than this node's table knows: after a start that is as old as the last snapshot, until a leader
- * says what of the log is committed, and the leader may be the very node. */
-static int welcome(struct daemon *d, uint64_t id)
-{
-    int rv = peers_welcome(d->peers, id);
-    for (size_t i = 0; !rv && i < d->n_recalled; i++) {
-        if (d->recalled[i] == id) {
-            return 0;
-        }
-    }
-    if (!rv && d->n_recalled < NODES_MAX) {
-        d->recalled[d->n_recalled++] = id;
-    }
-    return rv;
-}
-
-/* Renamed while it was down: it learns its name from the log. */
-static bool was_renamed(const struct daemon *d, const struct hello *hello)
-{
-    uint64_t known = members_identity(d, hello->from);
-    return d->founded && known && known == hello->identity;
+    return d->table->cluster_id && (!hello->cluster_id || hello->cluster_id == d->table->cluster_id) && !table_may_have(d->table, hello->from);
 }
 
 #define PATIENCE_MS 30000 /* a node was made the leader just when this one joined: it is heard late, and not never */
@@ -165,79 +124,77 @@ bool admission_is_patient(const struct daemon *d)
     return (int64_t)daemon_now_ms() - d->joined_ms < PATIENCE_MS;
 }
 
-/* Who is not known here, though members are: by a table that is up to date, or, before there is one, by who told this node its id. */
-static bool is_strange(struct daemon *d, uint64_t id, bool joining)
-{
-    return joining ? credentials_is_strange(d, id) && admission_is_patient(d) : credentials_would_know(d);
-}
+/* Writes the reason, and is -EACCES. */
+#define REFUSE(...) (snprintf(reason, HELLO_REASON_SIZE, __VA_ARGS__), -EACCES)
 
-static int judge_name(struct daemon *d, const struct hello *hello, char reason[HELLO_REASON_SIZE])
+static int judge_name(struct daemon *d, const struct hello *hello, uint64_t known, char reason[HELLO_REASON_SIZE])
 {
-    if (was_removed(d, hello)) {
-        snprintf(reason, HELLO_REASON_SIZE, "node %.40s was removed from the cluster", hello->name);
-        return -EACCES;
-    }
     bool joining = !d->table->cluster_id && !d->config->n_peers; /* what it knows of the others comes with the log */
-    if (joining || (d->founded && table_node_by_id(d->table, hello->from) == SLOT_NONE)) {
-        if (is_strange(d, hello->from, joining)) {
-            snprintf(reason, HELLO_REASON_SIZE, JOIN_NOT_YET);
-            return -EACCES;
-        }
-        return welcome(d, hello->from);
+
+    if (was_removed(d, hello)) {
+        return REFUSE("node %.40s was removed from the cluster", hello->name);
     }
-    if (strcmp(members_name(d, hello->from), hello->name) != 0 && !was_renamed(d, hello)) {
-        snprintf(reason, HELLO_REASON_SIZE, "node %.40s is not known by this name and id", hello->name);
+    if (!joining && (!d->founded || member_of(d, hello->from))) {
+        bool was_renamed = d->founded && known && known == hello->identity; /* while it was down: it learns its name from the log */
+        return was_renamed || text_is(members_name(d, hello->from), hello->name) ? 0 : REFUSE("node %.40s is not known by this name and id", hello->name);
+    }
+    /* Who is not known here, though members are: by a table that is up to date, or, before there is one, by who told this node its id. */
+    if (joining ? credentials_is_strange(d, hello->from) && admission_is_patient(d) : credentials_would_know(d)) {
+        return REFUSE(JOIN_NOT_YET);
+    }
+    /* A member that was added later than this node's table knows: after a start that is as old as the last snapshot, until a leader
+     * says what of the log is committed, and the leader may be the very node. */
+    if (peers_welcome(d->peers, hello->from)) {
         return -EACCES;
     }
+    members_note_unlisted(d, hello->from);
     return 0;
 }
 
-/* The id of its name, or 0, with the reason. */
-static uint64_t judge_joining(const struct daemon *d, const struct hello *hello, char reason[HELLO_REASON_SIZE])
+/* Whether it may have the id of its name, *ret_id; the reason says so, too. */
+static int judge_joining(const struct daemon *d, const struct hello *hello, char reason[HELLO_REASON_SIZE], uint64_t *ret_id)
 {
-    int slot = d->table->cluster_id ? table_node_by_name(d->table, hello->name) : SLOT_NONE;
+    int slot = table_node_by_name(d->table, hello->name);
+
     if (!d->table->cluster_id) {
-        snprintf(reason, HELLO_REASON_SIZE, "this node is no member of a cluster yet itself");
-        return 0;
+        return REFUSE("this node is no member of a cluster yet itself");
     }
     if (slot == SLOT_NONE) {
-        snprintf(reason, HELLO_REASON_SIZE, "node %.40s was not added to the cluster: vipctl node add does it", hello->name);
-        return 0;
+        return REFUSE("node %.40s was not added to the cluster: vipctl node add does it", hello->name);
     }
     uint64_t known = members_identity(d, d->table->nodes[slot].id);
     if (known && known != hello->identity) {
-        snprintf(reason, HELLO_REASON_SIZE, "node %.40s had another data directory: vipctl node remove it, and add it anew",
-                 hello->name);
-        return 0;
+        return REFUSE("node %.40s had another data directory: vipctl node remove it, and add it anew", hello->name);
     }
     if (!node_may_have(&d->table->nodes[slot], hello->credential)) {
-        snprintf(reason, HELLO_REASON_SIZE, "node %.30s was added with another credential: vipctl node remove it, and join again", hello->name);
-        return 0;
+        return REFUSE("node %.30s was added with another credential: vipctl node remove it, and join again", hello->name);
     }
-    snprintf(reason, HELLO_REASON_SIZE, "%s", JOIN_WELCOME);
-    return d->table->nodes[slot].id;
+    text_copy(reason, HELLO_REASON_SIZE, JOIN_WELCOME);
+    *ret_id = d->table->nodes[slot].id;
+    return 0;
 }
 
 void admission_turn_away(void *ud, const struct hello *hello, struct hello *answer)
 {
     struct daemon *d = ud;
     char reason[HELLO_REASON_SIZE];
+
     if (hello->from == HELLO_JOINING) {
-        answer->to = judge_joining(d, hello, reason);
-        if (answer->to) {
+        answer->to = 0;
+        if (judge_joining(d, hello, reason, &answer->to) == 0) {
             credentials_introduce(d, answer);
         }
-    } else if (strcmp(members_name(d, hello->from), hello->name) == 0) {
+    } else if (text_is(members_name(d, hello->from), hello->name)) {
         answer->pinned = members_identity(d, hello->from);
     }
     answer->gone = was_removed(d, hello);
-    answer->format = d->table->cluster_id ? d->table->format : d->format;
+    answer->format = own_format(d);
 }
 
 /* It has been removed. by: who says so, "" = its own table. */
 static void gone(struct daemon *d, const char *by)
 {
-    log_write(LOG_GONE, "cluster=%s node=%s%s%s", d->config->cluster, d->config->node, by[0] ? " by=" : "", by);
+    log_write(LOG_GONE, "cluster=%s node=%s%s%s", d->config->cluster, d->name, by[0] ? " by=" : "", by);
     requests_gone(d);
     daemon_stop(d, DAEMON_UNWANTED);
 }
@@ -245,7 +202,6 @@ static void gone(struct daemon *d, const char *by)
 void admission_turned_away(void *ud, const struct hello *answer, bool dialled)
 {
     struct daemon *d = ud;
-    (void)dialled;
     if (format_outgrown(d, answer)) {
         return;
     }
@@ -261,46 +217,39 @@ int admission_judge(void *ud, const struct hello *hello, const struct addr *from
 {
     struct daemon *d = ud;
     bool proved = credentials_prove(d, hello);
+    struct endpoint at;
+
     if (!format_fits(d, hello, reason)) {
         return -EACCES;
     }
     if (hello->from == HELLO_JOINING) {
-        (void)judge_joining(d, hello, reason);
+        (void)judge_joining(d, hello, reason, &(uint64_t){0});
         return -EAGAIN;
     }
     if (proved && wiped(d, hello)) {
-        snprintf(reason, HELLO_REASON_SIZE, "node %.40s has lost its data directory", d->config->node);
-        return -EACCES;
+        return REFUSE("node %.40s has lost its data directory", d->name);
     }
     if ((proved && restored(d, hello)) || is_backup(d, hello)) {
-        snprintf(reason, HELLO_REASON_SIZE, "the data directory of node %.40s is older than it was: a backup",
-                 is_backup(d, hello) ? hello->name : d->config->node);
-        return -EACCES;
+        return REFUSE("the data directory of node %.40s is older than it was: a backup", is_backup(d, hello) ? hello->name : d->name);
     }
     if ((!d->founded || !hello->founded) && hello->founders != d->founders) {
-        snprintf(reason, HELLO_REASON_SIZE, "the configurations differ in cluster, peers or timing");
-        return -EACCES;
-    }
-    if (judge_name(d, hello, reason)) {
-        return -EACCES;
+        return REFUSE("the configurations differ in cluster, peers or timing");
     }
     uint64_t known = members_identity(d, hello->from);
-    if (known && known != hello->identity) {
-        snprintf(reason, HELLO_REASON_SIZE, "another data directory is on record for node %.40s", hello->name);
+    if (judge_name(d, hello, known, reason)) {
         return -EACCES;
+    }
+    if (known && known != hello->identity) {
+        return REFUSE("another data directory is on record for node %.40s", hello->name);
     }
     if (!proved) {
-        snprintf(reason, HELLO_REASON_SIZE, "node %.30s does not have the credential on record: vipctl node remove it, and add it anew", hello->name);
-        return -EACCES;
+        return REFUSE("node %.30s does not have the credential on record: vipctl node remove it, and add it anew", hello->name);
     }
-    struct endpoint at;
     if (!credentials_at_home(d, hello, from, &at)) {
-        snprintf(reason, HELLO_REASON_SIZE, "node %.30s is new, and heard from its address %s alone", hello->name,
-                 ADDR_TEXT(&at.addr));
-        return -EACCES;
+        return REFUSE("node %.30s is new, and heard from its address %s alone", hello->name, ADDR_TEXT(&at.addr));
     }
     if (!known && store_pin(d->store, hello->from, hello->identity)) {
-        snprintf(reason, HELLO_REASON_SIZE, "the data directory failed");
+        text_copy(reason, HELLO_REASON_SIZE, "the data directory failed");
         return -EIO;
     }
     return 0;
@@ -308,7 +257,6 @@ int admission_judge(void *ud, const struct hello *hello, const struct addr *from
 
 void admission_refused(void *ud, const char *who, const char *reason, uint32_t times)
 {
-    (void)ud;
     if (!members_refusal_passes(reason)) {
         log_write(LOG_REFUSED, "who=\"%s\" reason=\"%s\" times=%u", who, reason, times);
     }
@@ -319,16 +267,15 @@ void admission_table_changed(struct daemon *d)
     if (!d->peers || !d->table->cluster_id) {
         return;
     }
-    int slot = own_slot(d);
-    if (slot == SLOT_NONE && d->was_member && !d->stopping) {
+    const struct node *self = member_of(d, d->self);
+    bool is_elsewhere = self && d->replica.caught_up && !endpoint_equal(&self->at, &d->config->listen);
+
+    if (!self && d->was_member && !d->stopping) {
         gone(d, "");
     }
-    d->was_member = d->was_member || slot != SLOT_NONE;
-    const struct endpoint *at = slot == SLOT_NONE ? NULL : &d->table->nodes[slot].at;
-    bool there = !at || (at->port == d->config->listen.port && addr_equal(&at->addr, &d->config->listen.addr));
-    if (!there && d->replica.caught_up && !d->told_address) {
-        log_write(LOG_ELSEWHERE, "node=%s listens=%s cluster=%s", d->config->node,
-                  ENDPOINT_TEXT(&d->config->listen), ENDPOINT_TEXT(at));
+    if (is_elsewhere && !d->told_address) {
+        log_write(LOG_ELSEWHERE, "node=%s listens=%s cluster=%s", d->name, ENDPOINT_TEXT(&d->config->listen), ENDPOINT_TEXT(&self->at));
     }
-    d->told_address = !there && d->replica.caught_up;
+    d->was_member |= self != NULL;
+    d->told_address = is_elsewhere;
 }

@@ -7,13 +7,7 @@
  * the host's interfaces, or no data of this cluster: removed before the first word; an interface that appears meanwhile: removed then. Not caught up within the longest
  * lease: removed. An address that the table has no VIP for, or that another node owns: removed, by this file or by the core. */
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
-#include "daemon/daemon.h"
-#include "daemon/guard.h"
+#include "daemon/kernel.h"
 #include "table/timing.h"
 
 static int compare(const void *a, const void *b)
@@ -35,93 +29,73 @@ void adopt_forget(struct daemon *d)
 
 static void say_removed(void *ud, const struct addr *addr, const char *dev)
 {
-    char text[ADDR_TEXT_MAX];
-    (void)ud;
-    log_write(LOG_LEFTOVER, "address=%s dev=%s", addr_format(addr, text), dev);
+    log_write(LOG_LEFTOVER, "address=%s dev=%s", ADDR_TEXT(addr), dev);
+}
+
+/* After a failure the node ends. */
+static int check_removed(struct daemon *d, int rv)
+{
+    if (log_error(LOG_FATAL, "removing what an earlier run left", rv) < 0) {
+        daemon_stop(d, 1);
+    }
+    return MIN(rv, 0);
 }
 
 static int remove_all(struct daemon *d)
 {
     adopt_forget(d);
-    int rv = netlink_flush_marked(d->netlink, say_removed, d); /* N4: the lock proves that the earlier process is gone */
-    if (rv < 0) {
-        log_write(LOG_FATAL, "what=\"removing what an earlier run left\" error=\"%s\"", strerror(-rv));
-    }
-    return rv < 0 ? rv : 0;
-}
-
-struct survey
-{
-    struct daemon *d;
-    bool unfenced; /* there is more than can be taken over, or not all of it behind an earlier fence */
-};
-
-static void look(void *ud, const struct addr *addr, const char *dev, bool marked)
-{
-    struct survey *survey = ud;
-    struct daemon *d = survey->d;
-    if (!marked) {
-        return;
-    }
-    (void)dev; /* the host answers for it on all interfaces: see guard_earlier_everywhere() */
-    if (d->n_earlier == VIPS_MAX) {
-        survey->unfenced = true;
-        return;
-    }
-    d->earlier[d->n_earlier++] = *addr;
+    return check_removed(d, netlink_flush_marked(d->netlink, say_removed, d)); /* N4: the lock proves that the earlier process is gone */
 }
 
 /* An interface that appears now has no fence: the earlier run is gone, and this one does not know its VIPs yet. */
 void adopt_links_changed(struct daemon *d)
 {
-    if (d->earlier && !guard_earlier_everywhere() && remove_all(d)) {
-        daemon_fatal(d, "removing what an earlier run left");
+    if (d->earlier && !guard_earlier_everywhere()) {
+        (void)remove_all(d);
     }
 }
 
-static uint32_t waited_ms; /* the longest lease that this node's file knows of, and then the table */
-
-static void on_adopt_timer(uv_timer_t *timer)
+static void on_adopt_timer(struct daemon *d)
 {
-    struct daemon *d = timer->data;
     uint32_t longest_ms = d->table->cluster_id ? timing_in_transit(d->table).promise_ms : 0;
-    if (!d->replica.caught_up && longest_ms > waited_ms) {
-        uv_timer_start(timer, on_adopt_timer, longest_ms - waited_ms, 0);
-        waited_ms = longest_ms;
-        return;
-    }
-    if (!d->replica.caught_up && d->earlier && remove_all(d)) {
-        daemon_fatal(d, "removing what an earlier run left");
+
+    if (!d->replica.caught_up && longest_ms > d->adopt_ms) {
+        timer_start(d, &d->adopt_timer, on_adopt_timer, longest_ms - d->adopt_ms);
+        d->adopt_ms = longest_ms;
+    } else if (!d->replica.caught_up && d->earlier) {
+        (void)remove_all(d);
     }
 }
 
 int adopt_open(struct daemon *d)
 {
-    struct survey survey = {.d = d};
-    timer_open(d, &d->adopt_timer, d);
+    uint32_t n = 0;
+
     d->earlier = d->fence && d->founded ? calloc(VIPS_MAX, sizeof *d->earlier) : NULL;
-    if (d->earlier) {
-        netlink_each(d->netlink, look, &survey);
+    FOR_ADDRESSES(at, netlink_mirror(d->netlink)) { /* on whatever interface: the host answers for it on all of them */
+        if (d->earlier && at->marked && n++ < VIPS_MAX) {
+            d->earlier[d->n_earlier++] = at->addr;
+        }
     }
-    if (!d->n_earlier || survey.unfenced || !guard_earlier_everywhere()) {
+    if (n == 0 || n > VIPS_MAX || !guard_earlier_everywhere()) {
         return remove_all(d);
     }
     /* This run's fence knows them from the start, VIPs of its table or not: it may take the earlier one's place while the table
      * knows none of them, as that of a node which has only just joined, and they are removed a moment later. */
-    memcpy(d->kept, d->earlier, d->n_earlier * sizeof *d->earlier);
-    d->n_kept = d->n_earlier;
+    memcpy(d->kept, d->earlier, n * sizeof *d->earlier);
+    d->n_kept = n;
     guard_write_set(d);
-    qsort(d->earlier, d->n_earlier, sizeof *d->earlier, compare);
-    log_write(LOG_ADOPT, "addresses=%u", d->n_earlier);
-    waited_ms = d->config->timing.promise_ms;
-    uv_timer_start(&d->adopt_timer, on_adopt_timer, waited_ms, 0);
+    qsort(d->earlier, n, sizeof *d->earlier, compare);
+    log_write(LOG_ADOPT, "addresses=%u", n);
+    d->adopt_ms = d->config->timing.promise_ms;
+    timer_start(d, &d->adopt_timer, on_adopt_timer, d->adopt_ms);
     return 0;
 }
 
 void adopt_take(struct daemon *d, struct event *event)
 {
     uint32_t n = 0;
-    uv_timer_stop(&d->adopt_timer);
+    timer_stop(&d->adopt_timer);
     for (uint32_t i = 0; i < d->n_earlier; i++) {
         struct addr addr = d->earlier[i];
         if (!netlink_has(d->netlink, &addr)) {
@@ -131,10 +105,7 @@ void adopt_take(struct daemon *d, struct event *event)
             d->earlier[n++] = addr;
             continue;
         }
-        int rv = netlink_address_del(d->netlink, &addr);
-        if (rv) {
-            log_write(LOG_FATAL, "what=\"removing what an earlier run left\" error=\"%s\"", strerror(-rv));
-            daemon_stop(d, 1);
+        if (check_removed(d, netlink_address_del(d->netlink, &addr))) {
             break;
         }
         say_removed(d, &addr, "");

@@ -5,16 +5,8 @@
  * Failure modes: programs that were taken away by hand are put back, and doctor tells; an interface on which none can stand
  * carries no VIPs; asked for while a round is under way: another one follows. */
 
-#include "daemon/attachment.h"
-
-#include <errno.h>
-#include <net/if.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
-#include "daemon/notify.h"
+#include "daemon/kernel.h"
+#include "io/process/manager.h"
 #include "daemon/services.h"
 #include "io/fence/tcx.h"
 
@@ -61,16 +53,6 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static bool is_wanted(const struct attachment *attachment, unsigned ifindex)
-{
-    for (unsigned i = 0; i < attachment->n_wanted; i++) {
-        if (attachment->wanted[i] == ifindex) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_in_force(int outcome)
 {
     return outcome == 0 || outcome == FENCE_FILTER;
@@ -78,48 +60,43 @@ static bool is_in_force(int outcome)
 
 static const struct place *find_before(const struct attachment *attachment, unsigned ifindex)
 {
-    for (unsigned i = 0; i < attachment->n_links; i++) {
-        if (attachment->links[i].ifindex == ifindex) {
-            return &attachment->links[i];
+    FOR_FIRST(link, attachment->links, attachment->n_links) {
+        if (link->ifindex == ifindex) {
+            return link;
         }
     }
     return NULL;
 }
 
-/* Between two rounds, a program that comes before the fence can let packets pass by it. Once is an installation. */
-static unsigned count_overtaken(const struct attachment *attachment, unsigned ifindex, bool again)
-{
-    const struct place *before = find_before(attachment, ifindex);
-    unsigned n = before ? before->overtaken : 0;
-    return again ? (n + 1 < OVERTAKEN_MAX ? n + 1 : CALM_ROUNDS + OVERTAKEN_MAX) : n > 0 ? n - 1 : 0;
-}
-
 static struct place visit(const struct attachment *attachment, const struct if_nameindex *at, bool known, bool wanted)
 {
     struct place place = {0};
-    snprintf(place.dev, sizeof place.dev, "%s", at->if_name);
+    TEXT_COPY(place.dev, at->if_name);
     int r = known ? fence_check(attachment->fence, place.dev) : FENCE_ABSENT;
     bool is_behind = r == FENCE_BEHIND;
     if (known && !is_in_force(r) && r != -ENODEV) {
-        snprintf(place.why, sizeof place.why, "%s", fence_error());
+        TEXT_COPY(place.why, fence_error());
     }
     if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted)) {
         r = wanted && !attachment->begins ? fence_attach(attachment->fence, place.dev) : fence_attach_lightly(attachment->fence, place.dev);
         if (!is_in_force(r) && r != -ENODEV && !place.why[0]) {
-            snprintf(place.why, sizeof place.why, "%s", fence_error());
+            TEXT_COPY(place.why, fence_error());
         }
     }
     if (r >= 0 && attachment->balance && balance_check(attachment->balance, place.dev) != 0) {
         if (balance_attach(attachment->balance, place.dev) < 0 && !place.why[0]) {
-            snprintf(place.why, sizeof place.why, "%s", balance_error());
+            TEXT_COPY(place.why, fence_error());
         }
         r = fence_check(attachment->fence, place.dev) == FENCE_BEHIND ? fence_attach_lightly(attachment->fence, place.dev) : r;
     }
     place.ifindex = r == -ENODEV ? 0 : at->if_index;
-    place.overtaken = is_in_force(r) ? count_overtaken(attachment, at->if_index, is_behind) : 0;
+    /* Between two rounds, a program that comes before the fence can let packets pass by it. Once is an installation. */
+    const struct place *before = find_before(attachment, at->if_index);
+    unsigned n = before ? before->overtaken : 0;
+    place.overtaken = !is_in_force(r) ? 0 : !is_behind ? MAX(n, 1) - 1 : n + 1 < OVERTAKEN_MAX ? n + 1 : CALM_ROUNDS + OVERTAKEN_MAX;
     place.in_force = is_in_force(r) && place.overtaken < OVERTAKEN_MAX;
     if (is_in_force(r) && !place.in_force) {
-        snprintf(place.why, sizeof place.why, "%s: another program puts itself before the kernel fence again and again", place.dev);
+        TEXT_PRINT(place.why, "%s: another program puts itself before the kernel fence again and again", place.dev);
     }
     return place;
 }
@@ -129,7 +106,7 @@ static struct place visit_by_name(const struct attachment *attachment, const str
 {
     struct place place = visit(attachment, at, known, wanted);
     char name[IF_NAMESIZE];
-    bool renamed = !place.in_force && if_indextoname(at->if_index, name) && (!place.ifindex || strcmp(name, place.dev) != 0);
+    bool renamed = !place.in_force && if_indextoname(at->if_index, name) && (!place.ifindex || !text_is(name, place.dev));
     const struct place *before = renamed ? find_before(attachment, at->if_index) : NULL;
     return before ? *before : place;
 }
@@ -144,20 +121,18 @@ static void visit_lo(struct attachment *attachment, bool known)
         attachment->n_others < OTHERS_PER_ROUND) {
         struct place *place = &attachment->others[attachment->n_others++]; /* told once */
         *place = (struct place){.dev = "lo"};
-        snprintf(place->why, sizeof place->why, "%s", balance_error());
+        TEXT_COPY(place->why, fence_error());
     }
-}
-
-static bool is_visited(const struct attachment *attachment, unsigned ifindex)
-{
-    return attachment->n_visited > 0 && bsearch(&ifindex, attachment->visited, attachment->n_visited, sizeof ifindex, compare) != NULL;
 }
 
 static void visit_all(struct attachment *attachment, const struct if_nameindex *all, unsigned n, unsigned *visited)
 {
     attachment->n_seen = 0;
     for (unsigned i = 0; i < n; i++) {
-        bool known = is_visited(attachment, all[i].if_index), wanted = is_wanted(attachment, all[i].if_index);
+        bool known = attachment->n_visited > 0 && bsearch(&all[i].if_index, attachment->visited, attachment->n_visited, sizeof *visited, compare), wanted = false;
+        FOR_FIRST(ifindex, attachment->wanted, attachment->n_wanted) {
+            wanted |= *ifindex == all[i].if_index;
+        }
         bool its_turn = attachment->look && (i + n - attachment->turn % n) % n < OTHERS_PER_ROUND;
         visited[i] = all[i].if_index;
         if (!strcmp(all[i].if_name, "lo")) {
@@ -178,8 +153,9 @@ static void visit_all(struct attachment *attachment, const struct if_nameindex *
     attachment->turn += attachment->look ? OTHERS_PER_ROUND : 0;
 }
 
-static void go_round(struct attachment *attachment)
+static void go_round(void *d)
 {
+    struct attachment *attachment = ((struct daemon *)d)->attachment;
     struct if_nameindex *all = if_nameindex();
     unsigned n = 0;
     while (all && all[n].if_index) {
@@ -206,7 +182,7 @@ static void prepare(struct daemon *d)
     struct attachment *attachment = d->attachment;
     struct link links[LINKS_MAX];
     attachment->fence = d->fence;
-    attachment->balance = services_balance(d);
+    attachment->balance = d->services->balance;
     attachment->n_visited = attachment->anew ? 0 : attachment->n_visited;
     attachment->anew = false;
     attachment->n_wanted = (unsigned)netlink_links(d->netlink, links, LINKS_MAX);
@@ -215,22 +191,17 @@ static void prepare(struct daemon *d)
     }
 }
 
-static const char *kept_name(unsigned i, char ret[16])
-{
-    snprintf(ret, 16, "program%u", i);
-    return ret;
-}
+static const char *const KEPT[PROGRAMS_KEPT] = {"program0", "program1", "program2", "program3", "program4", "program5", "program6", "program7"};
 
 /* Who has a descriptor of a program at the tcx hook can replace it in one step, and nobody else can take it away. */
 static void keep_programs(struct attachment *attachment)
 {
     int fds[PROGRAMS_KEPT];
-    char name[16];
     unsigned n = tcx_own(fds, PROGRAMS_KEPT);
     for (unsigned i = 0; n != attachment->n_kept && i < PROGRAMS_KEPT; i++) {
-        notify_forget(kept_name(i, name));
+        manager_forget(KEPT[i]);
         if (i < n) {
-            notify_keep(name, fds[i]);
+            manager_keep(KEPT[i], fds[i]);
         }
     }
     attachment->n_kept = n;
@@ -239,8 +210,7 @@ static void keep_programs(struct attachment *attachment)
 void attachment_inherit(void)
 {
     for (unsigned i = 0; i < PROGRAMS_KEPT; i++) {
-        char name[16];
-        int fd = notify_kept(kept_name(i, name));
+        int fd = manager_kept(KEPT[i]);
         if (fd >= 0) {
             tcx_know(fd); /* it stays open: libsystemd finds none any more when one is closed */
         }
@@ -254,15 +224,15 @@ static bool take(struct daemon *d)
     bool changed = attachment->n_links != attachment->n_seen;
     d->fence_trouble[0] = 0;
     attachment->serves = attachment->balance && !attachment->anew;
-    for (unsigned i = 0; i < attachment->n_others; i++) {
-        log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", attachment->others[i].dev, attachment->others[i].why);
+    FOR_FIRST(other, attachment->others, attachment->n_others) {
+        log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", other->dev, other->why);
     }
     for (unsigned i = 0; i < attachment->n_seen; i++) {
         const struct place *seen = &attachment->seen[i], *before = &attachment->links[i];
         changed = changed || seen->ifindex != before->ifindex || seen->in_force != before->in_force;
         if (seen->why[0]) {
             log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", seen->dev, seen->why);
-            snprintf(d->fence_trouble, sizeof d->fence_trouble, "%s%s", seen->why, seen->in_force ? "" : ": no VIP is placed there");
+            TEXT_PRINT(d->fence_trouble, "%s%s", seen->why, seen->in_force ? "" : ": no VIP is placed there");
         }
     }
     memcpy(attachment->links, attachment->seen, sizeof attachment->links);
@@ -277,17 +247,11 @@ static void on_round(void *ud)
     bool changed = take(d), again = d->attachment->again;
     d->attachment->again = false;
     if (changed) {
-        kernel_links_changed(d);
+        links_changed(d);
     }
     if (again) {
         attachment_round(d, false);
     }
-}
-
-static void work(void *ud)
-{
-    const struct daemon *d = ud;
-    go_round(d->attachment);
 }
 
 void attachment_round(struct daemon *d, bool look)
@@ -301,16 +265,14 @@ void attachment_round(struct daemon *d, bool look)
     }
     prepare(d);
     d->attachment->look = look;
-    worker_run(d->watchman, work, on_round, d);
+    worker_run(d->watchman, go_round, on_round, d);
 }
 
 void attachment_anew(struct daemon *d)
 {
-    if (d->attachment) {
-        d->attachment->anew = true;
-        d->attachment->serves = false;
-        attachment_round(d, false);
-    }
+    d->attachment->anew = true;
+    d->attachment->serves = false;
+    attachment_round(d, false);
 }
 
 void attachment_begin(struct daemon *d)
@@ -318,7 +280,7 @@ void attachment_begin(struct daemon *d)
     if (d->fence) {
         prepare(d);
         d->attachment->begins = true;
-        go_round(d->attachment);
+        go_round(d);
         d->attachment->begins = false;
         (void)take(d);
         attachment_round(d, false);
@@ -327,18 +289,13 @@ void attachment_begin(struct daemon *d)
 
 bool attachment_covers(const struct daemon *d, const char *dev)
 {
-    unsigned ifindex = d->fence ? netlink_index(d->netlink, dev) : 0;
-    for (unsigned i = 0; d->fence && i < d->attachment->n_links; i++) {
-        if (d->attachment->links[i].ifindex == ifindex) {
-            return d->attachment->links[i].in_force;
-        }
-    }
-    return !d->fence;
+    const struct place *place = find_before(d->attachment, netlink_index(d->netlink, dev));
+    return !d->fence || (place && place->in_force);
 }
 
 bool attachment_serves(const struct daemon *d)
 {
-    return d->attachment && d->attachment->serves;
+    return d->attachment->serves;
 }
 
 void attachment_open(struct daemon *d)
@@ -349,8 +306,5 @@ void attachment_open(struct daemon *d)
 void attachment_close(struct daemon *d)
 {
     worker_stop(d->watchman);
-    if (d->attachment) {
-        free(d->attachment->visited);
-        d->attachment = NULL;
-    }
+    free(d->attachment->visited);
 }

@@ -2,20 +2,12 @@
  * tell of the way that packets will take from here.
  *
  * Happy path: the table has a service, each of its backends gets a timer, each run's result goes through damping (`fall`, `rise`), and a
- * verdict that changes is told to the data path (backends_changed()) and to the leader. Failure modes: a run cannot be started, or the one
+ * verdict that changes is told to the data path and to the leader. Failure modes: a run cannot be started, or the one
  * before is still there: that counts as a failure; a backend leaves the service: its run is given up; another leader: it is told all anew;
  * the leader is not reached: the next second brings another report, and what it knows of a silent node it forgets. */
 
 #include "daemon/backends_private.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
-#include "base/loop.h"
-#include "io/check/check.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
 
@@ -27,26 +19,6 @@
 static const struct service *service_of(const struct watched *watched)
 {
     return &watched->d->table->services[watched->service];
-}
-
-static void on_telling(uv_idle_t *idle)
-{
-    uv_idle_stop(idle);
-    struct event event = {.type = EV_CONTINUE};
-    daemon_event(idle->data, &event); /* behind which the data path looks */
-}
-
-static void on_verdict(struct watched *watched)
-{
-    const struct service *service = service_of(watched);
-    bool passes = watched->damping.verdict == DAMPING_PASSES;
-    char text[ENDPOINT_TEXT_MAX], why[LOG_QUOTED_SIZE];
-    watched->d->backends->changed++;
-    uv_idle_start(&watched->d->backends->telling, on_telling);
-    watched->checks.changes++;
-    watched->since_ms = daemon_wall_ms();
-    log_write(passes ? LOG_BACKEND_PASSES : LOG_BACKEND_FAILS, "service=%s backend=%s why=\"%s\"", service->name,
-              service_endpoint_text(&watched->at, text), log_quoted(watched->why, why));
 }
 
 /* Of UDP, a refusal says that nobody listens, and silence says little: a host answers about one datagram a second so (icmp_ratelimit),
@@ -66,14 +38,13 @@ static bool was_refused(const struct watched *watched)
 static uint8_t silent_rise(const struct watched *watched)
 {
     unsigned failing = 1;
-    for (int i = 0; i < watched->d->backends->end; i++) {
-        const struct watched_service *of = &watched->d->backends->services[i];
-        for (int k = 0; k < of->n; k++) {
-            const struct watched *other = of->backends[k];
-            failing += other && other != watched && was_refused(other) && addr_equal(&other->at.addr, &watched->at.addr) && is_silent(other);
+
+    FOR_FIRST(of, watched->d->backends->services, watched->d->backends->end) {
+        FOR_FIRST(other, of->backends, of->n) {
+            failing += *other != watched && was_refused(*other) && addr_equal(&(*other)->at.addr, &watched->at.addr) && is_silent(*other);
         }
     }
-    return (uint8_t)(failing * SILENT_RISE < UINT8_MAX ? failing * SILENT_RISE : UINT8_MAX);
+    return (uint8_t)MIN(failing * SILENT_RISE, UINT8_MAX);
 }
 
 /* One pass is enough for what is not known yet: it waits to be used. */
@@ -82,11 +53,10 @@ void backends_take(struct watched *watched, bool passed, const char *detail)
     const struct service_check *check = &service_of(watched)->check;
     struct damping *damping = &watched->damping;
     const bool silent = is_silent(watched), refused = damping->row > 0 && !damping->last; /* the run before, and it was not the last word */
-    uint8_t rise = silent ? silent_rise(watched) : 1;
-    rise = check->rise > rise ? check->rise : rise;
+    uint8_t least = silent ? silent_rise(watched) : 1, rise = MAX(check->rise, least);
     watched->checks.runs++;
     watched->checks.failures += !passed;
-    watched->silences = !silent || !passed ? 0 : watched->silences < UINT8_MAX ? watched->silences + 1 : UINT8_MAX;
+    watched->silences = !silent || !passed ? 0 : (uint8_t)MIN(watched->silences + 1, UINT8_MAX);
     if (silent && passed && refused && damping->verdict != DAMPING_FAILS && watched->silences < rise) {
         return; /* it does not interrupt a row of refusals */
     }
@@ -95,158 +65,149 @@ void backends_take(struct watched *watched, bool passed, const char *detail)
     int64_t now_ms = (int64_t)daemon_now_ms();
     const bool news = damping_result(damping, passed, check->fall, rise, now_ms), waits = passed && damping->verdict == DAMPING_FAILS;
     if (!waits) {
-        snprintf(watched->why, sizeof watched->why, "%.*s", (int)sizeof watched->why - 1, detail);
+        TEXT_COPY(watched->why, detail);
     } else if (damping_hold_ms(damping) > now_ms) {
-        snprintf(watched->why, sizeof watched->why, "it passes again, but failed too often: it is held down");
+        TEXT_COPY(watched->why, "it passes again, but failed too often: it is held down");
     } else if (!silent) { /* else what was refused last says more */
-        snprintf(watched->why, sizeof watched->why, "it passes again, but not often enough in a row yet");
+        TEXT_COPY(watched->why, "it passes again, but not often enough in a row yet");
     }
     if (news) {
-        on_verdict(watched);
+        watched->d->services->is_stale = true;
+        timer_start(watched->d, &watched->d->backends->telling, pump_continue, NEXT_TURN); /* behind which the data path looks */
+        watched->checks.changes++;
+        watched->since_ms = daemon_wall_ms();
+        log_write(damping->verdict == DAMPING_PASSES ? LOG_BACKEND_PASSES : LOG_BACKEND_FAILS, "service=%s backend=%s why=\"%s\"", service_of(watched)->name,
+                  service_endpoint_text(&watched->at, (char[ENDPOINT_TEXT_MAX]){0}), LOG_QUOTED(watched->why));
     }
 }
 
-/* Each VIP in its turn; one that is missing is asked for again. */
-static void on_result(void *ud, bool passed, const char *detail)
+/* ------------------------------------------------------------------
+ * Backends in mode direct have the VIP as well, which a check of their own address would not notice. So a check that makes a connection makes it to a VIP,
+ * at the backend's link address.
+ *
+ * Beside one that makes none (a UDP port, which may be silent, or a program) such a connection is tried: whoever has the VIP answers it, if only by refusing
+ * it. If nobody does, one to the backend's own address is tried, and if that one is answered, the VIP is missing; if not, as behind a firewall, nothing is
+ * known, which does not count against the backend. */
+
+/* Chooses the service's next VIP of the backend's family, of which it has one (service_sound()); with step 0 the present one, if that is still there. */
+static void choose_vip(struct watched *watched, int step)
 {
-    struct watched *watched = ud;
-    if (watched->as_vip && passed) {
-        watched->vip = direct_next(watched->d, service_of(watched), &watched->at.addr, watched->vip);
+    const struct service *service = service_of(watched);
+
+    for (int i = 0; i < service->n_vips; i++) {
+        uint8_t next = (uint8_t)((watched->vip + step + i) % service->n_vips);
+        if (watched->d->table->vips[service->vips[next]].address.addr.family == watched->at.addr.family) {
+            watched->vip = next;
+            return;
+        }
     }
-    bool silent = watched->as_vip && !passed && strcmp(detail, "no answer in time") == 0;
-    bool missing = passed && !watched->as_vip && watched->probe.missing;
-    backends_take(watched, passed && !missing, silent || missing ? "no answer at the VIP's address: is it on the backend's lo?" : detail);
+}
+
+/* Where it is asked: at that port, or else at the one that it serves. */
+static struct endpoint asked_at(const struct watched *watched, uint16_t port)
+{
+    return (struct endpoint){.addr = watched->at.addr, .port = port ? port : watched->at.port ? watched->at.port : service_of(watched)->ports[0]};
 }
 
 static int on_opening(void *ud, const struct endpoint *own)
 {
     const struct watched *watched = ud;
     const struct service *service = service_of(watched);
-    const struct endpoint at = {.addr = watched->at.addr, .port = service->check.port ? service->check.port : service->ports[0]};
-    return direct_open(watched->d, own, &at, &watched->d->table->vips[service->vips[watched->vip]].address.addr);
+    const struct endpoint at = asked_at(watched, watched->as_vip ? service->check.port : 0);
+    const struct endpoint vip = {.addr = watched->d->table->vips[service->vips[watched->vip]].address.addr, .port = at.port};
+
+    return balance_probe(watched->d->services->balance, own, &at, &vip);
 }
 
-static void on_gone(void *ud)
+static void on_probed(void *ud, bool passed, const char *detail);
+
+/* For the VIP, from `own`, this host's address on the link; or, with NULL, for the backend's own address. */
+static void probe(struct watched *watched, const struct addr *own)
+{
+    const struct endpoint at = asked_at(watched, 0);
+    struct check_spec spec = {.kind = CHECK_TCP, .timeout_ms = watched->check.timeout_ms};
+
+    endpoint_format(&at, spec.target);
+    watched->probes_host = !own;
+    check_start(&watched->probe, &watched->d->loop, &(struct check_job){.spec = &spec, .own = own, .opening = on_opening}, on_probed, watched);
+}
+
+static void on_probed(void *ud, bool passed, const char *detail)
 {
     struct watched *watched = ud;
-    watched->run = NULL;
+    bool silent = !passed && text_is(detail, CHECK_SILENT);
+
+    if (silent && !watched->probes_host) {
+        check_abandon(&watched->probe);
+        probe(watched, NULL);
+    } else {
+        watched->lacks_vip = watched->probes_host && !silent;
+    }
+}
+
+/* ------------------------------------------------------------------ a run */
+
+/* Each VIP in its turn; one that is missing is asked for again. */
+static void on_result(void *ud, bool passed, const char *detail)
+{
+    struct watched *watched = ud;
+    bool missing = watched->as_vip ? !passed && text_is(detail, CHECK_SILENT) : passed && watched->lacks_vip;
+
+    if (watched->as_vip && passed) {
+        choose_vip(watched, 1);
+    }
+    backends_take(watched, passed && !missing, missing ? "no answer at the VIP's address: is it on the backend's lo?" : detail);
 }
 
 /* The service's check as one that io/check runs. */
-static struct check_spec spec_for(const struct watched *watched)
+static struct check_spec spec_for(const struct watched *watched, const struct endpoint *at)
 {
-    const struct service *service = service_of(watched);
-    const struct service_check *check = &service->check;
-    struct endpoint at = {.addr = watched->at.addr, .port = check->port};
+    const struct service_check *check = &service_of(watched)->check;
     struct check_spec spec = {.timeout_ms = check->timeout_ms};
-    if (!at.port) {
-        at.port = watched->at.port ? watched->at.port : service->ports[0];
-    }
-    snprintf(spec.name, sizeof spec.name, "%s", service->name);
-    if (check->kind == SERVICE_CHECK_HTTP) {
-        spec.kind = CHECK_HTTP;
-        snprintf(spec.target, sizeof spec.target, "http://%s%s", ENDPOINT_TEXT(&at), check->target);
-    } else if (check->kind == SERVICE_CHECK_EXEC) {
-        spec.kind = CHECK_EXEC;
-        snprintf(spec.target, sizeof spec.target, "%s", check->target);
-    } else if (check->kind == SERVICE_CHECK_PORT && service->protocol == SERVICE_UDP) {
-        spec.kind = CHECK_PING;
-        snprintf(spec.target, sizeof spec.target, "%s", ADDR_TEXT(&at.addr));
+
+    TEXT_COPY(spec.name, service_of(watched)->name);
+    spec.kind = check->kind == SERVICE_CHECK_HTTP ? CHECK_HTTP : check->kind == SERVICE_CHECK_EXEC ? CHECK_EXEC : is_silent(watched) ? CHECK_PING : CHECK_TCP;
+    if (spec.kind == CHECK_HTTP) {
+        TEXT_PRINT(spec.target, "http://%s%s", ENDPOINT_TEXT(at), check->target);
     } else {
-        spec.kind = CHECK_TCP;
-        snprintf(spec.target, sizeof spec.target, "%s", ENDPOINT_TEXT(&at));
+        TEXT_COPY(spec.target, spec.kind == CHECK_EXEC ? check->target : spec.kind == CHECK_PING ? ADDR_TEXT(&at->addr) : ENDPOINT_TEXT(at));
     }
     return spec;
 }
 
-/* Beside a check that is not for the VIP. */
-static void look_for_vip(struct watched *watched, const struct endpoint *at, uint32_t timeout_ms)
-{
-    struct daemon *d = watched->d;
-    const struct service *service = service_of(watched);
-    const struct addr *own = direct_asks(d, service, &watched->at.addr);
-    if (!own) {
-        watched->probe.missing = false;
-        return;
-    }
-    if (!watched->probe.run) {
-        uint8_t after = (uint8_t)(watched->vip + (watched->probe.missing ? service->n_vips - 1 : 0)); /* that one is asked for again */
-        watched->vip = direct_next(d, service, &watched->at.addr, after);
-        watched->probe.d = d;
-        watched->probe.at = *at;
-        watched->probe.vip = d->table->vips[service->vips[watched->vip]].address.addr;
-        watched->probe.timeout_ms = timeout_ms;
-        direct_probe_look(&watched->probe, own);
-    }
-}
-
 static void on_due(uv_timer_t *timer)
 {
-    static const struct check_run_ops OPS = {.result = on_result, .gone = on_gone};
     struct watched *watched = timer->data;
     struct daemon *d = watched->d;
-    const struct service *service = service_of(watched);
-    struct check_spec spec = spec_for(watched);
-    struct endpoint at = {.addr = watched->at.addr, .port = watched->at.port ? watched->at.port : service->ports[0]};
-    char detail[CHECK_DETAIL_SIZE];
-    struct check_job job = {.spec = &spec, .dir = d->config->checks_dir, .node = d->config->node,
-                            .backend = ENDPOINT_TEXT(&at),
-                            .udp_port = service->check.port ? service->check.port : at.port, .launcher = d->launcher};
-    job.own = spec.kind == CHECK_TCP || spec.kind == CHECK_HTTP ? direct_asks(d, service, &watched->at.addr) : NULL;
-    watched->as_vip = job.own != NULL;
+    const struct endpoint at = asked_at(watched, service_of(watched)->check.port), served = asked_at(watched, 0);
+    const struct check_spec spec = spec_for(watched, &at);
+    bool is_direct = service_of(watched)->mode == SERVICE_DIRECT && d->services->balance && !d->services->trouble[0] &&
+                     table_node_by_addr(d->table, &at.addr) == SLOT_NONE;
+    const struct addr *own = is_direct ? services_own_beside(d, &at.addr) : NULL;
+
+    watched->as_vip = own && (spec.kind == CHECK_TCP || spec.kind == CHECK_HTTP);
+    watched->lacks_vip &= own != NULL;
     if (watched->as_vip) {
-        job.opening = on_opening;
-        watched->vip = direct_next(d, service, &watched->at.addr, (uint8_t)(watched->vip + service->n_vips - 1)); /* it may be gone */
-    } else {
-        look_for_vip(watched, &at, spec.timeout_ms);
+        choose_vip(watched, 0);
+    } else if (own && !watched->probe) {
+        choose_vip(watched, !watched->lacks_vip);
+        probe(watched, own);
     }
     if (is_silent(watched)) { /* not always behind another one, which gets all of that host's refusals */
         uv_timer_set_repeat(timer, watched->check.every_ms * (75 + daemon_random() % 51) / 100);
     }
-    if (watched->run) {
-        backends_take(watched, false, "the run before has not ended yet");
-    } else if (check_start(&watched->run, &d->loop, &job, &OPS, watched, detail) < 0) {
-        backends_take(watched, false, detail);
-    }
-}
-
-static void on_closed(uv_handle_t *timer)
-{
-    free(timer->data);
-}
-
-static void stop(struct watched *watched)
-{
-    if (watched->run) {
-        check_abandon(watched->run);
-    }
-    direct_probe_stop(&watched->probe);
-    uv_close((uv_handle_t *)&watched->timer, on_closed);
+    const struct check_job job = {.spec = &spec, .dir = d->config->checks_dir, .node = d->name, .backend = ENDPOINT_TEXT(&served), .udp_port = at.port,
+                                  .launcher = d->launcher, .own = watched->as_vip ? own : NULL, .opening = on_opening};
+    check_start(&watched->run, &d->loop, &job, on_result, watched);
 }
 
 /* ------------------------------------------------------------------ following the table */
 
-static struct watched *start(struct daemon *d, int service, const struct endpoint *at)
+struct watched *backends_find(const struct watched_service *of, const struct endpoint *at)
 {
-    struct watched *watched = calloc(1, sizeof *watched);
-    if (!watched) {
-        return NULL;
-    }
-    watched->d = d;
-    watched->service = service;
-    watched->at = *at;
-    (void)uv_timer_init(&d->loop, &watched->timer);
-    watched->timer.data = watched;
-    return watched;
-}
-
-static struct watched *take_out(struct watched_service *of, const struct endpoint *at)
-{
-    for (int i = 0; i < of->n; i++) {
-        struct watched *watched = of->backends[i];
-        if (watched && addr_equal(&watched->at.addr, &at->addr) && watched->at.port == at->port) {
-            of->backends[i] = NULL;
-            return watched;
+    FOR_FIRST(watched, of->backends, of->n) {
+        if (endpoint_equal(&(*watched)->at, at)) {
+            return *watched;
         }
     }
     return NULL;
@@ -254,11 +215,10 @@ static struct watched *take_out(struct watched_service *of, const struct endpoin
 
 static void ask_or_rest(struct watched *watched)
 {
-    bool wanted = !watched->leaving || watched->open > 0;
-    if (wanted && !uv_is_active((const uv_handle_t *)&watched->timer)) {
-        uv_timer_start(&watched->timer, on_due, watched->run ? watched->check.every_ms : 0, watched->check.every_ms);
-    } else if (!wanted) {
+    if (watched->leaving && watched->open == 0) {
         uv_timer_stop(&watched->timer);
+    } else if (!uv_is_active((const uv_handle_t *)&watched->timer)) {
+        uv_timer_start(&watched->timer, on_due, watched->run ? watched->check.every_ms : 0, watched->check.every_ms);
     }
 }
 
@@ -267,51 +227,56 @@ static bool is_same_check(const struct service_check *a, const struct service_ch
     return a->kind == b->kind && a->port == b->port && a->every_ms == b->every_ms && a->timeout_ms == b->timeout_ms && !strcmp(a->target, b->target);
 }
 
-/* It was drained or taken out, and most likely restarted or replaced: what was found before says nothing of it now. */
-static void ask_anew(struct watched *watched)
+/* Of the service's backend at that place. */
+static void follow_backend(struct watched *watched, const struct service *service, int i)
 {
-    watched->damping = (struct damping){0};
-    watched->d->backends->services[watched->service].fresh = false;
-    uv_timer_stop(&watched->timer);
+    bool rests = i >= service->n_backends || service->backends[i].draining;
+
+    if (watched->rests && !rests) { /* it was drained or taken out, and most likely restarted or replaced: what was found before says nothing of it now */
+        watched->damping = (struct damping){0};
+        watched->d->backends->services[watched->service].fresh = false;
+        uv_timer_stop(&watched->timer);
+    }
+    watched->rests = rests;
+    watched->leaving = i >= service->n_backends; /* the next count says whether it has any */
+    if (!is_same_check(&watched->check, &service->check)) {
+        watched->check = service->check;
+        watched->failing = false;
+        watched->why[0] = '\0';
+        uv_timer_stop(&watched->timer);
+    }
+    if (!watched->leaving) {
+        ask_or_rest(watched);
+    }
 }
 
 /* Those that stay keep what is known of them. */
 static void follow(struct daemon *d, int slot, const struct service *service)
 {
     struct watched_service *of = &d->backends->services[slot];
-    struct watched *now[BACKENDS_MAX];
-    uint8_t n = 0;
+    const struct watched_service before = *of;
+
+    of->n = 0;
     for (int i = 0; service && i < service_n_known(service); i++) {
-        const struct endpoint *at = &service->backends[i].at;
-        struct watched *watched = take_out(of, at);
-        watched = watched ? watched : start(d, slot, at);
-        if (!watched) {
-            continue; /* no memory: it stays unknown until the service changes */
+        struct watched *watched = backends_find(&before, &service->backends[i].at);
+        if (!watched && (watched = HANDLES_NEW(struct watched, &d->loop, NULL))) {
+            watched->d = d;
+            watched->service = slot;
+            watched->at = service->backends[i].at;
+            handles_timer(watched, &watched->timer);
         }
-        bool rests = i >= service->n_backends || service->backends[i].draining;
-        if (watched->rests && !rests) {
-            ask_anew(watched);
-        }
-        watched->rests = rests;
-        watched->leaving = i >= service->n_backends; /* the next count says whether it has any */
-        if (!is_same_check(&watched->check, &service->check)) {
-            watched->check = service->check;
-            watched->failing = false;
-            watched->why[0] = '\0';
-            uv_timer_stop(&watched->timer);
-        }
-        if (!watched->leaving) {
-            ask_or_rest(watched);
-        }
-        now[n++] = watched;
-    }
-    for (int i = 0; i < of->n; i++) {
-        if (of->backends[i]) {
-            stop(of->backends[i]);
+        if (watched) { /* else there is no memory: it stays unknown until the service changes */
+            of->backends[of->n++] = watched;
+            follow_backend(watched, service, i);
         }
     }
-    memcpy(of->backends, now, n * sizeof now[0]);
-    of->n = n;
+    FOR_FIRST(watched, before.backends, before.n) {
+        if (!backends_find(of, &(*watched)->at)) {
+            check_abandon(&(*watched)->run);
+            check_abandon(&(*watched)->probe);
+            handles_close(*watched);
+        }
+    }
 }
 
 /* Whether this node may hold one of its VIPs. */
@@ -331,39 +296,41 @@ void backends_poll(struct daemon *d)
 {
     struct backends *b = d->backends;
     bool any = false;
-    if (b && b->ticking && !b->leader) {
-        backends_tick(&b->timer);
+
+    if (timer_runs(&b->timer) && !b->leader) {
+        backends_tick(d);
     }
-    if (!b || b->seen == d->table->changed || !core_caught_up(d->core)) {
+    if (b->seen == d->table->changed || !core_caught_up(d->core)) {
         return;
     }
     b->begun = b->begun ? b->begun : d->table->applied;
     b->seen = d->table->changed;
-    int end = b->end > d->table->services_end ? b->end : d->table->services_end;
-    b->end = d->table->services_end;
-    for (int i = 0; i < end; i++) {
-        const struct service *service = i < d->table->services_end && d->table->services[i].name[0] ? &d->table->services[i] : NULL;
+    for (int i = 0; i < MAX(b->end, d->table->services_end); i++) {
+        const struct service *service = &d->table->services[i];
         struct watched_service *of = &b->services[i];
-        service = service && is_wanted(d, service) ? service : NULL;
+        service = i < d->table->services_end && service->name[0] && is_wanted(d, service) ? service : NULL;
         any |= service != NULL;
         if (of->changed == (service ? service->changed : 0)) {
             continue;
         }
-        if (of->created != (service ? service->created : 0)) {
+        if (!service || of->created != service->created) {
             follow(d, i, NULL);
-            *of = (struct watched_service){.fresh = service && service->created > b->begun};
+            *of = (struct watched_service){0};
         }
-        follow(d, i, service);
-        of->created = service ? service->created : 0;
-        of->changed = service ? service->changed : 0;
-        b->changed++;
+        if (service) {
+            of->fresh |= !of->created && service->created > b->begun;
+            of->created = service->created;
+            of->changed = service->changed;
+            follow(d, i, service);
+        }
+        d->services->is_stale = true;
     }
-    if (any && !b->ticking) {
-        uv_timer_start(&b->timer, backends_tick, REPORT_MS / 10, REPORT_MS);
-    } else if (!any && b->ticking) {
-        uv_timer_stop(&b->timer);
+    b->end = d->table->services_end;
+    if (!any) {
+        timer_stop(&b->timer);
+    } else if (!timer_runs(&b->timer)) {
+        timer_repeat(d, &b->timer, backends_tick, REPORT_MS / 10, REPORT_MS);
     }
-    b->ticking = any;
 }
 
 struct service_health backends_health(const struct daemon *d, int service)
@@ -371,21 +338,13 @@ struct service_health backends_health(const struct daemon *d, int service)
     const struct service *at = &d->table->services[service];
     const struct watched_service *of = &d->backends->services[service];
     struct service_health health = {.fresh = of->fresh};
+
     for (int i = 0; i < service_n_known(at); i++) {
-        for (int k = 0; k < of->n; k++) {
-            const struct watched *watched = of->backends[k];
-            if (addr_equal(&watched->at.addr, &at->backends[i].at.addr) && watched->at.port == at->backends[i].at.port) {
-                health.passing |= (uint32_t)(watched->damping.verdict == DAMPING_PASSES) << i;
-                health.failing |= (uint32_t)(watched->damping.verdict == DAMPING_FAILS) << i;
-            }
-        }
+        const struct watched *watched = backends_find(of, &at->backends[i].at);
+        health.passing |= (uint32_t)(watched && watched->damping.verdict == DAMPING_PASSES) << i;
+        health.failing |= (uint32_t)(watched && watched->damping.verdict == DAMPING_FAILS) << i;
     }
     return health;
-}
-
-uint64_t backends_changed(const struct daemon *d)
-{
-    return d->backends->changed;
 }
 
 #define MARK_MS 60000u /* for as long a connection without an answer counts as open */
@@ -394,33 +353,30 @@ uint64_t backends_changed(const struct daemon *d)
 static uint32_t judge_unanswered(struct watched *watched, uint32_t unanswered, uint64_t flows, uint64_t now_ms)
 {
     if (!watched->marked_ms || now_ms >= watched->marked_ms + MARK_MS) {
-        watched->marks[0] = watched->marked_ms ? watched->marks[1] : flows - (unanswered < flows ? unanswered : flows);
+        watched->marks[0] = watched->marked_ms ? watched->marks[1] : flows - MIN(unanswered, flows);
         watched->marks[1] = flows;
         watched->marked_ms = now_ms;
     }
-    uint64_t latest = flows > watched->marks[0] ? flows - watched->marks[0] : 0;
-    return (uint64_t)unanswered * 3 >= latest ? unanswered : 0;
+    return (uint64_t)unanswered * 3 + watched->marks[0] >= flows ? unanswered : 0;
 }
 
-void backends_counted(struct daemon *d, int service, const struct endpoint *at, uint64_t index, uint32_t open, uint32_t unanswered,
-                      const struct api_traffic *traffic)
+void backends_counted(struct daemon *d, const struct balance_count *count, uint64_t index)
 {
-    struct watched_service *of = &d->backends->services[service];
+    struct watched_service *of = &d->backends->services[count->service];
+    struct watched *watched = backends_find(of, &count->at);
     uint64_t now_ms = daemon_now_ms();
-    of->counted = of->changed <= index ? of->changed : index; /* what was counted before a drain says nothing of it */
-    for (int i = 0; i < of->n; i++) {
-        struct watched *watched = of->backends[i];
-        if (!addr_equal(&watched->at.addr, &at->addr) || watched->at.port != at->port) {
-            continue;
-        }
-        uint64_t ms = now_ms - watched->counted_ms, more = traffic->flows > watched->traffic.flows ? traffic->flows - watched->traffic.flows : 0;
-        watched->rate = watched->counted_ms && ms ? (uint32_t)(more * 1000 / ms) : 0;
-        watched->open = open;
-        watched->unanswered = judge_unanswered(watched, unanswered, traffic->flows, now_ms);
-        watched->traffic = *traffic;
-        watched->counted_ms = now_ms;
-        ask_or_rest(watched);
+
+    of->counted = MIN(of->changed, index); /* what was counted before a drain says nothing of it */
+    if (!watched) {
+        return;
     }
+    uint64_t ms = now_ms - watched->counted_ms, more = MAX(count->total, watched->traffic.flows) - watched->traffic.flows;
+    watched->rate = watched->counted_ms && ms ? (uint32_t)(more * 1000 / ms) : 0;
+    watched->open = count->open;
+    watched->unanswered = judge_unanswered(watched, count->unanswered, count->total, now_ms);
+    watched->traffic = (struct api_traffic){count->total, count->packets, count->bytes};
+    watched->counted_ms = now_ms;
+    ask_or_rest(watched);
 }
 
 /* ------------------------------------------------------------------ begin and end */
@@ -428,18 +384,15 @@ void backends_counted(struct daemon *d, int service, const struct endpoint *at, 
 void backends_open(struct daemon *d)
 {
     d->backends = parts_memory(d, sizeof *d->backends);
-    d->backends->seen = UINT64_MAX;
-    timer_open(d, &d->backends->timer, d);
-    idle_open(d, &d->backends->telling);
 }
 
 void backends_close(struct daemon *d)
 {
-    for (int i = 0; d->backends && i < SERVICES_MAX; i++) {
+    for (int i = 0; i < d->backends->end; i++) {
         follow(d, i, NULL);
     }
-    for (int i = 0; d->backends && i < NODES_MAX; i++) {
-        free(d->backends->heard[i]);
-        d->backends->heard[i] = NULL;
+    FOR_ALL(heard, d->backends->heard) {
+        free(*heard);
+        *heard = NULL;
     }
 }

@@ -3,13 +3,13 @@
 
 /* Between backends.c (the checks, as the table wants them) and backends_report.c (what the leader and clients are told of them). */
 
-#include "daemon/backends.h"
-#include "daemon/direct.h"
-#include "ownership/damping.h"
+#include "daemon/services.h"
+#include "io/check/check.h"
 
 /* One backend. */
 struct watched
 {
+    struct handles handles;
     struct daemon *d;
     int service;
     struct endpoint at;
@@ -24,7 +24,9 @@ struct watched
     bool leaving; /* it was taken out of the service, and is asked as long as it has connections */
     bool as_vip; /* it is asked for a VIP, which it has, too */
     uint8_t vip; /* ... for this one of the service's */
-    struct direct_probe probe; /* where it should have it, and is asked for something else */
+    struct check_run *probe; /* whether it has that VIP, where its check asks for something else */
+    bool probes_host;        /* ... asks its own address, not the VIP */
+    bool lacks_vip;          /* ... found that last */
     struct api_backend_checks checks;
     uint32_t open, rate;
     uint32_t unanswered;
@@ -55,11 +57,9 @@ struct backends
 {
     uint64_t seen;    /* table->changed */
     uint64_t begun;   /* the index at which this node was up to date first: services from before are not new to it */
-    uint64_t changed; /* backends_changed() */
     uint64_t leader;  /* that was told; 0 = the present one was not */
-    uv_timer_t timer;
-    bool ticking;
-    uv_idle_t telling; /* the data path is told of the verdicts of this moment */
+    struct timer timer;
+    struct timer telling; /* the data path is told of the verdicts of this moment */
     int end;          /* one past the highest slot that is looked at: what is behind takes no memory */
     struct watched_service services[SERVICES_MAX];
     struct heard *heard[NODES_MAX]; /* SERVICES_MAX of them each; NULL: that node has said nothing yet */
@@ -67,6 +67,8 @@ struct backends
 };
 
 void backends_take(struct watched *watched, bool passed, const char *detail); /* what a run of its check found */
-void backends_tick(uv_timer_t *timer); /* backends_report.c: tells the leader what is new */
+/* NULL: this node does not look at it. */
+struct watched *backends_find(const struct watched_service *of, const struct endpoint *at);
+daemon_fn backends_tick; /* backends_report.c: tells the leader what is new */
 
 #endif

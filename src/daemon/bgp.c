@@ -7,27 +7,12 @@
  * Failure modes: no BIRD, or no session: the interface carries no such VIPs, and they go to other nodes at once; the file cannot be written: the
  * log says why, and BIRD goes on as it was. */
 
-#include "daemon/bgp.h"
-#include "daemon/brought.h"
-
-#include <errno.h>
-#include <fcntl.h>
-#include <net/if.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include "base/log.h"
+#include "base/big_endian.h"
+#include "daemon/kernel.h"
 #include "io/bgp/bird.h"
-#include "io/net/requester.h"
-#include "io/net/route.h"
 #include "table/bgp.h"
-#include "table/lookup.h"
 
 #define ASK_MS 500     /* how late the end of a session is known; that of BIRD itself is known at once */
-#define LOOK_ROUNDS 10 /* the default gateways are looked at with every tenth question */
 #define BGP_PORT 179
 
 struct file
@@ -38,16 +23,13 @@ struct file
 
 struct bgp
 {
-    struct bird *bird;
-    uv_timer_t timer;
-    unsigned round;
-    bool anew; /* BIRD has yet to read its file */
+    struct bird bird;
+    struct timer timer;
+    bool anew;  /* BIRD has yet to read its file */
     bool heard; /* of BIRD, in this run: that it does not run, too */
-    struct neighbor neighbors[NEIGHBORS_MAX];
-    unsigned n;
+    struct bird_config config;
     struct file file; /* as it was written */
     int error;        /* the last one that was logged */
-    uint64_t admitted; /* set of nodes, by which the metrics of routes were chosen */
 };
 
 /* ---------------------------------------------------------------- its file */
@@ -56,180 +38,111 @@ static int write_file(void *arg)
 {
     const struct file *file = arg;
     char folder[PATH_MAX], fresh[PATH_MAX + 8];
-
-    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(file->path, '/') - file->path), file->path);
-    snprintf(fresh, sizeof fresh, "%s.new", file->path);
-    if (mkdir(folder, 0700) < 0 && errno != EEXIST) {
-        return -errno;
-    }
-    int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0) {
-        return -errno;
-    }
     size_t size = strlen(file->text);
-    int err = write(fd, file->text, size) == (ssize_t)size ? 0 : -EIO;
-    close(fd);
-    return err != 0 ? err : rename(fresh, file->path) < 0 ? -errno : 0;
-}
 
-/* By the node's own IPv4 address, where it has one. */
-static uint32_t router_id(const struct daemon *d)
-{
-    const uint8_t *bytes = d->config->listen.addr.bytes;
-    uint32_t of_address = (uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 | (uint32_t)bytes[2] << 8 | bytes[3];
-
-    return d->config->listen.addr.family == 4 ? of_address : (uint32_t)d->identity | 1u;
-}
-
-static uint32_t own_as(const struct daemon *d)
-{
-    return d->config->bgp.as != 0 ? d->config->bgp.as : d->table->settings.bgp_as;
+    TEXT_PRINT(folder, "%.*s", (int)(strrchr(file->path, '/') - file->path), file->path);
+    TEXT_PRINT(fresh, "%s.new", file->path);
+    AUTO_CLOSE int fd = mkdir(folder, 0700) < 0 && errno != EEXIST ? -1 : open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    return fd < 0 ? -errno : write(fd, file->text, size) != (ssize_t)size ? -EIO : rename(fresh, file->path) < 0 ? -errno : 0;
 }
 
 static void configure(struct daemon *d)
 {
     struct bgp *bgp = d->bgp;
-    const struct settings *settings = &d->table->settings;
-    struct bird_config config = {.as = own_as(d), .router_id = router_id(d), .hold_s = (settings->bgp_hold_ms != 0 ? settings->bgp_hold_ms : BGP_HOLD_MS) / 1000,
-                                 .bfd = settings->bgp_bfd, .table = d->config->bgp.table, .password = d->config->bgp.password, .n = bgp->n};
-    struct file file;
+    struct file file = bgp->file;
 
-    memcpy(config.neighbors, bgp->neighbors, sizeof config.neighbors);
-    memcpy(file.path, bgp->file.path, sizeof file.path);
-    bird_config(&config, file.text);
-    if (strcmp(file.text, bgp->file.text) == 0) {
-        return;
-    }
-    int err = requester_ask(d->requester, write_file, &file, sizeof file);
-    if (err == REQUESTER_BUSY) {
-        return; /* with the next round */
-    }
-    if (err < 0 && err != REQUESTER_LATE && err != bgp->error) {
-        log_write(LOG_NETLINK, "what=\"the file for BIRD\" error=\"%s\"", strerror(-err));
-    }
-    bgp->error = err;
+    bird_config(&bgp->config, file.text);
+    int err = text_is(file.text, bgp->file.text) ? REQUESTER_BUSY : requester_ask(d->requester, write_file, &file, sizeof file);
     if (err == 0 || err == REQUESTER_LATE) {
-        memcpy(bgp->file.text, file.text, sizeof file.text);
+        bgp->file = file;
         bgp->anew = true;
+        bgp->error = 0;
+    } else if (err != REQUESTER_BUSY && err != bgp->error) { /* else with the next round, if need be */
+        bgp->error = log_error(LOG_NETLINK, "the file for BIRD", err);
     }
 }
 
 /* ---------------------------------------------------------------- its neighbors */
 
-/* Those that the node's file names, each by the interface in whose subnet it is. */
-static unsigned named(const struct daemon *d, struct neighbor ret[NEIGHBORS_MAX])
+/* What is known of its session stays so. */
+static void add_neighbor(const struct bird_config *before, struct bird_config *config, const struct addr *addr, const char *dev)
 {
-    const struct report *report = core_report(d->core);
-    const struct config_bgp *config = &d->config->bgp;
+    struct neighbor *neighbor = &config->neighbors[config->n++];
 
-    for (unsigned i = 0; i < config->n; i++) {
-        ret[i].at = (struct endpoint){.addr = config->neighbors[i], .port = BGP_PORT};
-        for (unsigned k = 0; k < report->n_links; k++) {
-            if (link_carries(&report->links[k], &config->neighbors[i])) {
-                memcpy(ret[i].dev, report->links[k].name, sizeof ret[i].dev);
-            }
-        }
+    FOR_FIRST(known, before->neighbors, before->n) {
+        *neighbor = addr_equal(&known->at.addr, addr) ? *known : *neighbor;
     }
-    return config->n;
+    neighbor->at = (struct endpoint){.addr = *addr, .port = BGP_PORT};
+    neighbor->as = config->as;
+    strncpy(neighbor->dev, dev, sizeof neighbor->dev - 1);
 }
 
-/* By default the host's default gateways, of IPv4 and IPv6: half of the places are for each. */
+/* Those that the node's file names, each by the interface in whose subnet it is; by default the host's default gateways, of IPv4 and IPv6: half of the
+ * places are for each. The router's id is the node's own IPv4 address, where it has one. */
 static void look(struct daemon *d)
 {
-    struct bgp *bgp = d->bgp;
-    struct neighbor found[NEIGHBORS_MAX] = {0};
-    unsigned n = named(d, found);
+    const struct settings *settings = &d->table->settings;
+    const struct config_bgp *own = &d->config->bgp;
+    const struct addr *listen = &d->config->listen.addr;
+    struct bird_config config = {.as = own->as ? own->as : settings->bgp_as,
+                                 .router_id = listen->family == 4 ? (uint32_t)big_endian_get(listen->bytes, 4) : (uint32_t)d->identity | 1u,
+                                 .hold_s = (settings->bgp_hold_ms ? settings->bgp_hold_ms : BGP_HOLD_MS) / 1000,
+                                 .bfd = settings->bgp_bfd,
+                                 .table = own->table,
+                                 .password = own->password};
 
-    for (uint8_t family = 4; family <= 6 && d->config->bgp.n == 0; family += 2) {
-        struct gateways gateways = {.family = family};
-        int err = requester_ask(d->requester, route_gateways, &gateways, sizeof gateways);
-        if (err == REQUESTER_BUSY || err == REQUESTER_LATE) {
-            return; /* not known: as before */
+    FOR_FIRST(addr, own->neighbors, own->n) {
+        const char *dev = "";
+        FOR_FIRST(link, d->report.links, d->report.n_links) {
+            dev = link_carries(link, addr) ? link->name : dev;
         }
-        for (int i = 0; err == 0 && i < gateways.n && i < NEIGHBORS_MAX / 2; i++) {
-            found[n].at = (struct endpoint){.addr = gateways.hops[i].via, .port = BGP_PORT};
-            (void)if_indextoname((unsigned)gateways.hops[i].ifindex, found[n++].dev);
+        add_neighbor(&d->bgp->config, &config, addr, dev);
+    }
+    FOR_FIRST(gateways, d->host_has->routes.gateways, own->n ? 0 : 2) {
+        FOR_FIRST(hop, gateways->hops, MIN(gateways->n, NEIGHBORS_MAX / 2)) {
+            add_neighbor(&d->bgp->config, &config, &hop->via, mirror_name(netlink_mirror(d->netlink), hop->ifindex));
         }
     }
-    for (unsigned i = 0; i < n; i++) { /* what is known of a session stays so */
-        found[i].as = own_as(d);
-        for (unsigned k = 0; k < bgp->n; k++) {
-            if (addr_equal(&found[i].at.addr, &bgp->neighbors[k].at.addr)) {
-                found[i].up = bgp->neighbors[k].up;
-                memcpy(found[i].why, bgp->neighbors[k].why, sizeof found[i].why);
-            }
-        }
-    }
-    memcpy(bgp->neighbors, found, sizeof found);
-    bgp->n = n;
+    d->bgp->config = config;
 }
 
 static void on_told(void *ud, const struct bird_session sessions[NEIGHBORS_MAX])
 {
     struct daemon *d = ud;
-    struct bgp *bgp = d->bgp;
-    struct neighbor before[NEIGHBORS_MAX];
+    struct bird_config *config = &d->bgp->config;
+    bool first = !d->bgp->heard;
 
-    memcpy(before, bgp->neighbors, sizeof before);
-    bool first = !bgp->heard;
-    bgp->heard = true;
-    for (unsigned i = 0; i < bgp->n; i++) {
-        struct neighbor *neighbor = &bgp->neighbors[i];
-        neighbor->up = sessions && sessions[i].up;
-        snprintf(neighbor->why, sizeof neighbor->why, "%s", !sessions ? "BIRD does not run" : sessions[i].why);
+    d->bgp->heard = true;
+    for (unsigned i = 0; i < config->n; i++) {
+        config->neighbors[i].up = sessions && sessions[i].up;
+        TEXT_COPY(config->neighbors[i].why, sessions ? sessions[i].why : "BIRD does not run");
     }
-    if (first || !neighbors_equal(before, bgp->n, bgp->neighbors, bgp->n)) {
-        kernel_links_changed(d);
+    if (first || !neighbors_equal(d->report.neighbors, d->report.n_neighbors, config->neighbors, config->n)) {
+        links_changed(d);
     }
 }
 
-static void on_time(uv_timer_t *timer)
+static void on_time(struct daemon *d)
 {
-    struct daemon *d = timer->data;
-    struct bgp *bgp = d->bgp;
-
-    if (bgp->round++ % LOOK_ROUNDS == 0) {
-        look(d);
-    }
-    brought_let_go(d);
-    brought_announce(d); /* the lease may have ended */
+    look(d);
+    brought_follow(d); /* the lease may have ended */
     configure(d);
-    bird_ask(bgp->bird, bgp->anew);
-    bgp->anew = false;
+    bird_ask(&d->bgp->bird, d->bgp->anew);
+    d->bgp->anew = false;
 }
 
 /* A daemon that was restarted keeps its VIPs: until BIRD has said something, its sessions are as the run before left them. */
-static void fill_as_before(const struct daemon *d, struct report *report)
-{
-    int self = own_slot(d);
-    const struct node *node = self == SLOT_NONE ? NULL : &d->table->nodes[self];
-
-    for (unsigned i = 0; node && i < report->n_links; i++) {
-        const struct link *before = link_named(node->links, node->n_links, report->links[i].name);
-        report->links[i].bgp = before ? before->bgp : 0;
-    }
-    if (node) {
-        report->n_neighbors = node->n_neighbors;
-        memcpy(report->neighbors, node->neighbors, sizeof report->neighbors);
-    }
-}
-
 void bgp_fill(const struct daemon *d, struct report *report)
 {
-    const struct bgp *bgp = d->bgp;
+    const struct node *node = !d->bgp->heard && d->table->settings.bgp_as != 0 ? member_of(d, d->self) : NULL;
 
-    if (bgp && !bgp->heard && d->table->settings.bgp_as != 0) {
-        fill_as_before(d, report);
-        return;
-    }
-    for (unsigned i = 0; bgp && i < bgp->n; i++) {
-        const struct neighbor *neighbor = &bgp->neighbors[i];
-        for (unsigned k = 0; k < report->n_links && neighbor->up; k++) {
-            if (strcmp(report->links[k].name, neighbor->dev) == 0) {
-                report->links[k].bgp |= neighbor->at.addr.family == 6 ? LINK_IPV6 : LINK_IPV4;
-            }
+    report->n_neighbors = node ? node->n_neighbors : (uint8_t)d->bgp->config.n;
+    memcpy(report->neighbors, node ? node->neighbors : d->bgp->config.neighbors, report->n_neighbors * sizeof *report->neighbors);
+    FOR_FIRST(neighbor, report->neighbors, report->n_neighbors) {
+        struct link *link = (struct link *)link_named(report->links, report->n_links, neighbor->dev);
+        if (link && neighbor->up) {
+            link->bgp |= neighbor->at.addr.family == 6 ? LINK_IPV6 : LINK_IPV4;
         }
-        report->neighbors[report->n_neighbors++] = *neighbor;
     }
 }
 
@@ -237,46 +150,32 @@ void bgp_fill(const struct daemon *d, struct report *report)
 
 void bgp_table_changed(struct daemon *d)
 {
-    struct bgp *bgp = d->bgp;
     bool wanted = d->table->settings.bgp_as != 0 && !d->config->witness;
-    uint64_t admitted = 0;
 
-    for (int node = 0; node < NODES_MAX; node++) {
-        admitted |= (uint64_t)(d->table->nodes[node].used && d->table->nodes[node].status == NODE_ADMITTED) << node;
-    }
-    if (wanted && admitted != bgp->admitted) {
-        bgp->admitted = admitted;
-        brought_choose_anew(d); /* once all are back, the next failure needs a shorter path again */
-    }
-    brought_announce(d);
-    if (wanted == (bool)uv_is_active((uv_handle_t *)&bgp->timer)) {
-        return;
-    }
     if (wanted) {
-        bgp->round = 0;
-        uv_timer_start(&bgp->timer, on_time, 0, ASK_MS);
-    } else {
-        uv_timer_stop(&bgp->timer);
-        bgp->n = 0;
-        kernel_links_changed(d);
+        brought_follow(d);
+    }
+    if (wanted && !timer_runs(&d->bgp->timer)) {
+        timer_repeat(d, &d->bgp->timer, on_time, 0, ASK_MS);
+    } else if (!wanted && timer_runs(&d->bgp->timer)) {
+        timer_stop(&d->bgp->timer);
+        d->bgp->config.n = 0;
+        links_changed(d);
     }
 }
 
 int bgp_open(struct daemon *d)
 {
-    char socket[PATH_MAX];
     struct bgp *bgp = d->bgp = parts_memory(d, sizeof *bgp);
 
-    snprintf(bgp->file.path, sizeof bgp->file.path, "%.1023s/bgp/bird.conf", d->config->data);
-    snprintf(socket, sizeof socket, "%.1023s/bgp/bird.ctl", d->config->data);
-    timer_open(d, &bgp->timer, d);
-    return bird_open(&bgp->bird, &d->loop, socket, on_told, d);
+    bgp->bird = (struct bird){.loop = &d->loop, .told = on_told, .ud = d};
+    TEXT_PRINT(bgp->file.path, "%.1023s/bgp/bird.conf", d->config->data);
+    return TEXT_PRINT(bgp->bird.path, "%s/bgp/bird.ctl", d->config->data) >= BIRD_PATH_SIZE ? -ENAMETOOLONG : 0;
 }
 
 void bgp_close(struct daemon *d)
 {
     if (d->bgp) {
-        bird_close(d->bgp->bird);
-        d->bgp = NULL;
+        bird_close(&d->bgp->bird);
     }
 }

@@ -2,19 +2,15 @@
  * The thread has the loop's priority, for both take memory from the same heap, and rests often.
  *
  * Happy path: call_read_document() copies the text out of the request and queues the work, one document after the other; once it is through the
- * call has the tree, or the message that says what is wrong with the text, and is looked after again. Failure modes: the call is over, or
- * the daemon closing, before the thread is through: the work has a life of its own, and what it made is freed. */
+ * call has the tree, or the message that says what is wrong with the text, and is dispatched again. Failure modes: the daemon closes before the thread is
+ * through: the work has a life of its own, and what it made is freed. */
 
 #include "daemon/call.h"
-
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "io/process/priority.h"
 
 struct reading
 {
-    struct reading *next;
+    struct job job;
     struct daemon *daemon;
     uint64_t token; /* of the call; 0: the document is to be freed, which takes long, too */
     char *text;
@@ -27,127 +23,73 @@ struct reading
 static void on_thread(void *ud)
 {
     struct reading *reading = ud;
-    if (!reading->token) {
-        document_free(reading->document);
-        reading->document = NULL;
-    } else if (document_parse_slowly(reading->name, reading->text, reading->len, priority_breathe, &reading->document, reading->error)) {
-        reading->document = NULL;
-    }
-}
 
-static void forget(struct reading *reading)
-{
     document_free(reading->document);
-    free(reading->text);
-    free(reading);
-}
-
-static void on_read(void *ud);
-
-static void read_next(struct daemon *d)
-{
-    if (d->readings && worker_is_free(d->reader)) {
-        worker_run(d->reader, on_thread, on_read, d->readings);
+    if (!reading->token || document_parse_slowly(reading->name, reading->text, reading->len, priority_breathe, &reading->document, reading->error)) {
+        reading->document = NULL;
     }
 }
 
 static void on_read(void *ud)
 {
-    struct reading *reading = ud;
-    struct daemon *d = reading->daemon;
-    struct call *call = call_find(d, reading->token);
-    if (call && call->state == CALL_READING) {
+    AUTO_FREE struct reading *reading = ud;
+    struct call *call = call_find(reading->daemon, reading->token);
+
+    if (call) {
         call->document = reading->document;
-        reading->document = NULL;
-        snprintf(call->document_error, sizeof call->document_error, "%s", reading->error);
+        TEXT_COPY(call->document_error, reading->error);
         call_again(call, 0);
+        requests_poll(reading->daemon);
+    } else {
+        document_free(reading->document);
     }
-    d->readings = reading->next;
-    forget(reading);
-    read_next(d);
-    requests_poll(d);
+    free(reading->text);
 }
 
-void documents_close(struct daemon *d)
+/* False: there is no memory. */
+static bool queue_up(struct reading what)
 {
-    worker_stop(d->reader);
-    while (d->readings) {
-        struct reading *reading = d->readings;
-        d->readings = reading->next;
-        forget(reading);
-    }
-}
+    struct reading *reading = HEAP_NEW(struct reading, 1);
 
-static void queue_up(struct daemon *d, struct reading *reading)
-{
-    struct reading **last = &d->readings;
-    while (*last) {
-        last = &(*last)->next;
+    if (reading) {
+        *reading = what;
+        reading->job = (struct job){.work = on_thread, .done = on_read, .ud = reading};
+        worker_queue(what.daemon->reader, &reading->job);
     }
-    *last = reading;
-    reading->daemon = d;
-    read_next(d);
+    return reading != NULL;
 }
 
 void call_free_document(struct daemon *d, struct document *document)
 {
-    struct reading *reading = document ? calloc(1, sizeof *reading) : NULL;
-    if (!reading) {
+    if (document && !queue_up((struct reading){.daemon = d, .document = document})) {
         document_free(document);
-        return;
     }
-    reading->document = document;
-    queue_up(d, reading);
-}
-
-/* Each user has one document at a time in work, so that nobody waits for all that another one asks. */
-static bool has_another(const struct daemon *d, const struct call *call)
-{
-    for (const struct call *other = d->requests->calls; other; other = other->next) {
-        bool waits = other->state == CALL_READY || other->state == CALL_CONFIRMING;
-        if (other != call && other->uid == call->uid && (other->state == CALL_READING || (waits && other->document))) {
-            return true;
-        }
-    }
-    return false;
 }
 
 bool call_read_document(struct daemon *d, struct call *call)
 {
-    struct value_arena arena;
-    struct control_reply reply = {0};
-    struct api_view view = requests_view(d, false);
     if (!api_has_document(call->request.op) || call->document || call->document_error[0]) {
         return false;
     }
-    if (has_another(d, call)) {
-        call_let_others(call);
-        return true;
+    FOR_CALLS(other, d) { /* each user has one document at a time in work, so that nobody waits for all that another one asks */
+        if (other->uid == call->uid && (other->state == CALL_WORKING || (other->state <= CALL_CONFIRMING && other->document))) {
+            call_let_others(call);
+            return true;
+        }
     }
-    struct reading *reading = calloc(1, sizeof *reading);
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    if (!reading) {
-        api_refuse(&arena, &reply, CONTROL_FAILED, NULL, "out of memory");
-        call_finish(d, call, &reply);
-    } else if (api_document_text(&view, &call->request, &arena, &reading->text, &reading->len, reading->name, &reply)) {
-        free(reading);
-        if (call->kind == API_CHANGE) {
-            call_no_change(d, call, &reply);
-        } else {
+    CALL_ARENA(arena);
+    struct control_reply reply = {0};
+    struct api_view view = requests_view(d, false);
+    struct reading reading = {.daemon = d, .token = call->token};
+    if (api_document_text(&view, &call->request, &arena, &reading.text, &reading.len, reading.name, &reply)) {
+        if (call->kind != API_CHANGE || call_confirm(call)) {
             call_finish(d, call, &reply);
         }
+    } else if (queue_up(reading)) {
+        call->state = CALL_WORKING;
     } else {
-        reading->token = call->token;
-        call->state = CALL_READING;
-        queue_up(d, reading);
+        free(reading.text);
+        call_refuse(d, call, CONTROL_FAILED, NULL, "out of memory");
     }
-    value_arena_close(&arena);
     return true;
-}
-
-void call_answer_alone(struct daemon *d, struct call *call)
-{
-    if (!call_read_document(d, call)) {
-        call_answer(d, call, true);
-    }
 }

@@ -1,107 +1,43 @@
 /* The leader's part of a call: a change becomes a command, is proposed, and is answered when its entry has been applied. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "daemon/call.h"
-#include "wire/command.h"
 
 /* ----------------------------------------------------------------
  * Answers that change nothing: lists, refusals, what is so already. They rest on this node's table, which is an old one when
  * somebody else leads by now, as after this node stood still.
  *
  * Happy path: on the leader a call is put off until a majority of the voters has confirmed that it leads, asked after the call came
- * (io/raft/consensus_read.c); all calls that wait in one turn of the loop share one question. A node that answers of itself, for those
- * who follow its events, asks the leader how far it has to have applied the log. Failure modes: no majority answers, or the
+ * (io/raft/consensus_read.c); all calls that wait in one turn of the loop share one question. Failure modes: no majority answers, or the
  * leadership goes: the call looks for the new leader, and in the end says that it is this node's own view (`local`). */
 
-bool call_confirm(struct daemon *d, struct call *call)
+bool call_confirm(struct call *call)
 {
-    if (call->confirmed) {
-        return true;
+    if (!call->confirmed) {
+        call->state = CALL_CONFIRMING;
+        call->round = 0; /* begun with all others of this turn */
+        call->latest_ms = call->kind == API_WAIT ? call->until_ms : daemon_now_ms() + (call->kind == API_CHANGE ? CALL_CHANGE_PATIENCE_MS : CALL_READ_PATIENCE_MS);
     }
-    (void)d;
-    call->state = CALL_CONFIRMING;
-    call->round = 0; /* begun with all others of this turn */
-    return false;
-}
-
-void call_no_change(struct daemon *d, struct call *call, const struct control_reply *reply)
-{
-    if (call_confirm(d, call)) {
-        call_finish(d, call, reply);
-    }
-}
-
-static bool wants_round(const struct requests *r)
-{
-    for (const struct call *call = r->calls; call; call = call->next) {
-        if (call->state == CALL_CONFIRMING && !call->round) {
-            return true;
-        }
-    }
-    return false;
+    return call->confirmed;
 }
 
 bool call_begin_rounds(struct daemon *d)
 {
     uint64_t round = 0, index = 0;
-    if (!d->consensus || !wants_round(d->requests)) {
-        return false;
-    }
-    int rv = consensus_read(d->consensus, daemon_now_ms(), &round, &index);
-    for (struct call *call = d->requests->calls; call; call = call->next) {
+    bool asked = false, refused = false;
+
+    FOR_CALLS(call, d) {
         if (call->state != CALL_CONFIRMING || call->round) {
             continue;
         }
-        if (rv) {
-            call_again(call, CALL_RETRY_MS); /* it leads no more, or not yet */
-        } else {
-            call->round = round;
-            call->index = index;
+        refused = asked ? refused : !d->consensus || consensus_read(d->consensus, daemon_now_ms(), &round, &index);
+        asked = true;
+        call->round = round;
+        call->index = index;
+        if (refused) {
+            call_again(call, CALL_AGAIN_MS); /* it leads no more, or not yet */
         }
     }
-    return !rv && d->requests->confirmed >= round; /* it is the only voter */
-}
-
-void call_look_at_round(struct daemon *d, struct call *call)
-{
-    if (call->round && call->round <= d->requests->confirmed && d->table->applied >= call->index) {
-        call->confirmed = true;
-        call->index = 0;
-        call_again(call, 0);
-    }
-}
-
-/* ---------------------------------------------------------------- how far the leader is */
-
-bool call_ask_index(struct daemon *d, struct call *call)
-{
-    struct control_request question = {.op = "leader", .timeout_ms = CALL_READ_PATIENCE_MS};
-    void *frame;
-    size_t len;
-    if (control_request_encode(&question, &frame, &len)) {
-        return false;
-    }
-    bool sent = call_forward_bytes(d, call, core_leader(d->core), (uint8_t *)frame + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE);
-    free(frame);
-    return sent;
-}
-
-void call_take_index(struct call *call, const void *frame, size_t len)
-{
-    struct value_arena arena;
-    struct control_reply reply;
-    value_arena_init(&arena, 1 << 16);
-    if (len > CONTROL_FRAME_SIZE &&
-        !control_reply_decode(&arena, (const uint8_t *)frame + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE, &reply) &&
-        reply.code == CONTROL_DONE && !reply.local) {
-        call->confirmed = true;
-        call->needed = reply.index;
-    }
-    value_arena_close(&arena);
-    call_again(call, call->confirmed ? 0 : CALL_RETRY_MS);
+    return asked && !refused && d->requests->confirmed >= round; /* it is the only voter */
 }
 
 /* ---------------------------------------------------------------- changes */
@@ -110,39 +46,41 @@ void call_take_index(struct call *call, const void *frame, size_t len)
 static int command_of(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct command *ret,
                       struct control_reply *ret_reply)
 {
-    char who[WHO_SIZE];
+    char who[WHO_SIZE], user[16] = "invitation";
+
     value_arena_close(&call->note_arena);
-    value_arena_init(&call->note_arena, CONTROL_REQUEST_ARENA_MAX);
     call->note.changes = call->note.wait = NULL;
     call->note.effects = (struct api_effects){0};
-    const char *node = call->from ? members_name(d, call->from) : d->config->node;
-    int len = call->uid == CALL_GUEST ? snprintf(who, sizeof who, "invitation on %.15s", node)
-                                      : snprintf(who, sizeof who, "uid %u on %.15s", call->uid, node);
-    who[len < WHO_SIZE ? len : WHO_SIZE - 1] = '\0';
-    return api_command(view, &call->request, who, arena, ret, ret_reply);
+    if (call->uid != CALL_GUEST) {
+        TEXT_PRINT(user, "uid %u", call->uid);
+    }
+    struct buffer text = buffer_of(who, sizeof who);
+    buffer_print(&text, "%s on %.15s", user, call_origin(d, call));
+    int rv = api_command(view, &call->request, who, arena, ret, ret_reply);
+    ret->at_ms = view->wall_ms;
+    ret->format = d->table->format;
+    return rv;
 }
 
 /* A document that is only tried. */
 static void try_change(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct control_reply *ret)
 {
     struct command command;
+
     if (command_of(d, call, view, arena, &command, ret) == 0) {
-        command.at_ms = view->wall_ms;
-        command.format = d->table->format;
         call->note.effects = api_trial(view, &command, &call->note_arena, &call->trial);
         api_outcome(view, &call->request, &call->trial, arena, ret);
     }
 }
 
 /* As the log gets it. *ret_answer is the caller's to free, once the command is of no more use. */
-static void complete(const struct daemon *d, const struct call *call, const struct api_view *view, struct command *command, void **ret_answer)
+static void complete(const struct call *call, struct command *command, void **ret_answer)
 {
     size_t len;
-    command->at_ms = view->wall_ms;
+
     command->request = call->request.id;
     api_pack_note(&call->note, ret_answer, &command->answer_size);
     command->answer = *ret_answer;
-    command->format = d->table->format;
     if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
         command->answer_size = 0; /* who asks again is told no more than what became of it */
     }
@@ -150,13 +88,9 @@ static void complete(const struct daemon *d, const struct call *call, const stru
 
 static void request(struct daemon *d, struct call *call, const struct command *command)
 {
-    struct event event = {.type = EV_REQUEST};
-    event.request.token = call->token;
-    event.request.command = command;
-    event.request.force = call->request.force;
-    event.request.dry_run = call->request.dry_run;
-    call_again(call, CALL_RETRY_MS); /* unless the step below says otherwise */
-    daemon_event(d, &event);
+    call_again(call, CALL_AGAIN_MS); /* unless the step below says otherwise */
+    TELL_CORE(d, EV_REQUEST,
+                                    .request = {.token = call->token, .command = command, .force = call->request.force, .dry_run = call->request.dry_run});
 }
 
 /* ---------------------------------------------------------------- large documents */
@@ -166,11 +100,6 @@ static void request(struct daemon *d, struct call *call, const struct command *c
 #define FIRST_RESULTS_MS 1000 /* by then it is known whether anybody answers a node that has just come */
 #define JUDGED_ASIDE_MAX 3 /* times; where the configuration changes all the while, it is judged by the loop in the end */
 
-static bool is_large(const struct daemon *d, const struct call *call)
-{
-    return api_has_document(call->request.op) && (call->len > LARGE_BYTES || d->table->vips_end > MANY_VIPS);
-}
-
 /* By a child: the refusal, or the command with what the answer will have. */
 static void judge(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct control_reply *ret)
 {
@@ -179,7 +108,7 @@ static void judge(struct daemon *d, struct call *call, const struct api_view *vi
     if (command_of(d, call, view, arena, &command, ret)) {
         return;
     }
-    complete(d, call, view, &command, &answer);
+    complete(call, &command, &answer);
     if (command_encode(&command, d->command_bytes, COMMAND_BYTES_MAX, &call->command_len)) {
         api_refuse(arena, ret, CONTROL_FAILED, NULL, "the change could not be written");
         return;
@@ -206,80 +135,62 @@ static void take_judged(struct daemon *d, struct call *call, const struct contro
 
 static void change(struct daemon *d, struct call *call)
 {
-    struct value_arena arena;
+    CALL_ARENA(arena);
+    AUTO_FREE void *answer = NULL;
     struct control_reply reply = {0};
     struct command command;
-    void *answer = NULL;
-    if (call_read_document(d, call)) {
-        return;
-    }
-    bool aside = call->request.dry_run ? api_has_document(call->request.op) : is_large(d, call) && call->judged_aside < JUDGED_ASIDE_MAX;
-    if (aside && !call_confirm(d, call)) {
+    bool tried = call->request.dry_run, is_large = call->len > LARGE_BYTES || d->table->vips_end > MANY_VIPS;
+    bool aside = api_has_document(call->request.op) && (tried || (is_large && call->judged_aside < JUDGED_ASIDE_MAX));
+
+    if (call_read_document(d, call) || (aside && !call_confirm(call))) {
         return;
     }
     struct api_view view = call_view(d, call, false);
-    bool tried = call->request.dry_run;
     if (aside && call_aside(d, call, &view, tried ? try_change : judge, tried ? NULL : take_judged)) {
         fsm_expect(d, tried ? 0 : call->len); /* the pages of a process that forks are shared: not before that */
         return;
     }
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    uint64_t now = daemon_now_ms(), patient = call->begun_ms + CALL_CHANGE_PATIENCE_MS;
     if (command_of(d, call, &view, &arena, &command, &reply)) {
-        call->stalled = reply.retry && !tried && now < patient;
-        if (call->stalled) {
-            call_again(call, patient - now);
-        } else {
-            call_no_change(d, call, &reply);
+        if (reply.retry && !tried && call_is_patient(call)) { /* it may be possible in a moment */
+            call_watch(d, call, call->begun_ms + CALL_CHANGE_PATIENCE_MS);
+        } else if (call_confirm(call)) {
+            call_finish(d, call, &reply);
         }
-    } else {
-        complete(d, call, &view, &command, &answer);
-        if (tried) {
-            /* The table has a say in a change, too, and has it when the entry is applied. */
-            call->note.effects = api_trial(&view, &command, &call->note_arena, &call->trial);
-        }
-        /* The moves that are told are those that the leader would make, so they wait for what it would wait for. */
-        uint64_t known = call->begun_ms + FIRST_RESULTS_MS;
-        call->stalled = call->note.effects.moves && view.scratch->plan.awaits && now < known;
-        if (call->stalled) {
-            call_again(call, known - now);
-        } else {
-            request(d, call, &command);
-        }
-        free(answer);
+        return;
     }
-    value_arena_close(&arena);
+    complete(call, &command, &answer);
+    if (tried) { /* the table has a say in a change, too, and has it when the entry is applied */
+        call->note.effects = api_trial(&view, &command, &call->note_arena, &call->trial);
+    }
+    /* The moves that are told are those that the leader would make, so they wait for what it would wait for. */
+    if (call->note.effects.moves && view.scratch->plan.awaits && daemon_now_ms() < call->begun_ms + FIRST_RESULTS_MS) {
+        call_watch(d, call, call->begun_ms + FIRST_RESULTS_MS);
+    } else {
+        request(d, call, &command);
+    }
 }
 
 /* Done when this node leads no more; `index` notes that it was asked. */
 static void transfer(struct daemon *d, struct call *call)
 {
-    struct value_arena arena;
+    CALL_ARENA(arena);
     struct control_reply reply = {0};
     struct api_view view = requests_view(d, false);
     uint64_t to = 0;
+
+    call_again(call, CALL_AGAIN_MS);
     if (call->index) {
-        call_again(call, CALL_RETRY_MS);
         return;
     }
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
     if (api_transfer(&view, &call->request, &arena, &to, &reply)) {
         call_finish(d, call, &reply);
     } else if (call->request.dry_run) {
-        struct outcome nothing = {.code = OUTCOME_DONE};
-        call_outcome(d, call, &nothing);
+        call_outcome(d, call, &(struct outcome){.code = OUTCOME_DONE});
     } else {
-        int rv = consensus_transfer(d->consensus, to, daemon_now_ms());
-        if (rv < 0) {
-            daemon_fatal(d, "transfer");
-        } else if (rv) {
-            call_again(call, CALL_RETRY_MS); /* not a leader any more, or not ready: asked again until the time is up */
-        } else {
-            call->index = 1;
-            call_again(call, CALL_RETRY_MS);
-        }
+        int rv = consensus_transfer(d->consensus, to, daemon_now_ms()); /* above 0: not a leader any more, or not ready */
+        call->index = rv == 0;
+        raft_check(d, rv, "transfer");
     }
-    value_arena_close(&arena);
 }
 
 #define SURVEY_BUDGET_MS 2u     /* of one turn of the loop; planning once may take longer */
@@ -301,37 +212,35 @@ static bool survey(struct daemon *d, const struct call *call)
     return false;
 }
 
-void call_lead(struct daemon *d, struct call *call)
+/* Op wait. It is answered sooner than the node that passed it on gives up: the reason is here. */
+static void await(struct daemon *d, struct call *call)
 {
-    switch (call->kind) {
-    case API_WAIT:
-        call->state = CALL_WAITING;
-        if (!call->wait_until_ms) { /* sooner than the node that passed it on gives up: the reason is here */
-            uint32_t wait_ms = api_wait_ms(&call->request);
-            call->wait_until_ms = daemon_now_ms() + (call->local ? wait_ms : wait_ms - wait_ms / 4);
-        }
-        call->retry_at_ms = 0;
-        break;
-    case API_CHANGE:
-        change(d, call);
-        break;
-    case API_DAEMON:
-        transfer(d, call);
-        break;
-    case API_UNKNOWN:
-    case API_READ:
-    case API_OWN:
-    case API_NODE:
-    case API_EVENTS:
-    case API_HOLDER:
-    case API_REPORT:
-    default:
-        if (survey(d, call)) {
-            call_again(call, CALL_RETRY_MS / 2);
-            break;
-        }
-        if (call_confirm(d, call) && !call_read_document(d, call)) {
+    struct api_view view = requests_view(d, false);
+    uint32_t wait_ms = api_wait_ms(&call->request);
+    bool bad = false;
+
+    if (!call->wait_until_ms) {
+        call->wait_until_ms = MIN(daemon_now_ms() + (call->local ? wait_ms : wait_ms - wait_ms / 4), call->until_ms);
+    }
+    if (api_settled(&view, &call->request, &bad)) {
+        if (call_confirm(call)) { /* what it has heard may be old, too */
             call_answer(d, call, false);
         }
+    } else if (bad || daemon_now_ms() >= call->wait_until_ms) {
+        call_answer(d, call, false);
+    } else {
+        call->confirmed = false;
+        call_watch(d, call, call->wait_until_ms);
+    }
+}
+
+void call_lead(struct daemon *d, struct call *call)
+{
+    if (call->kind != API_READ) {
+        (call->kind == API_WAIT ? await : call->kind == API_CHANGE ? change : transfer)(d, call);
+    } else if (survey(d, call)) {
+        call_again(call, CALL_AGAIN_MS / 2);
+    } else if (call_confirm(call)) {
+        call_answer(d, call, false);
     }
 }

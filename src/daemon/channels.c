@@ -3,12 +3,6 @@
  * Happy path: a node that may speak (admission.c) has a connection; Raft's messages, forwarded requests and reports come over it, heartbeats
  * and answers beside it, as datagrams (datagrams.c). */
 
-#include <errno.h>
-#include <string.h>
-
-#include "base/log.h"
-#include "daemon/admission.h"
-#include "daemon/backends.h"
 #include "daemon/services.h"
 #include "wire/report.h"
 
@@ -18,16 +12,12 @@ static void on_connected(void *ud, uint64_t id, const struct hello *hello)
 {
     struct daemon *d = ud;
     log_write(LOG_PEER_UP, "node=%s version=%s", hello->name, hello->version);
-    if (d->consensus && consensus_connected(d->consensus, id, daemon_now_ms()) < 0) {
-        daemon_fatal(d, "raft");
-        return;
-    }
+    raft_check(d, d->consensus ? consensus_connected(d->consensus, id, daemon_now_ms()) : 0, "raft");
     founding_met(d, hello);
     requests_role(d);
     copies_reached(d, id);
     backends_tell_anew(d, id);
-    struct event event = {.type = EV_REACHED, .reached = {.node = id, .run = hello->run}};
-    daemon_event(d, &event);
+    TELL_CORE(d, EV_REACHED, .reached = {.node = id, .run = hello->run});
 }
 
 static void on_disconnected(void *ud, uint64_t id, const char *why)
@@ -47,8 +37,7 @@ static void on_report(struct daemon *d, uint64_t id, const void *data, size_t le
         d->counters.malformed++;
         return;
     }
-    struct event event = {.type = EV_REPORT, .report = &report};
-    daemon_event(d, &event);
+    TELL_CORE(d, EV_REPORT, .report = &report);
 }
 
 static void on_message(void *ud, uint64_t id, enum channel channel, const void *data, size_t len)
@@ -78,11 +67,6 @@ static void on_message(void *ud, uint64_t id, enum channel channel, const void *
     }
 }
 
-static void on_guest(void *ud, uint64_t guest, const struct addr *from, uint64_t until_s, const void *data, size_t len)
-{
-    invite_guest(ud, guest, from, until_s, data, len);
-}
-
 int channels_open(struct daemon *d)
 {
     static const struct peers_ops OPS = {
@@ -95,23 +79,15 @@ int channels_open(struct daemon *d)
         .turn_away = admission_turn_away,
         .turned_away = admission_turned_away,
         .sessions = datagrams_allow,
-        .guest = on_guest,
+        .guest = invite_guest,
     };
-    struct peers_config config = members_config(d, d->self);
-    struct hello hello;
-    char text[ENDPOINT_TEXT_MAX];
-    members_hello(d, &hello);
-    int rv = peers_init(&d->peers, &d->loop, &config, &hello, &OPS, d);
-    if (!rv) {
-        rv = datagram_init(&d->datagram, &d->loop, &d->config->listen, datagrams_received, d);
-    }
-    if (!rv) {
-        datagrams_allow(d);
-    }
-    if (rv) {
-        log_write(LOG_FATAL, "what=\"listening on %s\" error=\"%s\"", endpoint_format(&d->config->listen, text), strerror(-rv));
+    int rv = members_listen(d, d->self, &OPS);
+
+    if ((rv = rv ? rv : datagram_init(&d->datagram, &d->loop, &d->config->listen, datagrams_received, d))) {
+        log_write(LOG_FATAL, "what=\"listening on %s\" error=\"%s\"", ENDPOINT_TEXT(&d->config->listen), strerror(-rv));
         return rv;
     }
+    datagrams_allow(d);
     members_begin(d);
     return 0;
 }

@@ -1,40 +1,20 @@
-#include "daemon/clean.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
-#include <uv.h>
 
+#include "daemon/daemon.h"
 #include "io/balance/balance.h"
-#include "io/fence/fence.h"
 #include "io/net/gateway.h"
-#include "io/net/netlink.h"
-
-static void nothing(void *ud)
-{
-    (void)ud;
-}
-
-static void changed(void *ud, const struct addr *addr, bool present, bool marked)
-{
-    (void)ud, (void)addr, (void)present, (void)marked;
-}
 
 static void removed(void *ud, const struct addr *addr, const char *dev)
 {
-    char text[ADDR_TEXT_MAX];
-    (void)ud;
-    printf("removed %s from %s\n", addr_format(addr, text), dev);
+    printf("removed %s from %s\n", ADDR_TEXT(addr), dev);
 }
 
 static int clean_addresses(void)
 {
-    static const struct netlink_ops OPS = {.links = nothing, .address = changed, .resync = nothing};
-    struct netlink_config config = {.interfaces = NULL, .n = 0};
     struct netlink *netlink = NULL;
     uv_loop_t loop;
     uv_loop_init(&loop);
-    int rv = netlink_init(&netlink, &loop, &config, &OPS, NULL);
+    int rv = netlink_init(&netlink, &loop, &(struct netlink_config){0}, &(struct netlink_ops){0}, NULL); /* closed before the loop tells anything */
     if (!rv) {
         rv = netlink_flush_marked(netlink, removed, NULL);
         (void)!gateway_flush(ROUTE_MARK);
@@ -44,7 +24,7 @@ static int clean_addresses(void)
     }
     uv_run(&loop, UV_RUN_DEFAULT);
     uv_loop_close(&loop);
-    return rv < 0 ? rv : 0;
+    return MIN(rv, 0);
 }
 
 int clean_all(void)
@@ -64,7 +44,7 @@ int clean_all(void)
     int services = rv || addresses ? 0 : balance_remove_all();
     int fences = rv || addresses ? 0 : fence_remove_all();
     if (services) {
-        fprintf(stderr, "vipd: the programs of services are left: %s\n", balance_error());
+        fprintf(stderr, "vipd: the programs of services are left: %s\n", fence_error());
     }
     if (closed || fences) {
         fprintf(stderr, "vipd: the fence is left: %s\n", fence_error());

@@ -8,11 +8,7 @@
  * Failure modes: datagrams are lost, or the node has restarted: it has fewer than were sent, and gets another copy; it does not answer: the VIP
  * leaves when its time is up, and connections of these kinds may end. */
 
-#include <stdatomic.h>
-#include <stdlib.h>
-
-#include "daemon/services_private.h"
-#include "base/loop.h"
+#include "daemon/services.h"
 
 #define TURN_MS 20 /* while there is something to send */
 #define COPY_MS 4  /* ... and that is all of it */
@@ -21,16 +17,6 @@
 #define AGAIN_MS 1000  /* between two copies, at least */
 #define ALL_PER_TURN 48 /* datagrams of a complete copy at a time ... */
 #define WAITING_MAX 256 /* ... while fewer than this wait at the slowest node, for heartbeats wait behind them */
-
-static bool holds_any(const struct services *s)
-{
-    for (int i = 0; i < s->n_vips; i++) {
-        if (s->vips[i].state == BALANCE_HERE || s->vips[i].state == BALANCE_ALONG) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* ---------------------------------------------------------------- all flows */
 
@@ -47,15 +33,13 @@ static void collect(void *ud, const struct flow_copy *flow)
 
 static void copy_all(void *ud)
 {
-    struct services *s = ((struct daemon *)ud)->services;
-    if (balance_each(s->balance, collect, s)) {
-        return; /* of those that are missing they hear when they are used again */
-    }
+    struct services *s = ud;
+    (void)!balance_each(s->balance, collect, s); /* of those that are missing they hear when they are used again */
 }
 
-static void on_copied(void *ud)
+static void on_copied(void *s)
 {
-    ((struct daemon *)ud)->services->copying = false;
+    ((struct services *)s)->copying = false;
 }
 
 static void end_copy(struct services *s)
@@ -63,22 +47,22 @@ static void end_copy(struct services *s)
     free(s->all);
     s->all = NULL;
     s->n_all = s->sent_all = 0;
-    for (; s->all_to; s->all_to &= s->all_to - 1) {
-        int node = __builtin_ctzll(s->all_to);
+    FOR_BITS(node, s->all_to) {
         s->copies[node].told = true;
-        for (int i = 0; i < s->n_leaving; i++) { /* datagrams are counted anew with each copy */
-            s->leaving[i].sent = s->leaving[i].to == node ? s->copies[node].sent : s->leaving[i].sent;
+        FOR_FIRST(leaving, s->leaving, s->n_leaving) { /* datagrams are counted anew with each copy */
+            leaving->sent = leaving->to == node ? s->copies[node].sent : leaving->sent;
         }
     }
+    s->all_to = 0;
 }
 
 /* Datagrams on their way to the slowest of those that are sent a complete copy, or not read there yet. */
 static uint32_t waiting(const struct services *s)
 {
     uint32_t most = 0;
-    for (uint64_t left = s->all_to; left; left &= left - 1) {
-        const struct flows_copied *copy = &s->copies[__builtin_ctzll(left)];
-        most = copy->sent - copy->answered > most ? copy->sent - copy->answered : most;
+
+    FOR_BITS(node, s->all_to) {
+        most = MAX(s->copies[node].sent - s->copies[node].answered, most);
     }
     return most;
 }
@@ -88,15 +72,14 @@ static void send_all(struct daemon *d)
 {
     struct services *s = d->services;
     if (!s->all_to) {
-        for (uint64_t left = worker_is_free(s->counter) ? s->heirs : 0; left; left &= left - 1) {
-            int node = __builtin_ctzll(left);
+        FOR_BITS(node, worker_is_free(s->counter) ? s->heirs : 0) {
             s->all_to |= (uint64_t)(s->copies[node].ready && !s->copies[node].told) << node;
         }
         s->all = s->all || !s->all_to ? s->all : calloc(BALANCE_ROOM, sizeof *s->all); /* what is not touched takes no memory */
         s->copying = s->all_to && s->all;
         if (s->copying) {
             s->n_all = s->sent_all = 0; /* of one that nobody waits for any more */
-            worker_run(s->counter, copy_all, on_copied, d);
+            worker_run(s->counter, copy_all, on_copied, s);
         }
         return;
     }
@@ -112,24 +95,25 @@ static void send_all(struct daemon *d)
 
 /* ---------------------------------------------------------------- who has them */
 
+/* It is sent again, if it is lost. */
+static void send_mark(struct daemon *d, int node, struct flows_mark mark)
+{
+    uint8_t bytes[FLOWS_MARK_SIZE];
+    members_tell_flows(d, node, bytes, flows_encode_mark(&mark, d->table->cluster_id, bytes));
+}
+
 static void ask(struct daemon *d, int node)
 {
     struct flows_copied *copy = &d->services->copies[node];
-    const struct flows_mark mark = {.copy = copy->copy, .sent = copy->sent};
+
     copy->asked_ms = daemon_now_ms();
-    members_mark_flows(d, node, &mark);
+    send_mark(d, node, (struct flows_mark){.copy = copy->copy, .sent = copy->sent});
 }
 
 static void begin(struct flows_copied *copy)
 {
     const struct flows_copied from = *copy;
     *copy = (struct flows_copied){.copy = (uint32_t)daemon_random() | 1, .began_ms = daemon_now_ms(), .heard = from.heard, .got = from.got, .since_s = from.since_s};
-}
-
-static bool is_there(const struct daemon *d, int node)
-{
-    const struct node *at = &d->table->nodes[node];
-    return at->used && at->status == NODE_ADMITTED && peers_is_connected(d->peers, at->id);
 }
 
 /* It is asked anew, as it may be another run of that node. */
@@ -145,17 +129,18 @@ void copies_reached(struct daemon *d, uint64_t id)
 {
     struct services *s = d->services;
     int node = table_node_by_id(d->table, id);
-    if (s && s->balance && !d->stopping && node != SLOT_NONE) {
+    if (s->balance && !d->stopping && node != SLOT_NONE) {
         forget(s, node);
-        uv_timer_start(&s->news_timer, copies_on_timer, 0, 0);
+        copies_soon(d);
     }
 }
 
 /* Whether an answer is waited for. */
 static bool follow(struct daemon *d, int node)
 {
+    const struct node *at = &d->table->nodes[node];
     struct flows_copied *copy = &d->services->copies[node];
-    if (!is_there(d, node)) {
+    if (!at->used || at->status != NODE_ADMITTED || !peers_is_connected(d->peers, at->id)) {
         forget(d->services, node);
         return false;
     }
@@ -178,8 +163,7 @@ static void release(struct daemon *d, const struct leaving *leaving)
         hooks_ask(d, &action);
         return;
     }
-    struct event event = {.type = EV_HOOK, .hook = {.vip = leaving->vip, .point = HOOK_BEFORE_RELEASE, .moved = leaving->moved}};
-    daemon_event(d, &event);
+    TELL_CORE(d, EV_HOOK, .hook = {.vip = leaving->vip, .point = HOOK_BEFORE_RELEASE, .moved = leaving->moved});
 }
 
 static bool has_all(const struct services *s, const struct leaving *leaving)
@@ -210,23 +194,21 @@ static void let_go(struct daemon *d)
 static bool has_flows(const struct services *s, const struct vip *vip, int slot)
 {
     bool served = false;
-    for (int i = 0; i < s->n_vips; i++) {
-        served = served || s->vips[i].slot == slot;
+
+    FOR_FIRST(at, s->vips, s->n_vips) {
+        served |= at->slot == slot;
     }
     return vip->owner != SLOT_NONE ? served && has_bit(s->heirs, vip->owner) : (vip->deleted || !vip->settings.enabled) && (served || s->ends);
 }
 
-bool copies_hold(struct daemon *d, const struct action *action)
+void copies_hold(struct daemon *d, const struct action *action)
 {
     struct services *s = d->services;
     const struct vip *vip = &d->table->vips[action->hook.vip];
-    if (action->hook.point != HOOK_BEFORE_RELEASE) {
-        return false;
-    }
     struct leaving leaving = {.vip = action->hook.vip, .to = vip->owner, .moved = action->hook.moved, .within_ms = action->hook.within_ms};
-    if (!s || !s->balance || !has_flows(s, vip, action->hook.vip) || s->n_leaving == SERVICES_MAX * SERVICE_VIPS_MAX) {
+    if (!s->balance || !has_flows(s, vip, action->hook.vip) || s->n_leaving == SERVICES_MAX * SERVICE_VIPS_MAX) {
         release(d, &leaving);
-        return true;
+        return;
     }
     leaving.since_ms = daemon_now_ms();
     leaving.by_ms = leaving.since_ms + (table_hook(d->table, vip, HOOK_BEFORE_RELEASE) ? leaving.within_ms / 2 : leaving.within_ms);
@@ -240,8 +222,7 @@ bool copies_hold(struct daemon *d, const struct action *action)
         flows_end(d);
     }
     s->leaving[s->n_leaving++] = leaving;
-    uv_timer_start(&s->news_timer, copies_on_timer, 0, 0); /* one question is about all VIPs of this turn */
-    return true;
+    copies_soon(d); /* one question is about all VIPs of this turn */
 }
 
 static void answer(struct daemon *d, int node, const struct flows_mark *mark)
@@ -258,16 +239,14 @@ static void answer(struct daemon *d, int node, const struct flows_mark *mark)
     }
     const struct flows_mark back = {.answer = true, .copy = mark->copy, .sent = mark->sent,
                                     .got = s->refused ? mark->sent : copy->got}; /* services do not work here: that is all it will have */
-    members_mark_flows(d, node, &back);
+    send_mark(d, node, back);
 }
 
 void copies_heard(struct daemon *d, int node, const struct flows_mark *mark)
 {
     struct services *s = d->services;
-    if (!s || !mark->answer) {
-        if (s) {
-            answer(d, node, mark);
-        }
+    if (!mark->answer) {
+        answer(d, node, mark);
         return;
     }
     struct flows_copied *copy = &s->copies[node];
@@ -277,7 +256,7 @@ void copies_heard(struct daemon *d, int node, const struct flows_mark *mark)
     if (!copy->ready) {
         copy->ready = true;
         copy->sent = copy->answered = 0; /* what it was sent before it has not counted */
-        uv_timer_start(&s->news_timer, copies_on_timer, 0, 0);
+        copies_soon(d);
         return;
     }
     bool newer = (int32_t)(mark->sent - copy->answered) > 0 && (int32_t)(copy->sent - mark->sent) >= 0;
@@ -294,21 +273,24 @@ void copies_heard(struct daemon *d, int node, const struct flows_mark *mark)
     }
 }
 
-void copies_on_timer(uv_timer_t *timer)
+static void on_timer(struct daemon *d)
 {
-    struct daemon *d = timer->data;
     struct services *s = d->services;
     uint64_t sent = datagram_counters(d->datagram)->sent;
-    bool more = flows_tell(d, FLOWS_TURN_US), waits = datagram_counters(d->datagram)->sent != sent;
-    if (s->heirs && holds_any(s)) {
+    bool more = flows_tell(d, FLOWS_TURN_US), waits = datagram_counters(d->datagram)->sent != sent, holds_any = false;
+
+    FOR_FIRST(vip, s->vips, s->n_vips) {
+        holds_any |= vip->state == BALANCE_HERE || vip->state == BALANCE_ALONG;
+    }
+    if (s->heirs && holds_any) {
         send_all(d);
-        for (uint64_t left = s->heirs; left; left &= left - 1) {
-            waits |= follow(d, __builtin_ctzll(left));
+        FOR_BITS(node, s->heirs) {
+            waits |= follow(d, node);
         }
     } else {
-        for (int i = 0; i < NODES_MAX; i++) {
-            s->copies[i].copy = 0; /* who holds it next tells them all */
-            s->copies[i].ready = s->copies[i].told = s->copies[i].known = false;
+        FOR_ALL(copy, s->copies) {
+            copy->copy = 0; /* who holds it next tells them all */
+            copy->ready = copy->told = copy->known = false;
         }
     }
     let_go(d);
@@ -316,12 +298,17 @@ void copies_on_timer(uv_timer_t *timer)
     if (ends) {
         flows_count(d);
     }
-    for (int i = 0; i < s->n_leaving; i++) {
-        if (s->leaving[i].to != SLOT_NONE && (i == 0 || s->leaving[i].to != s->leaving[i - 1].to)) {
-            ask(d, s->leaving[i].to);
+    FOR_FIRST(leaving, s->leaving, s->n_leaving) {
+        if (leaving->to != SLOT_NONE && (leaving == s->leaving || leaving->to != leaving[-1].to)) {
+            ask(d, leaving->to);
         }
     }
-    uv_timer_start(timer, copies_on_timer, s->all_to || more ? COPY_MS : waits || ends || s->n_leaving ? TURN_MS : REST_MS, 0);
+    timer_start(d, &s->news_timer, on_timer, s->all_to || more ? COPY_MS : waits || ends || s->n_leaving ? TURN_MS : REST_MS);
+}
+
+void copies_soon(struct daemon *d)
+{
+    timer_start(d, &d->services->news_timer, on_timer, 0);
 }
 
 void copies_stop(struct services *s)
@@ -329,7 +316,5 @@ void copies_stop(struct services *s)
     s->n_leaving = 0; /* the core waits no longer than it said */
     end_copy(s);
     s->copying = false;
-    for (int i = 0; i < NODES_MAX; i++) {
-        s->copies[i] = (struct flows_copied){0};
-    }
+    memset(s->copies, 0, sizeof s->copies);
 }

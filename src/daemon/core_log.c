@@ -1,15 +1,12 @@
-/* ACT_LOG: what the core reports to people. A row for each message says which one of the log it is, and which fields it has. */
+/* ACT_LOG: what the core reports to people. A message has the name of a node, unless FIELDS says otherwise. */
 
-#include "daemon/daemon.h"
-
-#include <string.h>
+#include "daemon/kernel.h"
 
 #include "base/big_endian.h"
-#include "base/log.h"
 
 enum fields
 {
-    OF_NODE,
+    OF_NODE = 0,
     OF_VIP,
     OF_MOVE,
     OF_HOST, /* another host that has or announces the VIP's address */
@@ -21,131 +18,77 @@ enum fields
     OF_FENCE,
 };
 
-static const struct
-{
-    enum log_id id;
-    enum fields fields;
-} MESSAGES[] = {
-    [LOG_CORE_LEASE_GAINED] = {LOG_LEASE_GAINED, OF_NODE},
-    [LOG_CORE_LEASE_LOST] = {LOG_LEASE_LOST, OF_NODE},
-    [LOG_CORE_HOLD] = {LOG_HOLD, OF_VIP},
-    [LOG_CORE_DROP] = {LOG_DROP, OF_VIP},
-    [LOG_CORE_FENCE] = {LOG_FENCE, OF_FENCE},
-    [LOG_CORE_CLEAR] = {LOG_CLEAR, OF_NODE},
-    [LOG_CORE_ADMIT] = {LOG_ADMIT, OF_NODE},
-    [LOG_CORE_MOVE] = {LOG_MOVE, OF_MOVE},
-    [LOG_CORE_LEADER] = {LOG_LEADER, OF_TERM},
-    [LOG_CORE_FOLLOWER] = {LOG_FOLLOWER, OF_TERM},
-    [LOG_CORE_MISSING] = {LOG_MISSING, OF_NODE},
-    [LOG_CORE_HEARD] = {LOG_HEARD, OF_NODE},
-    [LOG_CORE_FOREIGN] = {LOG_FOREIGN, OF_HOST},
-    [LOG_CORE_READD] = {LOG_READD, OF_VIP},
-    [LOG_CORE_INTRUDER] = {LOG_INTRUDER, OF_VIP},
-    [LOG_CORE_TAKEN] = {LOG_TAKEN, OF_HOST},
-    [LOG_CORE_DEFENDED] = {LOG_DEFENDED, OF_HOST},
-    [LOG_CORE_YIELDED] = {LOG_YIELDED, OF_HOST},
-    [LOG_CORE_CONFLICT_END] = {LOG_CONFLICT_END, OF_HOST},
-    [LOG_CORE_REFUSED] = {LOG_VIP_REFUSED, OF_REFUSAL},
-    [LOG_CORE_CLOCK_STEADY] = {LOG_CLOCK_STEADY, OF_CLOCK},
-    [LOG_CORE_CLOCK_SLEWED] = {LOG_CLOCK_SLEWED, OF_CLOCK},
-    [LOG_CORE_CLOCK_UNFIT] = {LOG_CLOCK_UNFIT, OF_CLOCK},
-    [LOG_CORE_LISTED] = {LOG_LISTED, OF_NODE},
-    [LOG_CORE_VOTER] = {LOG_VOTER, OF_NODE},
-    [LOG_CORE_UNLISTED] = {LOG_UNLISTED, OF_NODE},
-    [LOG_CORE_REMOVED] = {LOG_REMOVED, OF_NODE},
-    [LOG_CORE_CHECK_FAILS] = {LOG_CHECK_FAILS, OF_CHECK},
-    [LOG_CORE_CHECK_PASSES] = {LOG_CHECK_PASSES, OF_CHECK},
-    [LOG_CORE_DISK_LATE] = {LOG_DISK_LATE, OF_NODE},
-    [LOG_CORE_DISK_WELL] = {LOG_DISK_WELL, OF_NODE},
-    [LOG_CORE_DISK_DEAD] = {LOG_DISK_DEAD, OF_NODE},
-    [LOG_CORE_MAINTENANCE] = {LOG_MAINTENANCE, OF_STEP},
-    [LOG_CORE_MAINTENANCE_LOST] = {LOG_MAINTENANCE_LOST, OF_NODE},
+static const enum fields FIELDS[LOG_IDS_N] = {
+    [LOG_HOLD] = OF_VIP, [LOG_DROP] = OF_VIP, [LOG_READD] = OF_VIP, [LOG_INTRUDER] = OF_VIP,
+    [LOG_FENCE] = OF_FENCE,
+    [LOG_MOVE] = OF_MOVE,
+    [LOG_LEADER] = OF_TERM, [LOG_FOLLOWER] = OF_TERM,
+    [LOG_FOREIGN] = OF_HOST, [LOG_TAKEN] = OF_HOST, [LOG_DEFENDED] = OF_HOST, [LOG_YIELDED] = OF_HOST, [LOG_CONFLICT_END] = OF_HOST,
+    [LOG_VIP_REFUSED] = OF_REFUSAL,
+    [LOG_CLOCK_STEADY] = OF_CLOCK, [LOG_CLOCK_SLEWED] = OF_CLOCK, [LOG_CLOCK_UNFIT] = OF_CLOCK,
+    [LOG_CHECK_FAILS] = OF_CHECK, [LOG_CHECK_PASSES] = OF_CHECK,
+    [LOG_MAINTENANCE] = OF_STEP,
 };
 
-static const char *node_name(const struct daemon *d, int slot)
+static void note_intruder(struct daemon *d, const struct vip *vip)
 {
-    return slot >= 0 && slot < NODES_MAX ? d->table->nodes[slot].name : "-";
+    TEXT_COPY(d->intruder.dev, kernel_dev_of(d, &vip->address.addr));
+    d->intruder.family = vip->address.addr.family;
+    d->intruder.at_ms = daemon_wall_ms();
+    TEXT_PRINT(d->intruder.what, "%s, the address of VIP %s, on %s", ADDR_TEXT(&vip->address.addr), vip->name, d->intruder.dev);
 }
 
-static void write_about_vip(const struct daemon *d, enum log_id id, enum fields fields, const struct action *action)
+static void write_about_vip(const struct vip *vip, enum log_id id, enum fields fields, const char *node, uint64_t value)
 {
-    const struct vip *vip = &d->table->vips[action->log.vip];
-    uint64_t value = action->log.value;
-    char address[PREFIX_TEXT_MAX];
+    char more[128] = "";
+    uint8_t mac[MAC_SIZE];
 
-    prefix_format(&vip->address, address);
+    big_endian_put(mac, value, MAC_SIZE);
     if (fields == OF_MOVE) {
-        log_write(id, "vip=%s address=%s to=%s reason=%s", vip->name, address, node_name(d, action->log.node), reason_text((enum reason)value));
+        TEXT_PRINT(more, " to=%s reason=%s", node, reason_text((enum reason)value));
     } else if (fields == OF_HOST) {
-        uint8_t mac[MAC_SIZE];
-        char host[MAC_TEXT_SIZE];
-
-        big_endian_put(mac, value, MAC_SIZE);
-        log_write(id, "vip=%s address=%s mac=%s", vip->name, address, mac_format(mac, host));
+        TEXT_PRINT(more, " mac=%s", MAC_TEXT(mac));
     } else if (fields == OF_REFUSAL) {
-        log_write(id, "vip=%s address=%s error=\"%s\"", vip->name, address, strerror((int)value));
-    } else {
-        log_write(id, "vip=%s address=%s", vip->name, address);
+        TEXT_PRINT(more, " error=\"%s\"", strerror((int)value));
     }
+    log_write(id, "vip=%s address=%s%s", vip->name, PREFIX_TEXT(&vip->address), more);
 }
 
-static void write_message(const struct daemon *d, enum log_id id, enum fields fields, const struct action *action)
+void core_log_write(struct daemon *d, const struct action *action)
 {
-    const char *node = node_name(d, action->log.node);
+    enum log_id id = action->log.id;
+    enum fields fields = FIELDS[id];
+    const char *node = action->log.node >= 0 && action->log.node < NODES_MAX ? d->table->nodes[action->log.node].name : "-";
     uint64_t value = action->log.value;
-    char why[LOG_QUOTED_SIZE];
 
+    d->metrics.leases_lost += id == LOG_LEASE_LOST;
+    if (id == LOG_INTRUDER) {
+        note_intruder(d, &d->table->vips[action->log.vip]);
+    }
     switch (fields) {
     case OF_VIP:
     case OF_MOVE:
     case OF_HOST:
     case OF_REFUSAL:
-        write_about_vip(d, id, fields, action);
+        if (id != LOG_READD || !d->stopping) { /* kernel_release() removes the addresses itself */
+            write_about_vip(&d->table->vips[action->log.vip], id, fields, node, value);
+        }
         break;
     case OF_TERM:
-        log_write(id, "term=%llu", (unsigned long long)value);
-        break;
     case OF_CLOCK:
-        log_write(id, "ppm=%llu", (unsigned long long)value);
+        log_write(id, "%s=%ju", fields == OF_TERM ? "term" : "ppm", value);
         break;
     case OF_CHECK:
-        log_write(id, "check=%s why=\"%s\"", d->table->checks[value].spec.name, log_quoted(health_detail(d, (int)value), why));
+        api_metrics_check(&d->metrics, d->table, (int)value)->changes++;
+        log_write(id, "check=%s why=\"%s\"", d->table->checks[value].spec.name, LOG_QUOTED(d->checks[value].detail));
         break;
     case OF_STEP:
         log_write(value == STEP_FAILED ? LOG_MAINTENANCE_FAILED : id, "node=%s step=%s", node, step_state_text((enum step_state)value));
         break;
     case OF_FENCE:
-        log_write(id, "node=%s moves=%llu", node, (unsigned long long)value);
+        log_write(id, "node=%s moves=%ju", node, value);
         break;
     case OF_NODE:
         log_write(id, "node=%s", node);
-        break;
-    }
-}
-
-static void note_intruder(struct daemon *d, int slot)
-{
-    const struct vip *vip = &d->table->vips[slot];
-    char text[ADDR_TEXT_MAX];
-
-    snprintf(d->intruder.dev, sizeof d->intruder.dev, "%s", netlink_dev_of(d->netlink, &vip->address.addr));
-    d->intruder.family = vip->address.addr.family;
-    d->intruder.at_ms = daemon_wall_ms();
-    snprintf(d->intruder.what, sizeof d->intruder.what, "%s, the address of VIP %s, on %s", addr_format(&vip->address.addr, text), vip->name, d->intruder.dev);
-}
-
-void core_log_write(struct daemon *d, const struct action *action)
-{
-    enum log_id id = MESSAGES[action->log.id].id;
-
-    if (id == LOG_LEASE_LOST) {
-        d->metrics.leases_lost++;
-    } else if (id == LOG_CHECK_FAILS || id == LOG_CHECK_PASSES) {
-        api_metrics_check(&d->metrics, d->table, (int)action->log.value)->changes++;
-    } else if (id == LOG_INTRUDER) {
-        note_intruder(d, action->log.vip);
-    }
-    if (id != LOG_READD || !d->stopping) { /* kernel_release() removes the addresses itself */
-        write_message(d, id, MESSAGES[action->log.id].fields, action);
     }
 }

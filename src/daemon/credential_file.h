@@ -3,6 +3,7 @@
 
 /* The files with the credential of a host that was never a node, and those of the voters, until vipd starts there; and the credential as people see it. */
 
+#include "base/buffer.h"
 #include "document/config.h"
 #include "io/peers/credential.h"
 #include "wire/hello.h"
@@ -19,7 +20,7 @@ NODISCARD int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVA
 void credential_file_remove(const char *dir);
 
 /* The public half, in hexadecimal digits. */
-void credential_text(const struct credential *credential, char ret[CREDENTIAL_TEXT_SIZE]);
+#define CREDENTIAL_TEXT(credential) hex_format(credential_public(credential), CREDENTIAL_SIZE, (char[CREDENTIAL_TEXT_SIZE]){0})
 /* vipd --credential; its exit status. */
 NODISCARD int credential_show(const struct config *config);
 

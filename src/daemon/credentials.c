@@ -5,14 +5,9 @@
  * its data directory, as after every start: so what it knew is kept on disk, too. A member is not in the table yet: it is taken
  * without a proof only where this node hears no leader that it knows, since it could not learn of that member otherwise. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "daemon/credential_file.h"
 #include "base/big_endian.h"
 #include "daemon/daemon.h"
-#include "io/peers/credential.h"
 
 #define KEPT "credentials" /* in the data directory: of the others */
 
@@ -39,18 +34,12 @@ int credentials_open(struct daemon *d)
     return rv;
 }
 
-void credentials_close(struct daemon *d)
-{
-    credential_close(d->credential);
-    d->credential = NULL;
-}
-
 /* id 0: a free place. NULL: there is none. */
 static struct member_credential *kept_of(struct daemon *d, uint64_t id)
 {
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        if (d->credentials[i].id == id) {
-            return &d->credentials[i];
+    FOR_ALL(credential, d->credentials) {
+        if (credential->id == id) {
+            return credential;
         }
     }
     return NULL;
@@ -59,12 +48,10 @@ static struct member_credential *kept_of(struct daemon *d, uint64_t id)
 /* On record for a node; NULL: none. */
 static const uint8_t *credential_of(struct daemon *d, uint64_t id)
 {
-    int slot = table_node_by_id(d->table, id);
-    if (slot != SLOT_NONE && node_has_credential(&d->table->nodes[slot])) {
-        return d->table->nodes[slot].credential;
-    }
+    const struct node *node = member_of(d, id);
     const struct member_credential *kept = id ? kept_of(d, id) : NULL;
-    return kept ? kept->credential : NULL;
+
+    return node && node_has_credential(node) ? node->credential : kept ? kept->credential : NULL;
 }
 
 bool credentials_prove(struct daemon *d, const struct hello *hello)
@@ -76,7 +63,7 @@ bool credentials_prove(struct daemon *d, const struct hello *hello)
 bool credentials_at_home(struct daemon *d, const struct hello *hello, const struct addr *from, struct endpoint *ret_at)
 {
     struct peer_info info;
-    uint32_t format = d->table->cluster_id ? d->table->format : d->format;
+    uint32_t format = own_format(d);
     if (format == 1 /* no node has one */ || credential_of(d, hello->from) || peers_info(d->peers, hello->from, &info) || !info.at.port) {
         return true;
     }
@@ -87,8 +74,8 @@ bool credentials_at_home(struct daemon *d, const struct hello *hello, const stru
 bool credentials_is_strange(struct daemon *d, uint64_t id)
 {
     bool any = false;
-    for (int i = 0; i < NODES_MAX && !any; i++) {
-        any = d->credentials[i].id != 0;
+    FOR_ALL(kept, d->credentials) {
+        any |= kept->id != 0;
     }
     return any && !credential_of(d, id);
 }
@@ -102,10 +89,10 @@ bool credentials_trust(struct daemon *d, const struct hello *hello)
 void credentials_introduce(const struct daemon *d, struct hello *answer)
 {
     int n = 0;
-    for (int slot = 0; slot < NODES_MAX && n < VOTERS_MAX; slot++) {
+    FOR_BITS(slot, d->table->voters) {
         const struct node *node = &d->table->nodes[slot];
-        if ((d->table->voters >> slot & 1) == 0) {
-            continue;
+        if (n == VOTERS_MAX) {
+            break;
         }
         if (!node_has_credential(node)) {
             return;
@@ -119,16 +106,14 @@ void credentials_introduce(const struct daemon *d, struct hello *answer)
 int credentials_learn(struct daemon *d, const struct hello *answer)
 {
     memset(d->credentials, 0, sizeof d->credentials);
-    for (int i = 0; i < answer->n_voters; i++) {
-        d->credentials[i] = answer->voters[i];
-    }
+    memcpy(d->credentials, answer->voters, answer->n_voters * sizeof *answer->voters);
     return store_set(d->store, KEPT, d->credentials, sizeof d->credentials);
 }
 
 bool credentials_would_know(const struct daemon *d)
 {
-    uint64_t leader = d->consensus ? consensus_leader(d->consensus) : 0;
-    return d->table->format >= 2 && d->replica.caught_up && table_node_by_id(d->table, leader) != SLOT_NONE;
+    uint64_t leader = leader_by_raft(d);
+    return d->table->format >= 2 && d->replica.caught_up && member_of(d, leader);
 }
 
 bool credentials_report(const struct daemon *d, const struct report *report)
@@ -141,15 +126,14 @@ bool credentials_report(const struct daemon *d, const struct report *report)
 void credentials_table_changed(struct daemon *d)
 {
     bool changed = false;
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        if (d->credentials[i].id && !table_may_have(d->table, d->credentials[i].id)) {
-            memset(&d->credentials[i], 0, sizeof d->credentials[i]); /* its id is nobody's any more */
+    FOR_ALL(credential, d->credentials) {
+        if (credential->id && !table_may_have(d->table, credential->id)) {
+            memset(credential, 0, sizeof *credential); /* its id is nobody's any more */
             changed = true;
         }
     }
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &d->table->nodes[slot];
-        if (!node->used || node->id == d->self || !node_has_credential(node) || kept_of(d, node->id)) {
+    FOR_OTHERS(slot, node, d) {
+        if (!node_has_credential(node) || kept_of(d, node->id)) {
             continue;
         }
         struct member_credential *place = kept_of(d, 0);
@@ -160,9 +144,7 @@ void credentials_table_changed(struct daemon *d)
         }
         peers_expect(d->peers, node->id, node->credential);
     }
-    if (changed && store_set(d->store, KEPT, d->credentials, sizeof d->credentials)) {
-        daemon_fatal(d, store_error(d->store));
-    }
+    storage_check(d, changed ? store_set(d->store, KEPT, d->credentials, sizeof d->credentials) : 0);
 }
 
 /* ---------------------------------------------------------------- invitations */
@@ -180,8 +162,8 @@ struct signed_invitation
 static size_t signed_of(const struct daemon *d, const struct invitation *invitation, struct signed_invitation *ret)
 {
     uint64_t gone = d->table->next_id;
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        gone -= d->table->nodes[slot].used && !d->table->nodes[slot].removing;
+    FOR_ALL(node, d->table->nodes) {
+        gone -= node->used && !node->removing;
     }
     *ret = (struct signed_invitation){.purpose = PURPOSE};
     big_endian_put(big_endian_put(big_endian_put(ret->numbers, invitation->until_s, 8), d->table->cluster_id, 8), gone, 8);
@@ -202,10 +184,8 @@ bool credentials_invited(const struct daemon *d, const struct invitation *invita
 {
     struct signed_invitation what;
     size_t n = signed_of(d, invitation, &what);
-    int slot = table_node_by_id(d->table, invitation->by);
-    if (slot == SLOT_NONE || d->table->nodes[slot].removing) {
-        return false;
-    }
-    const uint8_t *by = invitation->by == d->self ? credential_public(d->credential) : d->table->nodes[slot].credential;
-    return credential_signed(by, &what, n, invitation->proof, invitation->proof_len);
+    const struct node *by = member_of(d, invitation->by);
+
+    return by && !by->removing &&
+           credential_signed(by->id == d->self ? credential_public(d->credential) : by->credential, &what, n, invitation->proof, invitation->proof_len);
 }

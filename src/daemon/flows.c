@@ -1,13 +1,6 @@
 /* Flows of services as they begin and end, which the nodes that may hold their VIPs are told; and their number. */
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
-
-#include "base/log.h"
-#include "daemon/backends.h"
-#include "daemon/services_private.h"
+#include "daemon/services.h"
 #include "table/service_pool.h"
 
 #define COUNT_SHARE 50  /* counting takes one part of so many of a processor's time */
@@ -26,9 +19,9 @@ enum forwarder
 
 static enum forwarder forwarder_of(const struct services *s, const struct addr *addr)
 {
-    for (int i = 0; i < s->n_vips; i++) {
-        if (addr_equal(&s->vips[i].addr, addr)) {
-            return s->vips[i].shared ? BY_EVERY_NODE : s->vips[i].state == BALANCE_HERE ? BY_THIS_NODE : BY_ANOTHER;
+    FOR_FIRST(vip, s->vips, s->n_vips) {
+        if (addr_equal(&vip->addr, addr)) {
+            return vip->shared ? BY_EVERY_NODE : vip->state == BALANCE_HERE ? BY_THIS_NODE : BY_ANOTHER;
         }
     }
     return BY_ANOTHER;
@@ -36,34 +29,35 @@ static enum forwarder forwarder_of(const struct services *s, const struct addr *
 
 size_t flows_send(struct daemon *d, uint64_t nodes, const struct flow_copy *flows, size_t n)
 {
-    size_t taken = n;
-    for (; nodes; nodes &= nodes - 1) {
-        int node = __builtin_ctzll(nodes);
-        (void)members_tell_flows(d, node, flows, n, &taken); /* copies.c finds out what is lost */
+    uint8_t bytes[DATAGRAM_MAX];
+    size_t taken, len = flows_encode(flows, n, d->table->cluster_id, bytes, &taken);
+
+    FOR_BITS(node, nodes) {
+        members_tell_flows(d, node, bytes, len); /* copies.c finds out what is lost */
         d->services->copies[node].sent++;
     }
     return taken;
 }
 
-static void send_batch(struct daemon *d)
+static void send_all(struct daemon *d, const struct flow_copy *flows, size_t n)
 {
-    struct services *s = d->services;
-    for (size_t sent = 0; sent < s->n_batch;) {
-        sent += flows_send(d, s->heirs, s->batch + sent, s->n_batch - sent);
+    for (size_t sent = 0; sent < n && d->services->heirs;) {
+        sent += flows_send(d, d->services->heirs, flows + sent, n - sent);
     }
-    s->n_batch = 0;
 }
 
 static void on_flow(void *ud, const struct flow_copy *flow)
 {
     struct daemon *d = ud;
     struct services *s = d->services;
+
     if (forwarder_of(s, &flow->vip.addr) == BY_ANOTHER && !flow->ended) {
         return; /* this node is a backend of another one, which hears of what was refused here */
     }
     s->n_batch = flows_add(s->batch, s->n_batch, flow);
     if (s->n_batch == FLOWS_MAX) {
-        send_batch(d);
+        send_all(d, s->batch, s->n_batch);
+        s->n_batch = 0;
     }
 }
 
@@ -71,10 +65,10 @@ bool flows_tell(struct daemon *d, uint32_t within_us)
 {
     struct services *s = d->services;
     int r = balance_news(s->balance, on_flow, d, within_us);
-    if (r < 0) {
-        services_tell(s, balance_error());
-    }
-    send_batch(d);
+
+    services_check(s, r);
+    send_all(d, s->batch, s->n_batch);
+    s->n_batch = 0;
     return r > 0;
 }
 
@@ -82,55 +76,44 @@ bool flows_tell(struct daemon *d, uint32_t within_us)
 static void end_flows(struct daemon *d, struct flow_copy *flows, size_t n)
 {
     struct services *s = d->services;
-    if (balance_end(s->balance, flows, &n)) {
-        services_tell(s, balance_error());
-    }
+    services_check(s, balance_end(s->balance, flows, &n));
     if (n > 0) {
         (void)flows_tell(d, FLOWS_TURN_US);
     }
-    for (size_t sent = 0; sent < n;) {
-        sent += flows_send(d, s->heirs, flows + sent, n - sent);
-    }
+    send_all(d, flows, n);
 }
 
-void services_learn(struct daemon *d, int node, struct flow_copy *flows, size_t n)
+void flows_learn(struct daemon *d, int node, struct flow_copy *flows, size_t n)
 {
     struct services *s = d->services;
     struct flow_copy ended[FLOWS_MAX];
     size_t kept = 0, n_ended = 0;
-    if (s && s->balance && d->replica.caught_up) {
-        s->copies[node].got++;
+
+    if (!s->balance) {
+        return;
     }
-    for (size_t i = 0; s && i < n; i++) {
-        if (forwarder_of(s, &flows[i].vip.addr) != BY_THIS_NODE) {
-            flows[kept++] = flows[i];
-        } else if (flows[i].ended) { /* of the others this node knows better */
-            ended[n_ended++] = flows[i];
+    s->copies[node].got += d->replica.caught_up;
+    FOR_FIRST(flow, flows, n) {
+        if (forwarder_of(s, &flow->vip.addr) != BY_THIS_NODE) {
+            flows[kept++] = *flow;
+        } else if (flow->ended) { /* of the others this node knows better */
+            ended[n_ended++] = *flow;
         }
     }
-    if (kept && s->balance && balance_learn(s->balance, flows, kept)) {
-        services_tell(s, balance_error());
-    }
-    if (n_ended && s->balance) {
+    services_check(s, kept ? balance_learn(s->balance, flows, kept) : 0);
+    if (n_ended) {
         end_flows(d, ended, n_ended);
     }
 }
 
 /* ---------------------------------------------------------------- how many there are */
 
-/* Of this thread's work: on a busy host it waits for longer than it works. */
-static uint64_t busy_ms(void)
-{
-    struct timespec now;
-    return clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now) ? 0 : (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 static void count(void *ud)
 {
     struct services *s = ((struct daemon *)ud)->services;
-    uint64_t began_ms = busy_ms();
+    uint64_t began_ms = clock_ns(CLOCK_THREAD_CPUTIME_ID) / MS;
     s->counted = balance_count(s->balance, s->counts, s->n_counts, &s->silent, &s->n_flows);
-    s->count_took_ms = busy_ms() - began_ms;
+    s->count_took_ms = clock_ns(CLOCK_THREAD_CPUTIME_ID) / MS - began_ms;
     s->counted = s->counted ? s->counted : balance_stats(s->balance, &s->stats);
 }
 
@@ -141,8 +124,8 @@ static void take_stats(struct api_metrics *metrics, const struct services *s)
     }
     metrics->flows_max = BALANCE_ROOM;
     metrics->flows_open = 0;
-    for (size_t i = 0; i < s->n_counts; i++) {
-        metrics->flows_open += s->counts[i].open;
+    FOR_FIRST(count, s->counts, s->n_counts) {
+        metrics->flows_open += count->open;
     }
     metrics->packets = s->stats.packets;
     metrics->flows = s->stats.flows;
@@ -167,12 +150,11 @@ static void on_counted(void *ud)
     bool ends = balance_ends(s->balance);
     uint64_t rest_ms = s->count_took_ms * (ends ? ENDS_SHARE : COUNT_SHARE);
     s->count_after_ms = now_ms + (ends && rest_ms < s->ends_rest_ms ? s->ends_rest_ms : rest_ms);
-    s->ends_rest_ms = s->ends_rest_ms * 4 < ENDS_MAX_MS ? s->ends_rest_ms * 4 : ENDS_MAX_MS;
+    s->ends_rest_ms = MIN(s->ends_rest_ms * 4, ENDS_MAX_MS);
     s->none_ends_ms = s->counted || s->silent.ending ? s->none_ends_ms : s->count_began_ms;
-    for (size_t i = 0; s->counted == 0 && i < s->n_counts; i++) {
-        const struct balance_count *one = &s->counts[i];
+    FOR_FIRST(one, s->counts, s->counted == 0 ? s->n_counts : 0) {
         if (one->service < d->table->services_end && d->table->services[one->service].seed == one->seed) {
-            backends_counted(d, one->service, &one->at, s->count_of, one->open, one->unanswered, &(struct api_traffic){one->total, one->packets, one->bytes});
+            backends_counted(d, one, s->count_of);
         }
     }
 }
@@ -182,7 +164,7 @@ void flows_end(struct daemon *d)
     struct services *s = d->services;
     s->ends_rest_ms = ENDS_MS;
     s->count_after_ms = 0;
-    uv_timer_start(&s->news_timer, copies_on_timer, 0, 0);
+    copies_soon(d);
 }
 
 void flows_count(struct daemon *d)
@@ -213,7 +195,7 @@ static void adopt(void *ud)
 {
     struct services *s = ud;
     int r = balance_adopt(s->balance);
-    snprintf(s->adopted, sizeof s->adopted, "%s", r ? balance_error() : "");
+    TEXT_COPY(s->adopted, r ? fence_error() : "");
 }
 
 static void on_adopted(void *ud)
@@ -233,10 +215,4 @@ void transit_look(struct daemon *d)
     if (worker_is_free(s->adopter)) {
         worker_run(s->adopter, adopt, on_adopted, s);
     }
-}
-
-void transit_stop(struct services *s)
-{
-    worker_stop(s->adopter);
-    s->adopter = NULL;
 }

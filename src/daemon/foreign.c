@@ -6,19 +6,12 @@
  * link any more, or the link could not be asked: told as failed, and the core asks again; somebody answers: io/net/watch sees
  * it as it sees any other claim; somebody asks for it at the same time: likewise (RFC 5227 2.1.1). */
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
-#include "daemon/neighbour_watch.h"
-#include "table/lookup.h"
+#include "daemon/kernel.h"
 #include "table/vmac.h"
 
 static void tell_probe(struct daemon *d, uint16_t vip, uint64_t moved, bool failed)
 {
-    struct event event = {.type = EV_PROBE, .probe = {.vip = vip, .moved = moved, .failed = failed}};
-    daemon_event(d, &event);
+    TELL_CORE(d, EV_PROBE, .probe = {.vip = vip, .moved = moved, .failed = failed});
 }
 
 /* ---------------------------------------------------------------- who uses VIPs */
@@ -33,13 +26,13 @@ static void tell_probe(struct daemon *d, uint16_t vip, uint64_t moved, bool fail
 
 struct others
 {
-    struct
+    struct use
     {
         struct addr vip;
         struct announce_user user;
-    } of[USERS_MAX];
+    } uses[USERS_MAX + NEAR];
     unsigned turn;
-    struct /* a host that answers for a VIP before it is taken: whether it does so for every address */
+    struct judged /* a host that answers for a VIP before it is taken: whether it does so for every address */
     {
         uint8_t mac[MAC_SIZE];
         uint64_t at_ms; /* when it was asked for these: */
@@ -52,76 +45,64 @@ struct others
 static void on_sought(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[MAC_SIZE])
 {
     const struct daemon *d = ud;
-    struct others *users = d->others;
+
     if (table_vip_by_addr(d->table, addr) == SLOT_NONE || netlink_has_mac(d->netlink, mac)) {
         return;
     }
-    uint32_t hash = 0;
-    for (unsigned i = 0; i < sizeof addr->bytes; i++) {
-        hash = (hash ^ addr->bytes[i] ^ (uint32_t)user->bytes[i] << 8) * 16777619u;
+    struct use *near = &d->others->uses[(fnv_bytes(fnv_bytes(FNV_BASIS, addr, sizeof *addr), user, sizeof *user) >> 16) % USERS_MAX];
+    struct use *place = near + d->others->turn++ % NEAR; /* another one gives way, unless there is room */
+    FOR_FIRST(use, near, NEAR) {
+        if (use->vip.family == 0 || (addr_equal(&use->vip, addr) && addr_equal(&use->user.addr, user))) {
+            place = use;
+            break;
+        }
     }
-    unsigned first = hash >> 16, place = first + users->turn++ % NEAR; /* another one gives way, unless there is room */
-    for (unsigned i = first + NEAR; i-- > first;) {
-        bool same = addr_equal(&users->of[i % USERS_MAX].vip, addr) && addr_equal(&users->of[i % USERS_MAX].user.addr, user);
-        place = same || users->of[i % USERS_MAX].vip.family == 0 ? i : place;
-        i = same ? first : i;
-    }
-    users->of[place % USERS_MAX].vip = *addr;
-    users->of[place % USERS_MAX].user.addr = *user;
-    memcpy(users->of[place % USERS_MAX].user.mac, mac, MAC_SIZE);
+    *place = (struct use){.vip = *addr, .user.addr = *user};
+    memcpy(place->user.mac, mac, MAC_SIZE);
 }
 
-int foreign_users(const struct daemon *d, uint16_t vip, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+int foreign_users(void *ud, uint16_t vip, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
 {
-    const struct addr *addr = &d->table->vips[vip].address.addr;
+    const struct daemon *d = ud;
+    const struct addr *addr = vip_addr(d, vip);
     const struct link *link = core_link_for(d->core, vip);
     int n = 0;
+
     for (int i = 0; *at == 0 && link && i < link->n_hops; i++) {
         if (link->hops[i].family == addr->family) {
             ret[n++] = (struct announce_user){.addr = link->hops[i]};
         }
     }
-    for (; *at < USERS_MAX && n < ANNOUNCE_USERS_MAX; ++*at) {
-        if (addr_equal(&d->others->of[*at].vip, addr)) {
-            ret[n++] = d->others->of[*at].user;
+    for (; *at < LENGTH(d->others->uses) && n < ANNOUNCE_USERS_MAX; ++*at) {
+        if (addr_equal(&d->others->uses[*at].vip, addr)) {
+            ret[n++] = d->others->uses[*at].user;
         }
     }
-    *at = *at < USERS_MAX ? *at : 0;
+    *at %= LENGTH(d->others->uses);
     return n;
 }
 
 /* ---------------------------------------------------------------- who has them */
 
-struct own_search
-{
-    const char *dev;
-    struct addr found;
-};
-
-static void look_at(void *ud, const struct addr *addr, const char *dev, bool marked)
-{
-    struct own_search *search = ud;
-    if (addr->family == 6 && !marked && !strcmp(dev, search->dev)) {
-        search->found = *addr;
-    }
-}
-
 /* From which address the link is asked for a VIP. Who answers nobody tells all nodes, if it is IPv6 (RFC 4861, 7.2.4): they would send there what is
  * for the VIP that is held here. */
 static struct addr asks_from(const struct daemon *d, const struct addr *vip, const char *dev)
 {
-    struct own_search search = {.dev = dev};
-    int self = own_slot(d);
-    if (vip->family == 6 && netlink_has(d->netlink, vip) && (self == SLOT_NONE || !node_address_beside(&d->table->nodes[self], vip, &search.found))) {
-        netlink_each(d->netlink, look_at, &search);
+    struct addr found = {0};
+    const struct node *self = member_of(d, d->self);
+
+    if (vip->family == 6 && netlink_has(d->netlink, vip) && (!self || !node_address_beside(self, vip, &found))) {
+        FOR_ADDRESSES(at, netlink_mirror(d->netlink)) {
+            found = at->addr.family == 6 && !at->marked && at->ifindex == (int)netlink_index(d->netlink, dev) ? at->addr : found;
+        }
     }
-    return search.found;
+    return found;
 }
 
 void foreign_probe(struct daemon *d, const struct action *action)
 {
     const struct link *link = core_link_for(d->core, action->probe.vip);
-    const struct addr *vip = &d->table->vips[action->probe.vip].address.addr;
+    const struct addr *vip = vip_addr(d, action->probe.vip);
     if (link) {
         const struct addr from = asks_from(d, vip, link->name);
         probe_start(d->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, PROBES_N, action->probe.interval_ms);
@@ -130,11 +111,12 @@ void foreign_probe(struct daemon *d, const struct action *action)
     }
 }
 
-void foreign_doubt(struct daemon *d, uint16_t slot)
+void foreign_doubt(void *ud, uint16_t slot)
 {
+    struct daemon *d = ud;
     const struct vip *vip = &d->table->vips[slot];
     const struct link *link = core_link_for(d->core, slot);
-    if (link && !vip->settings.no_probe && core_may_hold(d->core, slot, daemon_now())) {
+    if (link && !vip->settings.no_probe && may_hold(d, slot)) {
         const struct addr from = asks_from(d, &vip->address.addr, link->name);
         probe_once(d->probe, link->name, &vip->address.addr, &from);
     }
@@ -151,20 +133,18 @@ static bool probe_wanted(void *ud, uint16_t vip)
 /* An address of the VIP's subnet that nobody is known to have; family 0: there is none. */
 static struct addr nobodys(const struct daemon *d, const struct vip *vip, const struct link *link)
 {
-    struct prefix subnet = vip->address;
-    for (int i = 0; i < link->n_prefixes; i++) {
-        subnet = prefix_contains(&link->prefixes[i], &vip->address.addr) && link->prefixes[i].len < addr_bits(&vip->address.addr) ? link->prefixes[i] : subnet;
+    struct prefix other = vip->address;
+    unsigned bits = addr_bits(&other.addr);
+    const char *dev;
+
+    FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+        other.len = prefix_contains(own, &other.addr) && prefix_is_subnet(own) ? own->len : other.len;
     }
-    if (subnet.len + HOST_BITS_MIN > addr_bits(&subnet.addr)) {
-        return (struct addr){0};
-    }
-    for (int i = 0; i < 8; i++) {
-        struct prefix other = {.addr = vip->address.addr, .len = subnet.len};
+    for (int i = 0; i < 8 && other.len + HOST_BITS_MIN <= (int)bits; i++) {
         uint64_t random = daemon_random();
-        for (unsigned bit = subnet.len > addr_bits(&subnet.addr) - 32 ? subnet.len : addr_bits(&subnet.addr) - 32; bit < addr_bits(&subnet.addr); bit++) {
-            other.addr.bytes[bit / 8] = (uint8_t)(other.addr.bytes[bit / 8] ^ (random >> bit % 32 & 1) << (7 - bit % 8));
+        for (unsigned bit = MAX(other.len, bits - 32); bit < bits; bit++) {
+            other.addr.bytes[bit / 8] ^= (uint8_t)(has_bit(random, bit % 32) << (7 - bit % 8));
         }
-        const char *dev;
         if (prefix_is_host(&other) && table_vip_by_addr(d->table, &other.addr) == SLOT_NONE && table_node_by_addr(d->table, &other.addr) == SLOT_NONE &&
             table_node_by_hop(d->table, &other.addr, &dev) == SLOT_NONE) {
             return other.addr;
@@ -173,56 +153,37 @@ static struct addr nobodys(const struct daemon *d, const struct vip *vip, const 
     return (struct addr){0};
 }
 
-static void judge(struct daemon *d, int vip, const uint8_t mac[MAC_SIZE])
+static bool is_judged(const struct daemon *d, const uint8_t mac[MAC_SIZE])
 {
-    const struct link *link = core_link_for(d->core, vip);
-    const struct addr nobody = {0};
-    memset(&d->others->judged, 0, sizeof d->others->judged);
-    memcpy(d->others->judged.mac, mac, MAC_SIZE);
-    d->others->judged.at_ms = daemon_now_ms();
-    for (int i = 0; link && i < NOBODYS; i++) {
-        struct addr *addr = &d->others->judged.nobodys[i];
-        *addr = nobodys(d, &d->table->vips[vip], link);
-        if (addr->family) {
-            probe_once(d->probe, link->name, addr, &nobody);
-        }
-    }
-}
-
-static void note_nobodys(struct daemon *d, const struct addr *addr, const uint8_t mac[MAC_SIZE])
-{
-    for (int i = 0; i < NOBODYS; i++) {
-        if (addr_equal(&d->others->judged.nobodys[i], addr) && memcmp(d->others->judged.mac, mac, MAC_SIZE) == 0) {
-            d->others->judged.answered |= 1u << i;
-        }
-    }
-}
-
-static bool has_all(const struct daemon *d, const uint8_t mac[MAC_SIZE])
-{
-    return d->others->judged.answered == (1u << NOBODYS) - 1 && memcmp(d->others->judged.mac, mac, MAC_SIZE) == 0;
+    return memcmp(d->others->judged.mac, mac, MAC_SIZE) == 0;
 }
 
 /* A host has answered the probe of a VIP: whether that waits until it is known what that means. The next answer tells it, or the probe's end. */
 static bool waits(struct daemon *d, int vip, const uint8_t mac[MAC_SIZE])
 {
-    uint64_t age_ms = daemon_now_ms() - d->others->judged.at_ms;
-    bool same = memcmp(d->others->judged.mac, mac, MAC_SIZE) == 0;
-    if (age_ms >= JUDGED_MS) {
-        judge(d, vip, mac);
-    } else if (!same || age_ms >= JUDGE_MS) {
-        return false;
+    struct judged *judged = &d->others->judged;
+    const struct link *link = core_link_for(d->core, vip);
+    uint64_t age_ms = daemon_now_ms() - judged->at_ms;
+
+    if (age_ms < JUDGED_MS) {
+        return is_judged(d, mac) && age_ms < JUDGE_MS;
     }
-    d->others->judged.waiting[vip / 64] |= 1ull << vip % 64;
+    *judged = (struct judged){.at_ms = daemon_now_ms()};
+    memcpy(judged->mac, mac, MAC_SIZE);
+    FOR_FIRST(addr, judged->nobodys, link ? NOBODYS : 0) {
+        *addr = nobodys(d, &d->table->vips[vip], link);
+        if (addr->family) {
+            probe_once(d->probe, link->name, addr, &(struct addr){0});
+        }
+    }
     return true;
 }
 
-static void tell_claim(struct daemon *d, const struct addr *addr, const uint8_t mac[MAC_SIZE], bool probes)
+static void tell_claim(struct daemon *d, const struct addr *addr, const uint8_t mac[MAC_SIZE], bool probes, bool of_mac)
 {
-    struct event event = {.type = EV_FOREIGN};
-    event.foreign.addr = *addr;
-    event.foreign.probes = probes;
-    event.foreign.has_all = has_all(d, mac);
+    struct event event = {.type = EV_FOREIGN, .foreign = {.addr = *addr, .probes = probes, .of_mac = of_mac}};
+
+    event.foreign.has_all = !of_mac && d->others->judged.answered == (1u << NOBODYS) - 1 && is_judged(d, mac);
     memcpy(event.foreign.mac, mac, MAC_SIZE);
     daemon_event(d, &event);
 }
@@ -230,10 +191,10 @@ static void tell_claim(struct daemon *d, const struct addr *addr, const uint8_t 
 static void on_probed(void *ud, uint16_t vip, uint64_t moved, bool failed)
 {
     struct daemon *d = ud;
-    uint64_t bit = 1ull << vip % 64;
-    if (d->others->judged.waiting[vip / 64] & bit) {
-        d->others->judged.waiting[vip / 64] &= ~bit;
-        tell_claim(d, &d->table->vips[vip].address.addr, d->others->judged.mac, false);
+
+    if (bits_have(d->others->judged.waiting, vip)) {
+        bits_put(d->others->judged.waiting, vip, false);
+        tell_claim(d, vip_addr(d, vip), d->others->judged.mac, false, false);
     } else {
         tell_probe(d, vip, moved, failed);
     }
@@ -243,41 +204,35 @@ static void on_foreign(void *ud, const struct addr *addr, const uint8_t mac[6], 
 {
     struct daemon *d = ud;
     int vip = table_vip_by_addr(d->table, addr);
+
     if (vip == SLOT_NONE && !probes) {
-        note_nobodys(d, addr, mac);
+        for (int i = 0; i < NOBODYS; i++) {
+            d->others->judged.answered |= (unsigned)(addr_equal(&d->others->judged.nobodys[i], addr) && is_judged(d, mac)) << i;
+        }
         reach_heard_of(d, addr, mac);
     }
     if (vip == SLOT_NONE || (probes && !core_probing(d->core, vip))) {
         return; /* whoever asks for what is held is answered by the kernel */
     }
-    int owner = d->table->vips[vip].owner; /* as whom this node wants to know who answers a probe, or is silent */
-    if ((owner == SLOT_NONE || d->table->nodes[owner].id != d->self) && !netlink_has(d->netlink, addr)) {
+    bool is_here = netlink_has(d->netlink, addr);
+    if (!is_own_vip(d, &d->table->vips[vip]) && !is_here) { /* as its owner this node wants to know who answers a probe, or is silent */
         reach_claimed(d, vip, mac);
         return;
     }
-    (void)dev;
-    bool answers = !probes && core_probing(d->core, vip) && !netlink_has(d->netlink, addr) && !neighbour_watch_is_member(d, vip, mac);
-    if (answers && waits(d, vip, mac)) {
-        return;
+    bool is_held_back = !probes && core_probing(d->core, vip) && !is_here && !reach_is_member(d, vip, mac) && waits(d, vip, mac);
+    bits_put(d->others->judged.waiting, vip, is_held_back);
+    if (!is_held_back) {
+        tell_claim(d, addr, mac, probes, false);
     }
-    d->others->judged.waiting[vip / 64] &= ~(1ull << vip % 64);
-    tell_claim(d, addr, mac, probes);
 }
 
 static void on_router(void *ud, const uint8_t mac[6])
 {
     struct daemon *d = ud;
-    for (int i = 0; i < d->table->vips_end; i++) {
-        const struct vip *vip = &d->table->vips[i];
-        uint8_t own[MAC_SIZE];
-        if (!vip->used || vip->settings.vmac == 0 || vip->owner == SLOT_NONE || d->table->nodes[vip->owner].id != d->self) {
-            continue;
-        }
-        vmac_make(&vip->address.addr, vip->settings.vmac, own);
-        if (memcmp(own, mac, MAC_SIZE) == 0) {
-            struct event event = {.type = EV_FOREIGN, .foreign = {.addr = vip->address.addr, .of_mac = true}};
-            memcpy(event.foreign.mac, mac, MAC_SIZE);
-            daemon_event(d, &event);
+
+    FOR_USED_VIPS(slot, vip, d->table) {
+        if (is_own_vip(d, vip) && vmac_is(vip, mac)) {
+            tell_claim(d, &vip->address.addr, mac, false, true);
         }
     }
 }
@@ -292,18 +247,12 @@ bool foreign_table_changed(struct daemon *d)
 {
     size_t n = 0;
     bool has_macs = false;
-    struct addr *vips = malloc(((size_t)d->table->vips_end + 1) * sizeof *vips);
-    for (int i = 0; vips && i < d->table->vips_end; i++) {
-        if (d->table->vips[i].used) {
-            vips[n++] = d->table->vips[i].address.addr;
-            has_macs = has_macs || d->table->vips[i].settings.vmac != 0;
-        }
+
+    FOR_USED_VIPS(slot, vip, d->table) {
+        d->told[n++] = vip->address.addr;
+        has_macs |= vip->settings.vmac != 0;
     }
-    int rv = vips ? watch_set_addresses(d->watch, vips, n) : -ENOMEM;
-    if (rv) {
-        log_write(LOG_NETLINK, "what=\"the filter for ARP\" error=\"%s\"", strerror(-rv));
-    }
-    free(vips);
+    (void)log_error(LOG_NETLINK, "the filter for ARP", watch_set_addresses(d->watch, d->told, n));
     return watch_set_routers(d->watch, has_macs);
 }
 
@@ -314,11 +263,4 @@ int foreign_open(struct daemon *d)
     d->others = parts_memory(d, sizeof *d->others);
     int rv = watch_init(&d->watch, &d->loop, &WATCH, d);
     return rv ? rv : probe_init(&d->probe, &d->loop, &PROBE, d);
-}
-
-void foreign_close(struct daemon *d)
-{
-    watch_close(d->watch);
-    probe_close(d->probe);
-    d->probe = NULL;
 }

@@ -7,79 +7,49 @@
  * who met it, and a majority did (docs/design/membership.md). Where two were wiped they are a majority of three: so each
  * of the founders is asked once before, and a slow one has the time of an attempt to say what it knows. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
 #include "daemon/credential_file.h"
 #include "daemon/daemon.h"
-#include "wire/command.h"
 
-/* The first seven by name vote; the others replicate. */
-static enum node_role founder_role(int i)
+/* How many founders vote: the first seven by name. The others replicate. */
+static int founding_voters(const struct config *config)
 {
-    return i < VOTERS_MAX ? ROLE_VOTER : ROLE_STANDBY;
+    return MIN(config->n_peers, VOTERS_MAX);
 }
-
-static int founding_entry(const struct config *config, void **ret, size_t *ret_len)
-{
-    struct consensus_server servers[NODES_MAX];
-    for (int i = 0; i < config->n_peers; i++) {
-        servers[i].id = (uint64_t)i + 1;
-        servers[i].address = config->peers[i].name;
-        servers[i].role = founder_role(i) == ROLE_VOTER ? CONSENSUS_VOTER : CONSENSUS_STANDBY;
-    }
-    return consensus_founding(servers, (unsigned)config->n_peers, ret, ret_len);
-}
-
 static void write_founding(struct daemon *d)
 {
-    void *data = NULL;
+    struct consensus_server servers[NODES_MAX];
+    AUTO_FREE void *data = NULL;
     size_t len = 0;
-    int rv = founding_entry(d->config, &data, &len);
-    if (!rv) {
-        rv = store_set_u64(d->store, "node-id", d->self); /* the file's peers may change later, the id must not */
+
+    for (int i = 0; i < d->config->n_peers; i++) {
+        servers[i] = (struct consensus_server){.id = (uint64_t)i + 1, .address = d->config->peers[i].name, .role = i < VOTERS_MAX ? CONSENSUS_VOTER : CONSENSUS_STANDBY};
     }
-    if (!rv) {
-        rv = store_found(d->store, data, len);
-    }
-    if (!rv) {
-        d->founded = true;
-        struct consensus_entry entry = {.index = 1, .term = 1, .type = CONSENSUS_CHANGE, .data = data, .len = len};
-        struct consensus_state state = {.term = 1, .entries = &entry, .n_entries = 1};
-        rv = fsm_start(d, &state);
-    }
-    free(data);
-    if (rv) {
+    int rv = consensus_founding(servers, (unsigned)d->config->n_peers, &data, &len);
+    rv = rv ? rv : store_set_u64(d->store, "node-id", d->self); /* the file's peers may change later, the id must not */
+    rv = rv ? rv : store_found(d->store, data, len);
+    d->founded = !rv;
+    struct consensus_entry entry = {.index = 1, .term = 1, .type = CONSENSUS_CHANGE, .data = data, .len = len};
+    if (rv || fsm_start(d, &(struct consensus_state){.term = 1, .entries = &entry, .n_entries = 1})) {
         daemon_fatal(d, "founding");
         return;
     }
-    log_write(LOG_FOUNDED, "cluster=%s node=%s", d->config->cluster, d->config->node);
+    log_write(LOG_FOUNDED, "cluster=%s node=%s", d->config->cluster, d->name);
     for (uint64_t id = 1; id <= (uint64_t)d->config->n_peers; id++) {
-        if (peers_is_connected(d->peers, id) && consensus_connected(d->consensus, id, daemon_now_ms()) < 0) {
-            daemon_fatal(d, "raft");
-        }
+        raft_check(d, peers_is_connected(d->peers, id) ? consensus_connected(d->consensus, id, daemon_now_ms()) : 0, "raft");
     }
-}
-
-static bool were_asked(const struct daemon *d)
-{
-    for (uint64_t id = 1; id <= (uint64_t)founding_voters(d->config); id++) {
-        if (id != d->self && !peers_was_asked(d->peers, id)) {
-            return false;
-        }
-    }
-    return true;
 }
 
 static void try_to_found(struct daemon *d)
 {
-    int votes = d->self <= (uint64_t)founding_voters(d->config);
-    d->found_soon = !d->founded && !d->stopping && votes + __builtin_popcountll(d->fresh) >= founding_voters(d->config) / 2 + 1;
-    if (d->found_soon && were_asked(d)) {
-        d->found_soon = false;
+    uint64_t voters = (uint64_t)founding_voters(d->config);
+    bool were_asked = true;
+
+    for (uint64_t id = 1; id <= voters; id++) {
+        were_asked &= id == d->self || peers_was_asked(d->peers, id);
+    }
+    bool are_enough = !d->founded && !d->stopping && (d->self <= voters) + (uint64_t)__builtin_popcountll(d->fresh) > voters / 2;
+    d->found_soon = are_enough && !were_asked;
+    if (are_enough && were_asked) {
         write_founding(d);
     }
 }
@@ -121,41 +91,31 @@ void founding_begin(struct daemon *d)
     try_to_found(d);
 }
 
-/* The highest that every founder reads that is connected. One that is older and comes later is told to be upgraded. */
-static uint32_t founding_format(const struct daemon *d)
-{
-    uint32_t format = FORMAT_LAST;
-    for (uint64_t id = 1; id <= (uint64_t)d->config->n_peers; id++) {
-        if (id != d->self && peers_is_connected(d->peers, id) && peers_protocol(d->peers, id) < format) {
-            format = peers_protocol(d->peers, id);
-        }
-    }
-    return format;
-}
-
 void founding_propose(struct daemon *d)
 {
-    struct found_node nodes[NODES_MAX];
-    struct command command = {.type = COMMAND_FOUND, .format = founding_format(d), .at_ms = daemon_wall_ms()};
+    if (!d->consensus || d->table->cluster_id || d->found_proposed || !consensus_is_leader(d->consensus) || d->table->applied < consensus_barrier(d->consensus)) {
+        return;
+    }
+    struct found_node nodes[NODES_MAX] = {0};
+    struct command command = {
+        .type = COMMAND_FOUND,
+        .format = FORMAT_LAST,
+        .at_ms = daemon_wall_ms(),
+        .found = {.cluster_id = daemon_random(), .timing = d->config->timing, .settings = table_settings_default(), .n_nodes = (uint8_t)d->config->n_peers, .nodes = nodes}};
     size_t len;
     uint64_t index;
-    memset(nodes, 0, sizeof nodes);
+
     for (int i = 0; i < d->config->n_peers; i++) {
-        nodes[i].id = (uint64_t)i + 1;
-        memcpy(nodes[i].name, d->config->peers[i].name, sizeof nodes[i].name);
-        nodes[i].at = d->config->peers[i].at;
-        nodes[i].role = founder_role(i);
+        nodes[i] = (struct found_node){.id = (uint64_t)i + 1, .at = d->config->peers[i].at, .role = i < VOTERS_MAX ? ROLE_VOTER : ROLE_STANDBY};
+        TEXT_COPY(nodes[i].name, d->config->peers[i].name);
+        if (peers_is_connected(d->peers, nodes[i].id)) { /* the highest that all of them read: one that is older and comes later is told to be upgraded */
+            command.format = MIN(peers_protocol(d->peers, nodes[i].id), command.format);
+        }
     }
-    memcpy(command.found.cluster, d->config->cluster, sizeof command.found.cluster);
-    command.found.cluster_id = daemon_random();
-    command.found.timing = d->config->timing;
-    command.found.settings = table_settings_default();
+    TEXT_COPY(command.found.cluster, d->config->cluster);
     command.found.settings.range = d->config->range;
-    command.found.n_nodes = (uint8_t)d->config->n_peers;
-    command.found.nodes = nodes;
     d->found_proposed = true;
-    if (command_encode(&command, d->command_bytes, COMMAND_BYTES_MAX, &len) ||
-        consensus_submit(d->consensus, d->command_bytes, len, daemon_now_ms(), &index)) {
+    if (command_encode(&command, d->command_bytes, COMMAND_BYTES_MAX, &len) || consensus_submit(d->consensus, d->command_bytes, len, daemon_now_ms(), &index)) {
         d->found_proposed = false; /* tried again by the next turn of the pump */
     }
 }
@@ -163,49 +123,32 @@ void founding_propose(struct daemon *d)
 /* ----------------------------------------------------------------
  * What a node without a table waits for. */
 
-int founding_voters(const struct config *config)
-{
-    return config->n_peers < VOTERS_MAX ? config->n_peers : VOTERS_MAX;
-}
-
-static void say_whom(const struct daemon *d, char *ret, size_t size)
-{
-    if (d->config->n_join > 0 && !d->founded) {
-        char at[ENDPOINT_TEXT_MAX], credential[CREDENTIAL_TEXT_SIZE];
-        credential_text(d->credential, credential);
-        snprintf(ret, size, "this node has not joined yet: it asks the members that its file names; on one of them, vipctl node add %s %s --credential %s makes it one",
-                 d->config->node, endpoint_format(&d->config->listen, at), credential);
-        return;
-    }
-    if (d->config->n_join > 0) {
-        char at[ENDPOINT_TEXT_MAX];
-        snprintf(ret, size, "this node has joined, and waits for the members to call it at %s: vipctl node list, on one of them, "
-                 "tells whether they have that address", endpoint_format(&d->config->listen, at));
-        return;
-    }
-    if (d->founded) {
-        snprintf(ret, size, "this node reaches no majority of the voters yet, and knows nothing of the VIPs until it does: others may hold them");
-        return;
-    }
-    size_t n = (size_t)snprintf(ret, size, "the cluster is not founded yet: %d of its %d voters must have met, and this node waits for",
-                                founding_voters(d->config) / 2 + 1, founding_voters(d->config));
-    const char *comma = "";
-    for (int i = 0; i < founding_voters(d->config) && n < size; i++) {
-        if ((uint64_t)i + 1 != d->self && !(d->fresh >> i & 1)) {
-            n += (size_t)snprintf(ret + n, size - n, "%s %s", comma, d->config->peers[i].name);
-            comma = ",";
-        }
-    }
-}
-
 const char *founding_waits(const struct daemon *d, char *ret, size_t size)
 {
-    say_whom(d, ret, size);
-    size_t n = strlen(ret);
-    for (size_t i = 0; i < d->n_recalled; i++) {
-        const char *why = members_refusal(d, d->recalled[i]);
-        if (why) { /* one is enough: most often it is the same with all */
-            snprintf(ret + n, size - n, "; %s is not connected: %s", members_name(d, d->recalled[i]), why);
+    struct buffer text = buffer_of(ret, size);
+    int voters = founding_voters(d->config);
+
+    if (d->config->n_join > 0 && !d->founded) {
+        buffer_print(&text, "this node has not joined yet: it asks the members that its file names; on one of them, vipctl node add %s %s --credential %s makes it one",
+                     d->name, ENDPOINT_TEXT(&d->config->listen), CREDENTIAL_TEXT(d->credential));
+    } else if (d->config->n_join > 0) {
+        buffer_print(&text, "this node has joined, and waits for the members to call it at %s: vipctl node list, on one of them, tells whether they have that address",
+                     ENDPOINT_TEXT(&d->config->listen));
+    } else if (d->founded) {
+        buffer_put(&text, "this node reaches no majority of the voters yet, and knows nothing of the VIPs until it does: others may hold them");
+    } else {
+        const char *comma = "";
+        buffer_print(&text, "the cluster is not founded yet: %d of its %d voters must have met, and this node waits for", voters / 2 + 1, voters);
+        for (int i = 0; i < voters; i++) {
+            if ((uint64_t)i + 1 != d->self && !has_bit(d->fresh, i)) {
+                buffer_print(&text, "%s %s", comma, d->config->peers[i].name);
+                comma = ",";
+            }
+        }
+    }
+    FOR_FIRST(id, d->unlisted, d->n_unlisted) {
+        if (members_refusal(d, *id)) { /* one is enough: most often it is the same with all */
+            buffer_print(&text, "; %s is not connected: %s", members_name(d, *id), members_refusal(d, *id));
             break;
         }
     }

@@ -1,18 +1,10 @@
 /* Raft's commands become the table's changes: what the log commits is decoded and applied, and the core is told. */
 
-#include <errno.h>
 #include <malloc.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "base/log.h"
-#include "daemon/admission.h"
-#include "daemon/backends.h"
-#include "daemon/daemon.h"
+#include "daemon/kernel.h"
+#include "daemon/services.h"
 #include "io/process/pages.h"
-#include "table/history.h"
-#include "wire/command.h"
 
 /* ----------------------------------------------------------------
  * Memory for what the log brings, taken at once instead of page by page. */
@@ -28,12 +20,17 @@ static void take_pages(const struct daemon *d, void *memory, size_t size)
     d->replica.caught_up ? pages_take(memory, size) : pages_take_large(memory, size);
 }
 
+/* The places in the table for so many more VIPs: they are zeros, as none has them. */
+static size_t places_bytes(const struct table *table, size_t n)
+{
+    return MIN(n, VIPS_MAX - (size_t)table->vips_end) * sizeof table->vips[0];
+}
+
 /* VIPs that come into memory that nobody has touched yet: what they need is taken at once. */
 static void fsm_take_room(const struct daemon *d, struct table *table, size_t len)
 {
-    size_t n = len / VIP_BYTES_LEAST, room = VIPS_MAX - (size_t)table->vips_end;
     if (len > MANY) {
-        take_pages(d, &table->vips[table->vips_end], (n < room ? n : room) * sizeof table->vips[0]);
+        take_pages(d, &table->vips[table->vips_end], places_bytes(table, len / VIP_BYTES_LEAST));
     }
 }
 
@@ -54,8 +51,7 @@ static void fsm_take_room_for_earlier(const struct daemon *d, const struct conse
 /* What the items of a command of so many bytes take at most, but for a few of them. */
 static size_t items_bytes(size_t len)
 {
-    size_t need = len / VIP_BYTES_LEAST * sizeof(struct vip_item);
-    return need < COMMAND_SCRATCH_BYTES ? need : COMMAND_SCRATCH_BYTES;
+    return MIN(len / VIP_BYTES_LEAST * sizeof(struct vip_item), COMMAND_SCRATCH_BYTES);
 }
 
 /* A virtual machine may have pages of its own to find, with the first use. */
@@ -65,19 +61,12 @@ static void take_and_touch(void *memory, size_t size)
     memset(memory, 0, size);
 }
 
-/* The places in the table for what the entry may add: they are zeros, as no VIP has them. */
-static void take_places(struct daemon *d)
+static void on_room(struct daemon *d)
 {
-    size_t n = d->room_end / sizeof(struct vip_item), room = VIPS_MAX - (size_t)d->table->vips_end;
-    take_and_touch(&d->table->vips[d->table->vips_end], (n < room ? n : room) * sizeof d->table->vips[0]);
-}
+    size_t left = d->room_end - d->room, n = MIN(left, PORTION);
 
-static void on_room(uv_timer_t *timer)
-{
-    struct daemon *d = timer->data;
-    size_t left = d->room_end - d->room, n = left < PORTION ? left : PORTION;
     if (d->room == 0) {
-        take_places(d);
+        take_and_touch(&d->table->vips[d->table->vips_end], places_bytes(d->table, d->room_end / sizeof(struct vip_item)));
     }
     if (n == 0) { /* no such entry was committed */
         pages_give_back(d->scratch, COMMAND_SCRATCH_BYTES);
@@ -85,7 +74,7 @@ static void on_room(uv_timer_t *timer)
     }
     take_and_touch((char *)d->scratch + d->room, n);
     d->room += n;
-    uv_timer_start(timer, on_room, n < left ? 1 : KEEP_MS, 0);
+    timer_start(d, &d->room_timer, on_room, n < left ? 1 : KEEP_MS);
 }
 
 void fsm_expect(struct daemon *d, size_t len)
@@ -93,7 +82,7 @@ void fsm_expect(struct daemon *d, size_t len)
     if (len > MANY && d->replica.caught_up) {
         d->room = 0;
         d->room_end = items_bytes(len);
-        uv_timer_start(&d->room_timer, on_room, 0, 0);
+        timer_start(d, &d->room_timer, on_room, 0);
     }
 }
 
@@ -109,34 +98,23 @@ int fsm_decode(struct daemon *d, const void *bytes, size_t len, struct command *
 
 #define UNSOUND_TOLD_EVERY_MS 60000
 
-static void follow_timing(struct daemon *d)
-{
-    int rv = replica_follow_timing(&d->replica, d->table, d->consensus);
-    if (rv < 0) {
-        daemon_fatal(d, "timing");
-    } else if (rv > 0) {
-        raft_arm(d);
-    }
-}
-
-/* Kept on disk, so that it is known before a leader says what of the log is committed. */
-static void keep_cluster(struct daemon *d)
-{
-    if (d->table->cluster_id && d->cluster_id != d->table->cluster_id) {
-        d->cluster_id = d->table->cluster_id;
-        if (store_set_u64(d->store, "cluster-id", d->cluster_id)) {
-            daemon_fatal(d, store_error(d->store));
-        }
-    }
-}
+static daemon_fn fsm_progress;
 
 static void table_moved(struct daemon *d)
 {
-    follow_timing(d);
+    int rv = replica_follow_timing(&d->replica, d->table, d->consensus);
+
+    raft_check(d, rv, "timing");
+    if (rv > 0) {
+        raft_arm(d);
+    }
     if (d->consensus) {
         consensus_set_reads(d->consensus, d->table->format >= 2);
     }
-    keep_cluster(d);
+    if (d->table->cluster_id && d->cluster_id != d->table->cluster_id) { /* on disk: it is known before a leader says what of the log is committed */
+        d->cluster_id = d->table->cluster_id;
+        storage_check(d, store_set_u64(d->store, "cluster-id", d->cluster_id));
+    }
     format_table_changed(d);
     members_table_changed(d);
     admission_table_changed(d);
@@ -145,9 +123,8 @@ static void table_moved(struct daemon *d)
     }
     fsm_progress(d);
     if (!d->applied_queued) {
-        struct event event = {.type = EV_APPLIED};
         d->applied_queued = true;
-        daemon_event(d, &event);
+        TELL_CORE(d, EV_APPLIED);
     }
 }
 
@@ -156,19 +133,19 @@ static void table_moved(struct daemon *d)
 /* VIPs that are there already get another interface, other routes or rules. */
 static void follow_settings(struct daemon *d, const struct command *command)
 {
-    uint32_t first = VIPS_MAX, last = 0;
+    int first = VIPS_MAX, last = 0;
     if (command->type == COMMAND_VIP_SET && (command->vip_set.set & IN_KERNEL) != 0) {
         first = last = command->vip_set.vip;
     }
     for (uint32_t i = 0; command->type == COMMAND_APPLY && i < command->apply.n_vips; i++) {
         const struct vip_item *item = &command->apply.vips[i];
         if ((item->set & VIP_SET_ALL) != VIP_SET_ALL && (item->set & IN_KERNEL) != 0) {
-            first = item->slot < first ? item->slot : first;
-            last = item->slot > last ? item->slot : last;
+            first = MIN(item->slot, first);
+            last = MAX(item->slot, last);
         }
     }
     if (first <= last && last < VIPS_MAX) {
-        kernel_vips_changed(d, first, last + 1);
+        addresses_vips_changed(d, first, last + 1);
     }
 }
 
@@ -190,33 +167,20 @@ static bool is_of_vips(const struct command *command)
 /* The cluster calls this node otherwise than its file: from here on it does so itself, and its data directory belongs to that name. */
 static void rename_self(struct daemon *d)
 {
-    int self = own_slot(d);
-    const char *name = self == SLOT_NONE ? d->config->node : d->table->nodes[self].name;
-    if (strcmp(name, d->config->node) == 0) {
-        return;
-    }
-    log_write(LOG_RENAMED, "node=%s name=%s", d->config->node, name);
-    memcpy(d->own->node, name, sizeof d->own->node);
-    if (store_set(d->store, "node", name, strlen(name))) {
-        daemon_fatal(d, store_error(d->store));
+    const struct node *self = member_of(d, d->self);
+
+    if (self && !text_is(self->name, d->name)) {
+        log_write(LOG_RENAMED, "node=%s name=%s", d->name, self->name);
+        TEXT_COPY(d->name, self->name);
+        storage_check(d, store_set(d->store, "node", d->name, strlen(d->name)));
     }
 }
 
 static void give_back(struct daemon *d)
 {
-    uv_timer_stop(&d->room_timer);
+    timer_stop(&d->room_timer);
     pages_give_back(d->scratch, COMMAND_SCRATCH_BYTES);
     (void)malloc_trim(0); /* what the request and its entry took: glibc would keep it for good */
-}
-
-/* The log has a command that this version cannot read. It must not guess what it means, and can apply no later one without it. */
-static void halt(struct daemon *d, uint64_t index)
-{
-    char what[160];
-    snprintf(what, sizeof what, "the log holds a command that vipd %s does not know, at index %llu; install the version "
-             "that the leader runs", VIPD_VERSION, (unsigned long long)index);
-    d->halted = true;
-    daemon_fatal(d, what);
 }
 
 /* members_table_changed() and kernel_table_changed() go over all members and VIPs if the table has changed since their last look. After a command
@@ -237,16 +201,16 @@ static void apply_command(struct daemon *d, uint64_t index, const struct command
 static void follow_command(struct daemon *d, const struct command *command)
 {
     follow_settings(d, command);
-    if (tracked_differ(d, command)) {
-        kernel_links_changed(d);
+    if (links_tracked_differ(d, command)) {
+        links_changed(d);
     }
     if (command->type == COMMAND_NODE_SET) {
         rename_self(d);
     }
     for (uint32_t i = 0; command->type == COMMAND_REACHED && i < command->reached.n_items; i++) {
         const struct reached_item *item = &command->reached.items[i];
-        if (item->silence == 0 && item->vip < VIPS_MAX && core_may_hold(d->core, item->vip, daemon_now())) {
-            kernel_announce(d, item->vip); /* what was announced before nobody heard, as where a switch's port does not forward at once */
+        if (item->silence == 0 && item->vip < VIPS_MAX && may_hold(d, item->vip)) {
+            addresses_announce(d, item->vip); /* what was announced before nobody heard, as where a switch's port does not forward at once */
         }
     }
 }
@@ -265,8 +229,11 @@ static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, 
         format_stop(d, command_format(data, len));
         return;
     }
-    if (rv) {
-        halt(d, index);
+    if (rv) { /* it must not guess what that means, and can apply no later one without it */
+        char what[160];
+        TEXT_PRINT(what, "the log holds a command that vipd %s does not know, at index %ju; install the version that the leader runs", VIPD_VERSION, index);
+        d->halted = true;
+        daemon_fatal(d, what);
         return;
     }
     uint64_t before = history_end(d->table);
@@ -288,23 +255,21 @@ static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, 
 static void on_skip(void *ud, uint64_t index, uint64_t term)
 {
     struct daemon *d = ud;
-    (void)term;
-    if (d->halted) {
-        return;
+
+    if (!d->halted) {
+        table_skip(d->table, index);
+        table_moved(d);
     }
-    table_skip(d->table, index);
-    table_moved(d);
 }
 
 static void on_configured(void *ud, uint64_t index, uint64_t term, const struct consensus_server *servers, unsigned n)
 {
     struct daemon *d = ud;
-    (void)term;
-    if (d->halted) {
-        return;
+
+    if (!d->halted) {
+        replica_configured(d->table, index, servers, n);
+        table_moved(d);
     }
-    replica_configured(d->table, index, servers, n);
-    table_moved(d);
 }
 
 void fsm_configure(struct daemon *d, uint64_t id, enum configure_role role)
@@ -340,8 +305,8 @@ static int on_restore(void *ud, uint64_t index, const void *data, size_t len)
     core_replace_table(d->core, table);
     kernel_table_changed(d);
     table_moved(d);
-    if (tracked_differ(d, NULL)) {
-        kernel_links_changed(d);
+    if (links_tracked_differ(d, NULL)) {
+        links_changed(d);
     }
     rename_self(d);
     return 0;
@@ -351,7 +316,7 @@ static int on_restore(void *ud, uint64_t index, const void *data, size_t len)
 static bool unsound(struct daemon *d, uint64_t index)
 {
     if (throttle_pass(&d->unsound, (int64_t)daemon_now_ms(), 1, UNSOUND_TOLD_EVERY_MS)) {
-        log_write(LOG_UNSOUND, "by=%s index=%llu", members_name(d, consensus_leader(d->consensus)), (unsigned long long)index);
+        log_write(LOG_UNSOUND, "by=%s index=%ju", members_name(d, leader_by_raft(d)), index);
     }
     return false;
 }
@@ -368,9 +333,8 @@ static bool on_sound_command(void *ud, uint64_t index, const void *data, size_t 
 static bool on_sound_snapshot(void *ud, uint64_t index, const void *data, size_t len)
 {
     struct daemon *d = ud;
-    struct table *table = calloc(1, sizeof *table);
+    AUTO_FREE struct table *table = HEAP_NEW(struct table, 1);
     bool sound = table && replica_restore(index, data, len, table) == 0;
-    free(table);
     return sound || unsound(d, index);
 }
 
@@ -402,7 +366,8 @@ static void disk_event(struct daemon *d)
     daemon_event(d, &event);
 }
 
-void fsm_progress(struct daemon *d)
+/* Has V2's target been reached? */
+static void fsm_progress(struct daemon *d)
 {
     if (replica_arrives(&d->replica, d->table)) {
         kernel_table_changed(d);
@@ -421,21 +386,15 @@ static void on_disk(void *ud, uint64_t last_term, uint64_t last_index)
     disk_event(d);
 }
 
-static void on_persist(void *ud, struct consensus_job *job)
+static void on_persist(void *d, struct consensus_job *job)
 {
-    struct daemon *d = ud;
-    store_thread_write(d->writer, job);
+    store_thread_write(((struct daemon *)d)->writer, job);
 }
 
 static bool on_send(void *ud, uint64_t to, const void *frame, size_t len)
 {
     struct daemon *d = ud;
     return d->peers && peers_send(d->peers, to, CHANNEL_RAFT, frame, len) != -ENOTCONN; /* whatever is lost, Raft repeats */
-}
-
-static void on_confirmed(void *ud, uint64_t round)
-{
-    requests_confirmed(ud, round);
 }
 
 /* A leader that was added later than this node's table knows is a leader. */
@@ -448,7 +407,7 @@ static bool on_known(void *ud, uint64_t id)
 static void on_fatal(void *ud, int error, const char *what)
 {
     struct daemon *d = ud;
-    log_write(LOG_STORE, "what=\"%s\" error=\"%s\"", what, strerror(-error));
+    (void)log_error(LOG_STORE, what, error);
     daemon_fatal(d, what);
 }
 
@@ -465,7 +424,7 @@ static const struct consensus_ops FSM_OPS = {
     .known = on_known,
     .sound_command = on_sound_command,
     .sound_snapshot = on_sound_snapshot,
-    .confirmed = on_confirmed,
+    .confirmed = requests_confirmed,
     .fatal = on_fatal,
 };
 
@@ -474,19 +433,15 @@ int fsm_start(struct daemon *d, const struct consensus_state *state)
     const struct timing *timing = &d->config->timing;
     struct consensus_options options = {
         .id = d->self,
-        .address = d->config->node,
+        .address = d->name,
         .seed = (unsigned)daemon_random(),
         .election_ms = timing->election_ms,
         .heartbeat_ms = timing->interval_ms,
     };
     replica_start(&d->replica, state, timing);
-    timer_open(d, &d->room_timer, d);
     fsm_take_room_for_earlier(d, state);
     int rv = consensus_new(&options, &FSM_OPS, d, &d->consensus);
-    if (rv) {
-        return rv;
-    }
-    rv = consensus_start(d->consensus, state, daemon_now_ms());
+    rv = rv ? rv : consensus_start(d->consensus, state, daemon_now_ms());
     raft_arm(d);
     return rv;
 }

@@ -5,29 +5,13 @@
  * files. Failure modes: the port cannot be had here: said before anybody is asked. No member answers: said for each, with what to
  * look at. The cluster refuses: its own words. All is over within a time. */
 
-#include "daemon/guest.h"
-
-#include <errno.h>
-#include <netinet/in.h>
 #include <linux/in6.h>
 #include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
-#include "base/loop.h"
 #include "daemon/credential_file.h"
 #include "daemon/daemon.h"
-#include "document/config.h"
-#include "io/net/sockaddr.h"
 #include "io/peers/openssl.h"
-#include "io/peers/tls.h"
-#include "wire/control.h"
-#include "wire/frame.h"
-#include "wire/invitation.h"
 
 #define PORT 7400
 #define CONNECT_MS 3000
@@ -45,14 +29,18 @@ struct guest
     char tried[512]; /* members that did not answer, and why */
     bool silent;     /* one of them did not answer at all */
     bool no_route;   /* this host has none to one of them */
+    uint64_t unsure_ms; /* until when it is repeated, as it may have been done; 0: no answer has said so */
 };
 
-static int refuse(enum control_code code, const char *hint, const char *error)
+static int PRINTF(3, 4) refuse(enum control_code code, const char *hint, const char *format, ...)
 {
-    printf("error %s\n", error);
-    if (hint) {
-        printf("hint %s\n", hint);
-    }
+    va_list args;
+
+    va_start(args, format);
+    printf("error ");
+    vprintf(format, args);
+    va_end(args);
+    printf(hint ? "\nhint %s\n" : "\n", hint);
     return (int)code;
 }
 
@@ -84,14 +72,8 @@ static bool read_whom(const char *whom, struct guest *guest)
 
 static bool wait_for(int fd, short events, uint64_t until_ms)
 {
-    struct pollfd poll_fd = {.fd = fd, .events = events};
-    for (;;) {
-        uint64_t now = daemon_now_ms();
-        int rv = now < until_ms ? poll(&poll_fd, 1, (int)(until_ms - now)) : 0;
-        if (rv >= 0 || errno != EINTR) {
-            return rv > 0;
-        }
-    }
+    uint64_t now = daemon_now_ms();
+    return now < until_ms && poll(&(struct pollfd){.fd = fd, .events = events}, 1, (int)(until_ms - now)) != 0;
 }
 
 /* A connection, or -errno. */
@@ -99,28 +81,11 @@ static int dial(const struct endpoint *to)
 {
     struct sockaddr_storage address;
     socklen_t len = sockaddr_from(to, &address);
-    int error = 0;
-    socklen_t size = sizeof error;
-    int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    int lasting = IPV6_PREFER_SRC_PUBLIC;
-    if (fd < 0) {
-        return -errno;
-    }
-    if (address.ss_family == AF_INET6) { /* the node keeps its address: not one that changes every day (RFC 8981) */
-        (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting, sizeof lasting);
-    }
-    if (connect(fd, (struct sockaddr *)&address, len) < 0 && errno != EINPROGRESS) {
-        error = errno;
-    } else if (!wait_for(fd, POLLOUT, daemon_now_ms() + CONNECT_MS)) {
-        error = ETIMEDOUT;
-    } else {
-        (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size); /* it cannot fail */
-    }
-    if (error) {
-        close(fd);
-        return -error;
-    }
-    return fd;
+    AUTO_CLOSE int fd = socket_open(address.ss_family, SOCK_STREAM, 0);
+
+    (void)!socket_set(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, IPV6_PREFER_SRC_PUBLIC); /* the node keeps its address: not one that changes every day (RFC 8981) */
+    int err = fd >= 0 && connect(fd, (struct sockaddr *)&address, len) < 0 && errno != EINPROGRESS ? -errno : socket_await(fd, CONNECT_MS);
+    return err ? err : fd_take(&fd);
 }
 
 /* What the session has to say. */
@@ -187,44 +152,22 @@ static int exchange(int fd, struct tls_session *session, const void *question, s
 
 static int show(const struct guest *guest, const struct control_reply *reply)
 {
+    const char *between = "";
+
     if (reply->code != CONTROL_DONE) {
-        return refuse(reply->code, reply->hint, reply->error ? reply->error : "refused");
+        return refuse(reply->code, reply->hint, "%s", reply->error ? reply->error : "refused");
     }
-    printf("cluster %s\n", value_get_string(reply->result, "cluster", "?"));
-    printf("by %s\n", value_get_string(reply->result, "node", "?"));
-    printf("at %jd\n", value_get_int(reply->result, "at_ms", 0));
-    printf("listen %s\n", ENDPOINT_TEXT(&guest->listen));
-    printf("members ");
-    const char *sep = "";
-    for (const struct value *item = value_first(value_get(reply->result, "members")); item; item = item->next) {
-        printf("%s%s", sep, value_as_string(item, "?"));
-        sep = ", ";
+    printf("cluster %s\nby %s\nat %jd\nlisten %s\nmembers ", value_get_string(reply->result, "cluster", "?"), value_get_string(reply->result, "node", "?"),
+           value_get_int(reply->result, "at_ms", 0), ENDPOINT_TEXT(&guest->listen));
+    FOR_ITEMS(item, value_get(reply->result, "members")) {
+        printf("%s%s", between, value_as_string(item, "?"));
+        between = ", ";
     }
     printf("\n");
-    for (const struct value *item = value_first(value_get(reply->result, "keys")); item; item = item->next) {
+    FOR_ITEMS(item, value_get(reply->result, "keys")) {
         printf("key %s\n", value_as_string(item, "?"));
     }
     return 0;
-}
-
-static int question(const struct guest *guest, void **ret, size_t *ret_len)
-{
-    struct value_arena arena;
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    struct value *args = value_map(&arena);
-    struct control_request request = {.id = guest->id, .op = "join", .args = args, .timeout_ms = ANSWER_MS - 2000};
-    value_put_string(&arena, args, "node", guest->name);
-    value_put_string(&arena, args, "address", ENDPOINT_TEXT(&guest->listen));
-    if (guest->invitation.by) {
-        value_put_uint(&arena, args, "by", guest->invitation.by);
-        value_put_bytes(&arena, args, "proof", guest->invitation.proof, guest->invitation.proof_len);
-    }
-    if (guest->credential) {
-        value_put_bytes(&arena, args, "credential", credential_public(guest->credential), CREDENTIAL_SIZE);
-    }
-    int rv = control_request_encode(&request, ret, ret_len);
-    value_arena_close(&arena);
-    return rv;
 }
 
 /* Who has the text of the invitation could answer as well, but not as the member with that print. -EACCES: it did. */
@@ -241,31 +184,32 @@ static int judge(const struct guest *guest, const uint8_t *print, struct tls_ses
     return guest->data ? credential_file_introduce(guest->data, hello.voters) : 0;
 }
 
-/* The exit status; or -errno, and another member may answer. */
-static int ask(const struct guest *guest, const uint8_t *print, int fd, struct tls_session *session)
+/* The exit status; or -errno, and another member may answer. -EAGAIN: it is to be asked again. */
+static int ask(struct guest *guest, const uint8_t *print, int fd, struct tls_session *session)
 {
-    struct value_arena arena;
+    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
+    struct value *args = value_row(&arena, "node %s, address %s, by %ju?", guest->name, ENDPOINT_TEXT(&guest->listen), guest->invitation.by);
+    CLEANUP(frame_decoder_close) struct frame_decoder decoder;
     struct control_reply reply;
-    struct frame_decoder decoder;
     struct frame frame;
-    void *request = NULL;
+    AUTO_FREE void *request = NULL;
     size_t len = 0;
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
+
     frame_decoder_init(&decoder, CHANNEL_BIT(CHANNEL_FORWARD_REPLY));
-    int rv = question(guest, &request, &len);
-    if (!rv) {
-        rv = exchange(fd, session, (const uint8_t *)request + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE, &decoder, &frame);
+    if (guest->invitation.by) {
+        value_put_bytes(&arena, args, "proof", guest->invitation.proof, guest->invitation.proof_len);
     }
-    if (!rv && (frame.len <= CONTROL_FRAME_SIZE ||
-                control_reply_decode(&arena, (const uint8_t *)frame.data + CONTROL_FRAME_SIZE, frame.len - CONTROL_FRAME_SIZE, &reply))) {
-        rv = -EPROTO;
+    if (guest->credential) {
+        value_put_bytes(&arena, args, "credential", credential_public(guest->credential), CREDENTIAL_SIZE);
     }
-    rv = rv ? rv : judge(guest, print, session, &reply);
-    rv = rv ? rv : show(guest, &reply);
-    free(request);
-    frame_decoder_close(&decoder);
-    value_arena_close(&arena);
-    return rv;
+    int rv = control_request_encode(&(struct control_request){.id = guest->id, .op = "join", .args = args, .timeout_ms = ANSWER_MS - 2000}, &request, &len);
+    rv = rv ? rv : exchange(fd, session, (const uint8_t *)request + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE, &decoder, &frame);
+    if (rv || control_reply_decode_frame(&arena, frame.data, frame.len, &reply)) {
+        return rv ? rv : -EPROTO;
+    }
+    guest->unsure_ms = reply.unknown && !guest->unsure_ms ? daemon_now_ms() + ANSWER_MS : guest->unsure_ms;
+    rv = reply.retry && daemon_now_ms() < guest->unsure_ms ? -EAGAIN : judge(guest, print, session, &reply);
+    return rv ? rv : show(guest, &reply);
 }
 
 /* ---------------------------------------------------------------- all of them */
@@ -273,38 +217,18 @@ static int ask(const struct guest *guest, const uint8_t *print, int fd, struct t
 /* Whether this host can listen where the node shall: 0 or -errno. */
 static int try_port(const struct endpoint *at)
 {
-    static const int TYPES[] = {SOCK_STREAM, SOCK_DGRAM};
-    for (size_t i = 0; i < LENGTH(TYPES); i++) {
-        int fd = sockaddr_bound(at, TYPES[i]);
-        int rv = fd < 0 ? fd : TYPES[i] == SOCK_STREAM && listen(fd, 1) < 0 ? -errno : 0;
-        if (fd >= 0) {
-            close(fd);
-        }
-        if (rv) {
-            return rv;
-        }
-    }
-    return sockaddr_is_local(&at->addr) ? 0 : -EADDRNOTAVAIL;
+    AUTO_CLOSE int tcp = sockaddr_bound(at, SOCK_STREAM), udp = sockaddr_bound(at, SOCK_DGRAM);
+    return tcp < 0 ? tcp : listen(tcp, 1) < 0 ? -errno : udp < 0 ? udp : sockaddr_is_local(&at->addr) ? 0 : -EADDRNOTAVAIL;
 }
 
 static int refuse_port(const struct endpoint *at, int error)
 {
-    char text[ENDPOINT_TEXT_MAX], why[128];
-    endpoint_format(at, text);
     if (error == -EADDRINUSE) {
-        snprintf(why, sizeof why, "%s is in use on this host, TCP or UDP", text);
-        return refuse(CONTROL_CONFLICT, "if that is a vipd, this host is a node already; --address ADDRESS:PORT takes another port", why);
+        return refuse(CONTROL_CONFLICT, "if that is a vipd, this host is a node already; --address ADDRESS:PORT takes another port",
+                      "%s is in use on this host, TCP or UDP", ENDPOINT_TEXT(at));
     }
-    snprintf(why, sizeof why, error == -EADDRNOTAVAIL ? "this host has no address %s" : "this host cannot listen at %s", text);
-    return refuse(CONTROL_USAGE, "ip address shows what it has; --address ADDRESS names one", why);
-}
-
-/* A loopback address, where the members have others. */
-static int refuse_lonely(const struct endpoint *at)
-{
-    char why[128];
-    snprintf(why, sizeof why, "the nodes of the cluster do not reach this host at %s", ENDPOINT_TEXT(at));
-    return refuse(CONTROL_USAGE, "--address ADDRESS names another one; without, it is found out", why);
+    return refuse(CONTROL_USAGE, "ip address shows what it has; --address ADDRESS names one",
+                  error == -EADDRNOTAVAIL ? "this host has no address %s" : "this host cannot listen at %s", ENDPOINT_TEXT(at));
 }
 
 static void note_failure(struct guest *guest, const struct endpoint *at, int error)
@@ -326,24 +250,23 @@ static void note_failure(struct guest *guest, const struct endpoint *at, int err
 static int ask_member(struct guest *guest, struct tls *tls, unsigned number)
 {
     const struct endpoint *member = &guest->invitation.members[number];
-    struct sockaddr_storage address;
     struct endpoint own;
-    struct tls_session *session;
-    socklen_t len = sizeof address;
+    struct tls_session *session = NULL;
     int rv = tls_session_init(&session, tls, true);
-    if (rv) {
-        return rv;
-    }
-    int fd = rv = dial(member);
-    if (fd >= 0 && !guest->listen.addr.family && !getsockname(fd, (struct sockaddr *)&address, &len) &&
-        sockaddr_to(&address, &own)) {
+    AUTO_CLOSE int fd = rv ? rv : dial(member);
+
+    if (fd >= 0 && !guest->listen.addr.family && !sockaddr_own(fd, &own)) {
         guest->listen.addr = own.addr;
     }
-    if (fd >= 0) {
-        int port = try_port(&guest->listen);
-        bool lonely = addr_is_unicast(&member->addr) && !addr_is_unicast(&guest->listen.addr);
-        rv = port ? refuse_port(&guest->listen, port) : lonely ? refuse_lonely(&guest->listen) : ask(guest, guest->invitation.prints[number], fd, session);
-        close(fd);
+    if (fd < 0) {
+        rv = fd;
+    } else if ((rv = try_port(&guest->listen))) {
+        rv = refuse_port(&guest->listen, rv);
+    } else if (addr_is_unicast(&member->addr) && !addr_is_unicast(&guest->listen.addr)) { /* a loopback address, where the members have others */
+        rv = refuse(CONTROL_USAGE, "--address ADDRESS names another one; without, it is found out", "the nodes of the cluster do not reach this host at %s",
+                    ENDPOINT_TEXT(&guest->listen));
+    } else {
+        rv = ask(guest, guest->invitation.prints[number], fd, session);
     }
     tls_session_free(session);
     return rv;
@@ -351,12 +274,11 @@ static int ask_member(struct guest *guest, struct tls *tls, unsigned number)
 
 static int ask_all(struct guest *guest, struct tls *tls)
 {
-    char why[640];
     bool known = false;
     for (unsigned i = 0; i < guest->invitation.n; i++) {
         const struct endpoint *member = &guest->invitation.members[i];
         int rv = -ECONNRESET;
-        for (int tries = 0; rv == -ECONNRESET && tries < TRIES; tries++) { /* it has a busy moment: the request's id makes it one */
+        for (int tries = 0; rv == -EAGAIN || (rv == -ECONNRESET && tries < TRIES); tries++) { /* it has a busy moment: the request's id makes it one */
             rv = ask_member(guest, tls, i);
         }
         if (rv >= 0) {
@@ -365,13 +287,12 @@ static int ask_all(struct guest *guest, struct tls *tls)
         known = known || rv == -EKEYREJECTED;
         note_failure(guest, member, rv);
     }
-    snprintf(why, sizeof why, "no member of cluster %s lets this host in: %s", guest->invitation.cluster, guest->tried);
     return refuse(CONTROL_FAILED,
                   known             ? "the cluster's key was changed since: on a member, vipctl invite prints a new one"
                   : guest->silent   ? "a firewall may be between: nodes need this port of each other, TCP and UDP"
                   : guest->no_route ? "this host has no route there, or no address of that kind, IPv4 or IPv6: ip address and ip route show what it has"
                                     : "on a member, vipctl status tells whether it runs, and vipctl invite prints a new invitation",
-                  why);
+                  "no member of cluster %s lets this host in: %s", guest->invitation.cluster, guest->tried);
 }
 
 int guest_run(const char *whom, const char *data)
@@ -388,31 +309,26 @@ int guest_run(const char *whom, const char *data)
     if (!config_is_name(guest.name)) {
         return refuse(CONTROL_USAGE, "--name NAME gives another one", "the name of a node has letters, digits, '.', '_' and '-', the first a letter or digit");
     }
-    while (getrandom(&guest.id, sizeof guest.id, 0) != (ssize_t)sizeof guest.id || !guest.id) {
-    }
+    guest.id = daemon_random();
     const char *lacking = openssl_lacks();
     if (lacking) {
-        char error[128];
-        snprintf(error, sizeof error, "OpenSSL, as this host configures it, has no %s", lacking);
-        return refuse(CONTROL_FAILED, "openssl list -providers, and this host's openssl.cnf (docs/operations.md)", error);
+        return refuse(CONTROL_FAILED, "openssl list -providers, and this host's openssl.cnf (docs/operations.md)", "OpenSSL, as this host configures it, has no %s", lacking);
     }
     struct tls *tls = NULL;
     struct credential *credential = NULL;
     rv = data ? credential_file_make(data, &credential) : 0;
     if (rv) {
-        char why[640];
-        snprintf(why, sizeof why, "this node's credential cannot be kept in %.500s: %s", data, rv == -EBADMSG ? "the one there is damaged" : strerror(-rv));
-        return refuse(CONTROL_FAILED, "look at that directory; what is in it can be removed while this host is no node", why);
+        return refuse(CONTROL_FAILED, "look at that directory; what is in it can be removed while this host is no node",
+                      "this node's credential cannot be kept in %.500s: %s", data, rv == -EBADMSG ? "the one there is damaged" : strerror(-rv));
     }
     guest.data = data;
     guest.credential = credential;
-    rv = tls_init(&tls, guest.invitation.cluster);
-    if (rv) {
-        credential_close(credential);
-        return refuse(CONTROL_FAILED, NULL, strerror(-rv));
+    if (tls_init(&tls, guest.invitation.cluster)) {
+        rv = refuse(CONTROL_FAILED, NULL, "out of memory");
+    } else {
+        tls_set_invitation(tls, &guest.invitation);
+        rv = ask_all(&guest, tls);
     }
-    tls_set_invitation(tls, &guest.invitation);
-    rv = ask_all(&guest, tls);
     tls_free(tls);
     credential_close(credential);
     explicit_bzero(&guest, sizeof guest);

@@ -7,23 +7,13 @@
  * (yet): it keeps asking. Its name was joined by another data directory: the members say so, and it keeps asking until a
  * person has removed that node and added it anew. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
-#include "daemon/access.h"
 #include "daemon/credential_file.h"
 #include "daemon/daemon.h"
-#include "wire/control.h"
 
 static uint64_t place_of(int i)
 {
     return HELLO_JOINING - 1 - (uint64_t)i; /* stands for a member whose id is not known */
 }
-
-/* ---------------------------------------------------------------- the new node */
 
 static void on_closed(void *ud)
 {
@@ -37,27 +27,11 @@ static void on_closed(void *ud)
 static void on_request(void *ud, struct control_call *call, const void *bytes, size_t len, uid_t uid)
 {
     char why[512];
-    struct control_reply reply = {.code = CONTROL_NO_QUORUM, .hint = "what they answer is in this node's log"};
-    void *frame = NULL;
-    (void)bytes;
-    (void)uid;
-    reply.error = founding_waits(ud, why, sizeof why);
-    if (control_reply_encode(&reply, &frame, &len)) {
-        control_drop(call);
-        return;
-    }
-    control_reply(call, frame, len);
-    free(frame);
-}
+    const struct control_reply reply = {.code = CONTROL_NO_QUORUM, .error = founding_waits(ud, why, sizeof why), .hint = "what they answer is in this node's log"};
+    AUTO_FREE void *frame = NULL;
 
-static int listen_to_clients(struct daemon *d)
-{
-    static const struct control_ops OPS = {.request = on_request};
-    int rv = control_open(&d->control, &d->loop, d->config->control, access_group(d->config->control_group), &OPS, d);
-    if (rv) {
-        log_write(LOG_FATAL, "what=\"control socket %s\" error=\"%s\"", d->config->control, strerror(-rv));
-    }
-    return rv;
+    (void)!control_reply_encode(&reply, &frame, &len); /* without memory there is none */
+    control_reply(call, frame, len);
 }
 
 static void on_turned_away(void *ud, const struct hello *answer, bool dialled)
@@ -81,8 +55,8 @@ static void on_turned_away(void *ud, const struct hello *answer, bool dialled)
     d->cluster_id = answer->cluster_id;
     d->founded = true;
     d->joined_ms = (int64_t)daemon_now_ms();
-    log_write(LOG_JOINED, "cluster=%s node=%s id=%llu by=%s", d->config->cluster, d->config->node,
-              (unsigned long long)d->self, answer->name);
+    log_write(LOG_JOINED, "cluster=%s node=%s id=%ju by=%s", d->config->cluster, d->name,
+              d->self, answer->name);
     control_close(d->control); /* requests.c takes its place */
     d->control = NULL;
     struct peers *peers = d->peers;
@@ -93,36 +67,22 @@ static void on_turned_away(void *ud, const struct hello *answer, bool dialled)
 static int on_admit(void *ud, const struct hello *hello, const struct addr *from, char reason[HELLO_REASON_SIZE])
 {
     const struct daemon *d = ud;
-    (void)hello;
-    (void)from;
-    snprintf(reason, HELLO_REASON_SIZE, "node %.40s has yet to join, and does not know its id", d->config->node);
+    snprintf(reason, HELLO_REASON_SIZE, "node %.40s has yet to join, and does not know its id", d->name);
     return -EAGAIN;
-}
-
-static void on_refused(void *ud, const char *who, const char *reason, uint32_t times)
-{
-    (void)ud;
-    if (!strstr(reason, JOIN_WELCOME)) {
-        log_write(LOG_REFUSED, "who=\"%s\" reason=\"%s\" times=%u", who, reason, times);
-    }
 }
 
 int join_begin(struct daemon *d)
 {
-    static const struct peers_ops OPS = {.admit = on_admit, .refused = on_refused, .turned_away = on_turned_away};
-    struct peers_config config = members_config(d, HELLO_JOINING);
-    struct hello hello;
-    members_hello(d, &hello);
-    int rv = peers_init(&d->peers, &d->loop, &config, &hello, &OPS, d);
+    static const struct peers_ops OPS = {.admit = on_admit, .refused = admission_refused, .turned_away = on_turned_away};
+    static const struct control_ops CLIENTS = {.request = on_request};
+    int rv = members_listen(d, HELLO_JOINING, &OPS);
+
     for (int i = 0; !rv && i < d->config->n_join; i++) {
         rv = peers_set(d->peers, place_of(i), &d->config->join[i]);
     }
-    if (rv) {
-        log_write(LOG_FATAL, "what=\"joining\" error=\"%s\"", strerror(-rv));
+    if (log_error(LOG_FATAL, "joining", rv)) {
         return rv;
     }
-    char credential[CREDENTIAL_TEXT_SIZE];
-    credential_text(d->credential, credential);
-    log_write(LOG_JOINING, "cluster=%s node=%s credential=%s", d->config->cluster, d->config->node, credential);
-    return listen_to_clients(d);
+    log_write(LOG_JOINING, "cluster=%s node=%s credential=%s", d->config->cluster, d->name, CREDENTIAL_TEXT(d->credential));
+    return requests_listen(d, &CLIENTS);
 }

@@ -4,225 +4,29 @@
  * them. Failure modes: an address vanishes or appears (reported by netlink); an interface comes back or is new (the fence is attached
  * before the link is reported, and the announcements are sent again). */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "daemon/kernel.h"
 
-#include "base/log.h"
-#include "daemon/bgp.h"
-#include "daemon/brought.h"
-#include "daemon/carrier.h"
-#include "daemon/daemon.h"
-#include "daemon/guard.h"
-#include "daemon/attachment.h"
-#include "daemon/link_local.h"
 #include "daemon/services.h"
-#include "daemon/routes.h"
-#include "io/net/requester.h"
-#include "io/net/sockaddr.h"
-#include "io/peers/credential.h"
-#include "table/lookup.h"
 
 #define BACK_MS 10
 #define PATIENCE 4 /* of a heartbeat's interval */
 
-static void on_back(uv_timer_t *timer);
-static void on_lingered(uv_timer_t *timer);
-
-/* ---------------------------------------------------------------- actions */
-
 void kernel_lease(struct daemon *d, time_ns end)
 {
     if (!d->stopping) { /* who has a lease does not wait long for the kernel: heartbeats are in time */
-        uint32_t ms = d->table->timing.interval_ms / PATIENCE;
-        requester_set_patience(d->requester, ms > 0 ? (int)ms : 1);
+        requester_set_patience(d->requester, (int)MAX(d->table->timing.interval_ms / PATIENCE, 1));
     }
     if (d->fence) {
         fence_set_lease(d->fence, end);
     }
 }
 
-/* ---------------------------------------------------------------- what the kernel tells */
+/* ---------------------------------------------------------------- the node's own address */
 
-static const struct link *find_link(const struct report *report, const char *name)
+const char *kernel_dev_of(const struct daemon *d, const struct addr *addr)
 {
-    return link_named(report->links, report->n_links, name);
-}
-
-/* Those that have come up are announced on, those that have gone are told of; of containers and the like nobody wants to hear. */
-static void compare_links(struct daemon *d, const struct report *now)
-{
-    for (unsigned i = 0; i < now->n_links; i++) {
-        const struct link *before = find_link(&d->report, now->links[i].name);
-        if (now->links[i].up && (!before || !before->up)) {
-            announce_again(d->announce, now->links[i].name);
-            announcements_again(d, now->links[i].name);
-        }
-    }
-    for (unsigned i = 0; i < d->report.n_links; i++) {
-        const struct link *before = &d->report.links[i], *link = find_link(now, before->name);
-        if (before->up && link_has_subnet(before) && (!link || !link->up)) {
-            log_write(LOG_LINK_DOWN, "dev=%s", before->name);
-        }
-    }
-}
-
-/* Of an interface that comes up it is not known yet whether anybody answers there. */
-static void fill_alone(const struct daemon *d, struct report *report)
-{
-    for (unsigned i = 0; i < report->n_links; i++) {
-        struct link *link = &report->links[i];
-        const struct link *before = find_link(&d->report, link->name);
-        bool stays_up = before && before->up && link->up;
-        link->answered = !d->reach || (stays_up && before->answered); /* who cannot ask is taken at the interface's word */
-        link->alone_ms = stays_up && !d->config->witness ? before->alone_ms : 0;
-    }
-}
-
-void kernel_link_heard(struct daemon *d, const char *dev, bool answered, bool alone)
-{
-    struct link *link = (struct link *)find_link(&d->report, dev);
-    if (link && link->up && (link->answered != answered || alone != (link->alone_ms != 0))) {
-        link->answered = answered;
-        link->alone_ms = !alone ? 0 : link->alone_ms ? link->alone_ms : daemon_wall_ms();
-        struct event event = {.type = EV_LINKS, .report = &d->report};
-        daemon_event(d, &event);
-    }
-}
-
-static bool own_link_is_down(const struct daemon *d)
-{
-    for (unsigned i = 0; i < d->report.n_links; i++) {
-        const struct link *link = &d->report.links[i];
-        for (unsigned k = 0; k < link->n_prefixes; k++) {
-            if (addr_equal(&link->prefixes[k].addr, &d->config->listen.addr)) {
-                return !link->up;
-            }
-        }
-    }
-    return false;
-}
-
-/* Reports the links that can carry VIPs: with the fence, those that it is in force on. */
-void kernel_links_changed(struct daemon *d)
-{
-    if (!d->replica.caught_up) {
-        adopt_links_changed(d);
-        return; /* an earlier run's fence, which knows its VIPs, stays in force until this run knows them */
-    }
-    struct link links[LINKS_MAX];
-    struct report report = {
-        .node = d->self, .identity = d->identity, .run = d->run, .witness = d->config->witness};
-    snprintf(report.version, sizeof report.version, "%s", VIPD_VERSION);
-    memcpy(report.credential, credential_public(d->credential), sizeof report.credential);
-    report.reads_first = FORMAT_FIRST;
-    report.reads_last = FORMAT_LAST;
-    int n = netlink_links(d->netlink, links, LINKS_MAX);
-    uint64_t lingers_ms = subnets_linger(d, links, n);
-    char names[LINKS_MAX][DEV_SIZE];
-    int n_names = 0;
-    for (int i = 0; i < n; i++) {
-        links[i].up = links[i].up && attachment_covers(d, links[i].name);
-        if (!netlink_is_altname(d->netlink, links[i].name)) {
-            memcpy(names[n_names++], links[i].name, DEV_SIZE);
-        }
-        report.links[report.n_links++] = links[i];
-    }
-    uint64_t shared_ms = shared_subnets_order(d, report.links, (int)report.n_links);
-    lingers_ms = lingers_ms == 0 || (shared_ms && shared_ms < lingers_ms) ? shared_ms : lingers_ms;
-    if (lingers_ms) {
-        uv_timer_start(&d->linger_timer, on_lingered, lingers_ms, 0);
-    }
-    fill_alone(d, &report);
-    bgp_fill(d, &report);
-    tracked_fill(d, &report);
-    compare_links(d, &report);
-    int rv = watch_set_links(d->watch, (const char (*)[DEV_SIZE])names, n_names);
-    if (rv) {
-        log_write(LOG_NETLINK, "what=watch error=\"%s\"", strerror(-rv));
-    }
-    bool changed = memcmp(report.links, d->report.links, sizeof report.links) != 0;
-    if (changed) {
-        routes_links_changed(d, report.links, report.n_links);
-    }
-    d->report = report;
-    if (changed) {
-        guard_update_here(d);
-    }
-    bool cut = own_link_is_down(d);
-    d->cut_ms = !cut ? 0 : d->cut_ms ? d->cut_ms : daemon_now_ms();
-    struct event event = {.type = EV_LINKS, .report = &d->report};
-    daemon_event(d, &event);
-    if (changed) {
-        kernel_interfaces_changed(d);
-    }
-}
-
-void kernel_caught_up(struct daemon *d)
-{
-    services_caught_up(d);
-    attachment_begin(d);
-    kernel_links_changed(d);
-}
-
-static void on_lingered(uv_timer_t *timer)
-{
-    kernel_links_changed(timer->data);
-}
-
-static void on_links(void *ud)
-{
-    kernel_links_changed(ud);
-    attachment_round(ud, false);
-    routes_look(ud);
-}
-
-static void on_hardware(void *ud, const char *dev)
-{
-    struct daemon *d = ud;
-    for (unsigned i = 0; i < d->report.n_links; i++) { /* VIPs may be on it by another name */
-        if (netlink_index(d->netlink, d->report.links[i].name) == netlink_index(d->netlink, dev)) {
-            announce_again(d->announce, d->report.links[i].name);
-        }
-    }
-}
-
-static void on_filter_gone(void *ud)
-{
-    guard_filter_gone(ud);
-}
-
-static void put_back_soon(struct daemon *d)
-{
-    if (!uv_is_active((uv_handle_t *)&d->back_timer) || uv_timer_get_due_in(&d->back_timer) > BACK_MS) {
-        uv_timer_start(&d->back_timer, on_back, BACK_MS, 0);
-    }
-}
-
-/* Services of the host remove routes and rules that they do not know, too. */
-static void on_path_gone(void *ud)
-{
-    struct daemon *d = ud;
-    d->path_gone = true;
-    put_back_soon(d);
-}
-
-static void tell_address(struct daemon *d, const struct addr *addr)
-{
-    struct event event = {.type = EV_KERNEL};
-    event.kernel.addr = *addr;
-    event.kernel.present = netlink_has(d->netlink, addr);
-    guard_address_changed(d, addr);
-    if (!event.kernel.present) {
-        guard_address_gone(d, addr);
-    }
-    if (event.kernel.present && adopt_has(d, addr)) {
-        return; /* the core learns of it when the table has caught up */
-    }
-    if (!event.kernel.present || table_vip_by_addr(d->table, addr) != SLOT_NONE) {
-        daemon_event(d, &event);
-    }
+    const struct mirror_address *at = mirror_find(netlink_mirror(d->netlink), addr);
+    return at ? mirror_name(netlink_mirror(d->netlink), at->ifindex) : "";
 }
 
 bool kernel_has_own_address(const struct daemon *d)
@@ -231,84 +35,90 @@ bool kernel_has_own_address(const struct daemon *d)
     return netlink_has(d->netlink, own) || sockaddr_is_local(own); /* netlink leaves out what is on a loopback interface */
 }
 
+bool kernel_lost_own_address(const struct daemon *d)
+{
+    const struct mirror_address *at = mirror_find(netlink_mirror(d->netlink), &d->config->listen.addr);
+    return at && at->duplicate;
+}
+
 static void check_own_address(const struct daemon *d)
 {
-    char text[ADDR_TEXT_MAX];
-    if (!kernel_has_own_address(d)) {
-        log_write(LOG_ADDRESS_GONE, "address=%s", addr_format(&d->config->listen.addr, text));
-    } else if (netlink_is_duplicate(d->netlink, &d->config->listen.addr)) {
-        log_write(LOG_ADDRESS_TAKEN, "address=%s", addr_format(&d->config->listen.addr, text));
+    if (kernel_lost_own_address(d) || !kernel_has_own_address(d)) {
+        log_write(kernel_lost_own_address(d) ? LOG_ADDRESS_TAKEN : LOG_ADDRESS_GONE, "address=%s", ADDR_TEXT(&d->config->listen.addr));
     }
 }
 
-static void on_back(uv_timer_t *timer)
+/* ---------------------------------------------------------------- what the kernel tells */
+
+static void tell_address(struct daemon *d, const struct addr *addr)
 {
-    struct daemon *d = timer->data;
-    if (d->path_left && !d->stopping) {
-        d->path_left = false;
-        brought_tidy(d, NULL, 0);
-        (void)!netlink_vmac_tidy(d->netlink); /* logged there; the next address that goes has it tried again */
+    bool present = netlink_has(d->netlink, addr);
+
+    guard_address_changed(d, addr);
+    if (!present) {
+        guard_address_gone(d, addr);
     }
-    if (d->path_gone && !d->stopping) {
-        uint64_t next_ms = brought_again(d);
-        d->path_gone = next_ms != UINT64_MAX;
-        if (d->path_gone) {
-            uv_timer_start(timer, on_back, next_ms > BACK_MS ? next_ms : BACK_MS, 0);
-        }
-        link_local_look(d);
+    /* of one that an earlier run left the core learns when the table has caught up */
+    if (!present || (!adopt_has(d, addr) && table_vip_by_addr(d->table, addr) != SLOT_NONE)) {
+        TELL_CORE(d, EV_KERNEL, .kernel = {.addr = *addr, .present = present});
     }
-    int end = d->taken_away ? d->table->vips_end : 0; /* routes and rules go more often: each address is a step of the core */
-    d->taken_away = false;
-    for (int i = 0; i < end; i++) {
-        const struct vip *vip = &d->table->vips[i];
-        if (vip->used && !netlink_has(d->netlink, &vip->address.addr)) {
+}
+
+/* Of the VIPs that the kernel has, or of those that it has not. */
+static void tell_addresses(struct daemon *d, bool present)
+{
+    FOR_USED_VIPS(slot, vip, d->table) {
+        if (host_has_vip(d, vip) == present) {
             tell_address(d, &vip->address.addr);
         }
     }
 }
 
-void kernel_requester_free(void *ud, uint64_t ms)
+/* A moment after something has gone: what came with it goes, too, and what is wanted is put back. */
+static void on_back(struct daemon *d)
 {
-    struct daemon *d = ud;
-    if (ms >= d->table->timing.interval_ms) {
-        log_write(LOG_NETLINK, "what=\"the kernel took long to change an address, route or interface: another program was at it\" ms=%llu", (unsigned long long)ms);
-    }
+    bool path_gone = d->path_gone, taken_away = d->taken_away;
+
+    d->path_gone = d->taken_away = false;
+    (path_gone ? brought_repair : brought_follow)(d);
     if (!d->stopping) {
-        d->path_left = true;
-        on_path_gone(d);
-        renewal_soon(d);
-        kernel_links_changed(d);
+        (void)!netlink_vmac_tidy(d->netlink); /* logged there; the next address that goes has it tried again */
+    }
+    if (path_gone) {
+        host_look_at_source(d);
+    }
+    if (taken_away) { /* routes and rules go more often: each address is a step of the core */
+        tell_addresses(d, false);
     }
 }
 
-/* What this node may hold and somebody took away is put back when he is done: `ip addr flush` fails where an address comes back each time. */
-static bool await_return(struct daemon *d, const struct addr *addr)
+/* Services of the host remove routes and rules that they do not know, too. */
+static void on_path_gone(void *ud)
 {
-    int vip = table_vip_by_addr(d->table, addr);
-    if (netlink_has(d->netlink, addr) || !core_may_hold(d->core, vip, daemon_now())) {
-        return false;
-    }
-    d->taken_away = true;
-    put_back_soon(d);
-    return true;
+    struct daemon *d = ud;
+
+    d->path_gone = true;
+    timer_within(d, &d->back_timer, on_back, BACK_MS);
 }
 
 static void on_address(void *ud, const struct addr *addr, bool present, bool marked)
 {
-    (void)present; /* the mirror is as new as any notification */
     struct daemon *d = ud;
-    if (!netlink_has(d->netlink, addr)) {
-        d->path_left = true; /* however it went, what came with it goes, too */
-        put_back_soon(d);
+
+    if (!present) {
+        timer_within(d, &d->back_timer, on_back, BACK_MS);
     }
     if (addr_equal(addr, &d->config->listen.addr)) {
         check_own_address(d);
     }
-    if (!await_return(d, addr)) {
+    /* What this node may hold and somebody took away is put back when he is done: `ip addr flush` fails where an address comes back each time. */
+    if (!present && may_hold(d, table_vip_by_addr(d->table, addr))) {
+        d->taken_away = true;
+    } else {
         tell_address(d, addr);
     }
     if (addr->family == 6 && !marked) {
-        link_local_look(d);
+        host_look_at_source(d);
     }
 }
 
@@ -319,38 +129,72 @@ static void on_deaf(void *ud, const struct addr *addr)
     (void)!netlink_address_del(d->netlink, addr);
 }
 
-static void on_resync(void *ud)
+static void on_links(void *d)
+{
+    links_changed(d);
+    attachment_round(d, false);
+    host_look(d);
+}
+
+static void on_hardware(void *ud, const char *dev)
 {
     struct daemon *d = ud;
-    d->path_left = true;
-    put_back_soon(d);
-    for (int i = 0; i < d->table->vips_end; i++) {
-        if (d->table->vips[i].used) {
-            tell_address(d, &d->table->vips[i].address.addr);
+
+    FOR_FIRST(link, d->report.links, d->report.n_links) { /* VIPs may be on it by another name */
+        if (netlink_index(d->netlink, link->name) == netlink_index(d->netlink, dev)) {
+            announce_again(d->announce, link->name);
         }
     }
+}
+
+static void on_resync(void *d)
+{
+    on_path_gone(d);
+    tell_addresses(d, false);
+    tell_addresses(d, true);
     on_links(d);
 }
 
+void kernel_requester_free(void *ud, uint64_t ms)
+{
+    struct daemon *d = ud;
+
+    if (ms >= d->table->timing.interval_ms) {
+        log_write(LOG_NETLINK, "what=\"the kernel took long to change an address, route or interface: another program was at it\" ms=%ju", ms);
+    }
+    if (!d->stopping) {
+        on_path_gone(d);
+        addresses_renew_soon(d);
+        links_changed(d);
+    }
+}
+
+/* ---------------------------------------------------------------- what the table says */
+
 void kernel_table_changed(struct daemon *d)
 {
-    if (d->fenced_changed == d->table->changed || !d->netlink) {
+    if (d->fenced_changed == d->table->changed) {
         return;
     }
     d->fenced_changed = d->table->changed;
     bool added = guard_table_changed(d);
     if (foreign_table_changed(d)) {
-        kernel_links_changed(d);
+        links_changed(d);
     }
     services_look(d);
     addresses_renew_in_time(d);
-    link_local_look(d);
+    host_look_at_source(d);
     bgp_table_changed(d);
-    for (int i = 0; added && i < d->table->vips_end; i++) {
-        if (d->table->vips[i].used && netlink_has(d->netlink, &d->table->vips[i].address.addr)) {
-            tell_address(d, &d->table->vips[i].address.addr); /* it was there before it was a VIP */
-        }
+    if (added) {
+        tell_addresses(d, true); /* it may have been there before it was a VIP */
     }
+}
+
+void kernel_caught_up(struct daemon *d)
+{
+    services_caught_up(d);
+    attachment_begin(d);
+    links_changed(d);
 }
 
 /* ---------------------------------------------------------------- begin and end */
@@ -358,62 +202,40 @@ void kernel_table_changed(struct daemon *d)
 int kernel_open(struct daemon *d)
 {
     static const struct netlink_ops NETLINK = {
-        .links = on_links, .hardware = on_hardware, .address = on_address, .filter_gone = on_filter_gone, .path_gone = on_path_gone,
+        .links = on_links, .hardware = on_hardware, .address = on_address, .filter_gone = guard_filter_gone, .path_gone = on_path_gone,
         .deaf = on_deaf, .resync = on_resync};
-    struct netlink_config config = {
-        .interfaces = d->config->interfaces, .n = d->config->n_interfaces, .worker = d->renewer, .requester = d->requester};
-    int rv = netlink_init(&d->netlink, &d->loop, &config, &NETLINK, d);
+    const struct netlink_config config = {.interfaces = d->config->interfaces, .n = d->config->n_interfaces, .worker = d->renewer, .requester = d->requester};
+    int rv = log_error(LOG_FATAL, "netlink", netlink_init(&d->netlink, &d->loop, &config, &NETLINK, d));
+
     if (rv) {
-        log_write(LOG_FATAL, "what=netlink error=\"%s\"", strerror(-rv));
         return rv;
     }
+    d->fenced_changed = UINT64_MAX;
     check_own_address(d);
-    routes_open(d);
-    attachment_open(d);
-    rv = brought_open(d);
-    rv = rv ? rv : link_local_begin(d);
-    rv = rv ? rv : bgp_open(d);
-    if (rv) {
-        log_write(LOG_FATAL, "what=routes error=\"%s\"", strerror(-rv));
-        return rv;
-    }
-    rv = guard_open(d);
-    rv = rv ? rv : adopt_open(d);
-    if (rv) {
+    rv = host_open(d);
+    rv = rv ? rv : brought_open(d);
+    rv = log_error(LOG_FATAL, "routes", rv ? rv : bgp_open(d));
+    rv = rv ? rv : guard_open(d);
+    if ((rv = rv ? rv : adopt_open(d))) {
         return rv;
     }
     guard_earlier_gone(d);
-    rv = announcements_open(d);
-    rv = rv ? rv : foreign_open(d);
-    if (rv) {
-        log_write(LOG_FATAL, "what=\"packet sockets\" error=\"%s\"", strerror(-rv));
-        return rv;
-    }
-    timer_open(d, &d->linger_timer, d);
-    timer_open(d, &d->back_timer, d);
-    addresses_open(d);
-    d->fenced_changed = UINT64_MAX;
-    return 0;
+    rv = addresses_open(d);
+    return log_error(LOG_FATAL, "packet sockets", rv ? rv : foreign_open(d));
 }
 
-/* A VIP's address without the mark, put there by hand: without the fence it would be answered for. */
-static int remove_unmarked(struct daemon *d)
+/* A VIP's address without the mark, put there by hand: without the fence it would be answered for. Whether all are gone. */
+static bool remove_unmarked(struct daemon *d)
 {
-    int first = 0;
-    for (int i = 0; i < d->table->vips_end; i++) {
-        const struct vip *vip = &d->table->vips[i];
-        if (vip->used && netlink_has(d->netlink, &vip->address.addr)) {
-            int rv = netlink_address_del(d->netlink, &vip->address.addr);
-            first = first ? first : rv;
-        }
+    bool gone = true;
+
+    FOR_USED_VIPS(slot, vip, d->table) {
+        gone &= !host_has_vip(d, vip) || !netlink_address_del(d->netlink, &vip->address.addr);
     }
-    for (uint32_t i = 0; i < d->n_kept; i++) {
-        if (netlink_has(d->netlink, &d->kept[i])) {
-            int rv = netlink_address_del(d->netlink, &d->kept[i]);
-            first = first ? first : rv;
-        }
+    FOR_FIRST(addr, d->kept, d->n_kept) {
+        gone &= !netlink_has(d->netlink, addr) || !netlink_address_del(d->netlink, addr);
     }
-    return first;
+    return gone;
 }
 
 void kernel_release(struct daemon *d)
@@ -433,10 +255,8 @@ void kernel_release(struct daemon *d)
     if (d->fence) {
         fence_seal(d->fence);
     }
-    if (d->netlink) {
-        netlink_seal(d->netlink);
-    }
-    d->left_behind = d->netlink && (netlink_flush_marked(d->netlink, NULL, NULL) < 0 || remove_unmarked(d));
+    netlink_seal(d->netlink);
+    d->left_behind = netlink_flush_marked(d->netlink, NULL, NULL) < 0 || !remove_unmarked(d);
     if (d->left_behind) {
         log_write(LOG_ADDR_FAILED, "what=\"releasing all\"");
     }
@@ -445,14 +265,14 @@ void kernel_release(struct daemon *d)
 void kernel_close(struct daemon *d)
 {
     announce_close(d->announce);
-    foreign_close(d);
+    watch_close(d->watch);
+    probe_close(d->probe);
     adopt_forget(d);
     bgp_close(d);
     worker_stop(d->renewer);
     worker_stop(d->finder);
     brought_close(d, d->left_behind);
-    routes_close(d);
-    link_local_end(d, d->left_behind);
+    host_close(d, d->left_behind);
     netlink_close(d->netlink);
     requester_close(d->requester);
     d->requester = NULL;

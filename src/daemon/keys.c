@@ -7,21 +7,12 @@
 
 #include "daemon/daemon.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
+/* Of a variable with keys. */
+#define WIPED CLEANUP(wipe)
 
-#include "base/log.h"
-
-static int place_of(const struct config_keys *keys, uint64_t id)
+static void wipe(struct config_keys *keys)
 {
-    for (unsigned i = 0; i < keys->n; i++) {
-        if (tls_key_id(keys->key[i]) == id) {
-            return (int)i;
-        }
-    }
-    return -1;
+    explicit_bzero(keys, sizeof *keys);
 }
 
 /* Takes effect, and is told. */
@@ -34,67 +25,63 @@ static void take(struct daemon *d, const struct config_keys *keys)
     d->keys = *keys;
     peers_set_keys(d->peers, d->keys.key, d->keys.n);
     if (keys->n > 1) {
-        snprintf(other, sizeof other, "%016" PRIx64, tls_key_id(keys->key[1]));
+        TEXT_PRINT(other, "%016jx", tls_key_id(keys->key[1]));
     }
-    log_write(LOG_KEYS, "uses=%016" PRIx64 " accepts_too=%s", tls_key_id(keys->key[0]), other);
+    log_write(LOG_KEYS, "uses=%016jx accepts_too=%s", tls_key_id(keys->key[0]), other);
 }
 
 void keys_reload(struct daemon *d)
 {
-    struct config_keys keys;
+    WIPED struct config_keys keys;
     char error[CONFIG_ERROR_SIZE];
+
     if (config_load_keys(d->config->key_file, &keys, error)) {
         log_write(LOG_KEYS_BAD, "what=\"%s\"", error);
         return;
     }
     take(d, &keys);
     peers_renew(d->peers);
-    explicit_bzero(&keys, sizeof keys);
 }
 
 int keys_accept(struct daemon *d, const struct config_keys *file, char error[CONFIG_ERROR_SIZE])
 {
-    struct config_keys keys = {.n = 1};
-    int rv = 0;
-    memcpy(keys.key[0], d->keys.key[0], sizeof keys.key[0]);
-    for (unsigned i = 0; i < file->n && !rv; i++) {
-        if (memcmp(file->key[i], keys.key[0], sizeof keys.key[0]) == 0) {
+    WIPED struct config_keys keys = d->keys;
+
+    keys.n = 1;
+    FOR_FIRST(key, file->key, file->n) {
+        if (memcmp(key, keys.key[0], sizeof *key) == 0) {
             continue;
         }
         if (keys.n == CONFIG_KEYS_MAX) {
             snprintf(error, CONFIG_ERROR_SIZE, "key file %.200s holds two keys, and this node uses a third", d->config->key_file);
-            rv = -EINVAL;
-        } else {
-            memcpy(keys.key[keys.n++], file->key[i], sizeof keys.key[0]);
+            return -EINVAL;
         }
+        memcpy(keys.key[keys.n++], key, sizeof *key);
     }
-    if (!rv) {
-        take(d, &keys);
-    }
-    explicit_bzero(&keys, sizeof keys);
-    return rv;
+    explicit_bzero(keys.key + keys.n, (CONFIG_KEYS_MAX - keys.n) * sizeof *keys.key);
+    take(d, &keys);
+    return 0;
 }
 
 int keys_use(struct daemon *d, uint64_t id)
 {
-    int place = place_of(&d->keys, id);
-    if (place < 0) {
-        return -ENOENT;
+    WIPED struct config_keys keys = d->keys;
+
+    for (unsigned i = 0; i < keys.n; i++) {
+        if (tls_key_id(keys.key[i]) == id) {
+            memcpy(keys.key[0], d->keys.key[i], sizeof keys.key[0]);
+            memcpy(keys.key[i], d->keys.key[0], sizeof keys.key[0]);
+            take(d, &keys);
+            return 0;
+        }
     }
-    if (place > 0) {
-        struct config_keys keys = d->keys;
-        memcpy(keys.key[0], d->keys.key[place], sizeof keys.key[0]);
-        memcpy(keys.key[place], d->keys.key[0], sizeof keys.key[0]);
-        take(d, &keys);
-        explicit_bzero(&keys, sizeof keys);
-    }
-    return 0;
+    return -ENOENT;
 }
 
 void keys_drop(struct daemon *d)
 {
-    struct config_keys keys = {.n = 1};
+    WIPED struct config_keys keys = {.n = 1};
+
     memcpy(keys.key[0], d->keys.key[0], sizeof keys.key[0]);
     take(d, &keys);
-    explicit_bzero(&keys, sizeof keys);
 }

@@ -1,13 +1,7 @@
-/* What this node reports of its interfaces, where that differs from what the kernel has now. */
+/* What this node reports of its interfaces, and where that differs from what the kernel has now. */
 
-#include <string.h>
-
-#include "daemon/attachment.h"
-#include "daemon/brought.h"
-#include "daemon/daemon.h"
-#include "daemon/return_route.h"
-#include "daemon/routes.h"
-#include "table/lookup.h"
+#include "daemon/kernel.h"
+#include "io/peers/credential.h"
 #include "table/track.h"
 
 /* ----------------------------------------------------------------
@@ -23,102 +17,54 @@
 /* Also one that was taken away together with the host's own address: it is put back. */
 static bool has_vip_in(const struct daemon *d, const struct link *link, const struct prefix *subnet)
 {
-    time_ns now = daemon_now();
-    for (int i = 0; i < d->table->vips_end; i++) {
-        const struct vip *vip = &d->table->vips[i];
-        const struct link *on = vip->used && prefix_contains(subnet, &vip->address.addr) ? core_link_for(d->core, i) : NULL;
-        if (on && !strcmp(on->name, link->name) && (netlink_has(d->netlink, &vip->address.addr) || core_may_hold(d->core, i, now))) {
+    FOR_USED_VIPS(slot, vip, d->table) {
+        const struct link *on = prefix_contains(subnet, &vip->address.addr) ? core_link_for(d->core, slot) : NULL;
+        if (on && text_is(on->name, link->name) && (host_has_vip(d, vip) || may_hold(d, slot))) {
             return true;
         }
     }
     return false;
 }
 
-/* At its place: they are sorted. */
-static void put(struct link *link, const struct prefix *subnet)
+/* Whether an interface has got it that did not have it, as when a bridge is made of another one: the VIPs go there. */
+static bool has_moved(const struct daemon *d, const struct report *now, const struct prefix *subnet)
 {
-    int at = link->n_prefixes++;
-    for (; at > 0 && addr_compare(&link->prefixes[at - 1].addr, &subnet->addr) > 0; at--) {
-        link->prefixes[at] = link->prefixes[at - 1];
-    }
-    link->prefixes[at] = *subnet;
-}
-
-/* Since when the interface lacks the subnet; `now_ms` if it had it until now. */
-static uint64_t lost_since(const struct daemon *d, const struct link *link, const struct prefix *subnet, uint64_t now_ms)
-{
-    for (int i = 0; i < d->n_lost; i++) {
-        const struct lost_subnet *lost = &d->lost[i];
-        if (!strcmp(lost->dev, link->name) && lost->subnet.len == subnet->len && addr_equal(&lost->subnet.addr, &subnet->addr)) {
-            return lost->since_ms;
+    FOR_FIRST(to, now->links, now->n_links) {
+        const struct link *before = own_link(d, to->name);
+        if (to->up && attachment_covers(d, to->name) && link_carries(to, &subnet->addr) && !(before && link_carries(before, &subnet->addr))) {
+            return true;
         }
     }
-    return now_ms;
+    return false;
 }
 
-/* What this node has told of the interface carried the address. */
-static bool carried(const struct daemon *d, const char *dev, const struct addr *addr)
+/* Keeps in the report what interfaces have lost lately, and in d->lost. Returns in how many ms the first of that is given up, or UINT64_MAX. */
+static uint64_t let_linger(struct daemon *d, struct report *report)
 {
-    const struct link *link = link_named(d->report.links, d->report.n_links, dev);
-    return link && link_carries(link, addr);
-}
-
-struct search
-{
-    struct daemon *d;
-    struct link *links;
-    int n;
-    uint64_t now_ms;
     struct lost_subnet lost[LOST_SUBNETS_MAX];
-    int n_lost;
-};
+    uint64_t now_ms = daemon_now_ms(), first_ms = UINT64_MAX;
+    int n = 0;
 
-/* Whether another interface has got it, as when a bridge is made of this one: the VIPs go there. */
-static bool has_moved(const struct search *search, const struct link *from, const struct prefix *subnet)
-{
-    for (int i = 0; i < search->n; i++) {
-        const struct link *to = &search->links[i];
-        if (to != from && to->up && attachment_covers(search->d, to->name) && link_carries(to, &subnet->addr) && !carried(search->d, to->name, &subnet->addr)) {
-            return true;
+    FOR_FIRST(link, report->links, report->n_links) {
+        const struct link *before = own_link(d, link->name);
+        for (int i = 0; link->up && before && before->up && i < before->n_prefixes && link->n_prefixes < LINK_PREFIXES_MAX && n < LOST_SUBNETS_MAX; i++) {
+            const struct prefix *subnet = &before->prefixes[i];
+            lost[n] = (struct lost_subnet){.subnet = *subnet, .since_ms = now_ms};
+            TEXT_COPY(lost[n].dev, link->name);
+            FOR_FIRST(known, d->lost, d->n_lost) {
+                lost[n] = text_is(known->dev, link->name) && memcmp(&known->subnet, subnet, sizeof *subnet) == 0 ? *known : lost[n];
+            }
+            if (prefix_is_subnet(subnet) && !link_carries(link, &subnet->addr) && now_ms - lost[n].since_ms < LINGERS_MS &&
+                !(subnet->addr.family == 6 && link->no_ipv6) && !has_moved(d, report, subnet) && has_vip_in(d, link, subnet)) {
+                first_ms = MIN(first_ms, lost[n].since_ms + LINGERS_MS - now_ms + 1);
+                link_add_prefix(link, subnet);
+                n++;
+            }
         }
     }
-    return false;
-}
-
-/* Keeps what the interface has lost lately. */
-static void keep(struct search *search, const struct link *before, struct link *now)
-{
-    for (int i = 0; i < before->n_prefixes && now->n_prefixes < LINK_PREFIXES_MAX && search->n_lost < LOST_SUBNETS_MAX; i++) {
-        const struct prefix *subnet = &before->prefixes[i];
-        bool is_lost = subnet->len < addr_bits(&subnet->addr) && !link_carries(now, &subnet->addr) && !has_moved(search, now, subnet);
-        uint64_t since_ms = lost_since(search->d, now, subnet, search->now_ms);
-        if (is_lost && search->now_ms - since_ms < LINGERS_MS && !(subnet->addr.family == 6 && now->no_ipv6) && has_vip_in(search->d, now, subnet)) {
-            struct lost_subnet *lost = &search->lost[search->n_lost++];
-            *lost = (struct lost_subnet){.subnet = *subnet, .since_ms = since_ms};
-            memcpy(lost->dev, now->name, DEV_SIZE);
-            brought_need_subnet(search->d, now, subnet);
-            put(now, subnet);
-        }
-    }
-}
-
-uint64_t subnets_linger(struct daemon *d, struct link *links, int n)
-{
-    struct search search = {.d = d, .links = links, .n = n, .now_ms = daemon_now_ms()};
-    uint64_t first_ms = search.now_ms;
-    brought_tidy(d, links, n); /* by what the host has itself: nothing is kept in `links` yet */
-    for (int i = 0; i < n; i++) {
-        const struct link *before = link_named(d->report.links, d->report.n_links, links[i].name);
-        if (links[i].up && before && before->up) {
-            keep(&search, before, &links[i]);
-        }
-    }
-    for (int i = 0; i < search.n_lost; i++) {
-        first_ms = search.lost[i].since_ms < first_ms ? search.lost[i].since_ms : first_ms;
-        d->lost[i] = search.lost[i];
-    }
-    d->n_lost = search.n_lost;
-    return search.n_lost ? first_ms + LINGERS_MS - search.now_ms + 1 : 0;
+    memcpy(d->lost, lost, (size_t)n * sizeof *lost);
+    d->n_lost = n;
+    return first_ms;
 }
 
 /* ----------------------------------------------------------------
@@ -132,132 +78,160 @@ uint64_t subnets_linger(struct daemon *d, struct link *links, int n)
 #define LOOK_MS 1000
 #define NEIGHBOURS 7 /* addresses beside the own one, of which another host may have one */
 
-/* What this node told last. */
-static bool stood_before(const struct daemon *d, const struct link *a, const struct link *b)
+/* The first address of `link` in a subnet that the other one is in, too, of any family or, with `of_host`, a host's of IPv4; NULL: they share none. */
+static const struct prefix *find_shared(const struct link *link, const struct link *other, bool of_host)
 {
-    for (unsigned i = 0; i < d->report.n_links && strcmp(d->report.links[i].name, b->name) != 0; i++) {
-        if (!strcmp(d->report.links[i].name, a->name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* An address that is this host's own by none of its interfaces. */
-static bool find_neighbour(const struct link *links, int n, const struct prefix *own, struct addr *ret)
-{
-    for (int beside = 1; beside <= NEIGHBOURS; beside++) {
-        struct prefix there = *own;
-        bool is_own = false;
-        there.addr.bytes[3] ^= (uint8_t)beside;
-        for (int i = 0; i < n; i++) {
-            for (int k = 0; k < links[i].n_prefixes; k++) {
-                is_own = is_own || addr_equal(&links[i].prefixes[k].addr, &there.addr);
-            }
-        }
-        if (!is_own && prefix_contains(own, &there.addr) && prefix_is_host(&there)) {
-            *ret = there.addr;
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The first IPv4 address of `link` in a subnet that the other one is in, too; NULL: they share none. */
-static const struct prefix *find_shared(const struct link *link, const struct link *other)
-{
-    for (int k = 0; k < link->n_prefixes; k++) {
-        const struct prefix *own = &link->prefixes[k];
-        if (own->addr.family == 4 && own->len < addr_bits(&own->addr) && prefix_is_host(own) && link_carries(other, &own->addr)) {
+    FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+        if (prefix_is_subnet(own) && link_carries(other, &own->addr) && (!of_host || (own->addr.family == 4 && prefix_is_host(own)))) {
             return own;
         }
     }
     return NULL;
 }
 
-/* if_unknown: what is true while the kernel does not answer. */
-static bool takes(const struct daemon *d, const struct link *links, int n, const struct link *link, const struct link *other, bool if_unknown)
+/* Whether the kernel takes what a neighbour sends to that address of the interface. if_unknown: what is true while it does not answer. */
+static bool takes(const struct daemon *d, const struct link *link, const struct prefix *own, bool if_unknown)
 {
-    const struct prefix *own = find_shared(link, other);
-    struct addr from;
-    return own == NULL || !find_neighbour(links, n, own, &from) || host_accepts_packet(d, link->name, &from, &own->addr, if_unknown);
-}
-
-/* Whether one of them is in a subnet that contains an address of the other. */
-static bool overlap(const struct link *a, const struct link *b)
-{
-    for (int k = 0; k < a->n_prefixes; k++) {
-        if (a->prefixes[k].len < addr_bits(&a->prefixes[k].addr) && link_carries(b, &a->prefixes[k].addr)) {
-            return true;
+    for (int beside = 1; beside <= NEIGHBOURS; beside++) {
+        struct prefix there = *own;
+        there.addr.bytes[3] ^= (uint8_t)beside;
+        if (!netlink_has(d->netlink, &there.addr) && prefix_contains(own, &there.addr) && prefix_is_host(&there)) {
+            return host_accepts_packet(d, link->name, &there.addr, &own->addr, if_unknown);
         }
     }
-    return false;
+    return true;
 }
 
-static bool is_older(const struct daemon *d, const struct link *link, const struct link *than)
+/* Whether it is to stand before the other one. *any: they share a subnet of IPv4. */
+static bool goes_first(const struct daemon *d, const struct link *link, const struct link *other, bool *any)
 {
-    return d->config->n_interfaces == 0 && netlink_index(d->netlink, link->name) < netlink_index(d->netlink, than->name);
+    const struct prefix *own = find_shared(link, other, true), *others = find_shared(other, link, true);
+    const struct link *was = own_link(d, link->name), *other_was = own_link(d, other->name);
+    bool shared = own && others, stood_first = was && (!other_was || was < other_was);
+    bool is_older = (find_shared(link, other, false) || find_shared(other, link, false)) && d->config->n_interfaces == 0 &&
+                    netlink_index(d->netlink, link->name) < netlink_index(d->netlink, other->name);
+
+    *any |= shared;
+    return !shared ? is_older : takes(d, link, own, stood_first) && (is_older || !takes(d, other, others, !stood_first));
 }
 
-static void put_before(struct link *links, int to, int from)
-{
-    struct link first = links[from];
-    memmove(&links[to + 1], &links[to], (size_t)(from - to) * sizeof *links);
-    links[to] = first;
-}
-
-uint64_t shared_subnets_order(const struct daemon *d, struct link *links, int n)
+/* Returns in how many ms to look again, as routes and rp_filter may change, or UINT64_MAX. */
+static uint64_t order_shared(const struct daemon *d, struct report *report)
 {
     bool any = false;
-    for (int i = 0; i < n; i++) {
-        for (int k = i + 1; k < n; k++) {
-            if (!links[i].up || !links[k].up) {
-                continue;
-            }
-            bool shared = find_shared(&links[i], &links[k]) && find_shared(&links[k], &links[i]), changed = stood_before(d, &links[k], &links[i]);
-            bool first_takes = !shared || takes(d, links, n, &links[i], &links[k], !changed);
-            bool second_takes = !shared || takes(d, links, n, &links[k], &links[i], changed);
-            bool second_is_older = (overlap(&links[i], &links[k]) || overlap(&links[k], &links[i])) && is_older(d, &links[k], &links[i]);
-            any = any || shared;
-            if (second_takes && (!first_takes || second_is_older)) {
-                put_before(links, i, k);
+
+    FOR_FIRST(first, report->links, report->n_links) {
+        for (struct link *later = first + 1; later < report->links + report->n_links; later++) {
+            const struct link link = *later;
+            if (first->up && link.up && goes_first(d, &link, first, &any)) {
+                memmove(first + 1, first, (size_t)(later - first) * sizeof link);
+                *first = link;
             }
         }
     }
-    return any ? LOOK_MS : 0;
+    return any ? LOOK_MS : UINT64_MAX;
 }
 
 /* ----------------------------------------------------------------
  * Interfaces that VIPs need besides their own: this node tells how they are here. */
 
-void tracked_fill(const struct daemon *d, struct report *report)
+static void fill_tracked(const struct daemon *d, struct report *report)
 {
     char names[TRACKED_MAX][DEV_SIZE];
     unsigned n = track_names(d->table, names);
 
-    n = n < TRACKED_MAX ? n : TRACKED_MAX;
-    for (unsigned i = 0; i < n; i++) {
-        memcpy(report->tracked[i].name, names[i], DEV_SIZE);
-        report->tracked[i].up = netlink_is_up(d->netlink, names[i]);
+    for (; report->n_tracked < MIN(n, TRACKED_MAX); report->n_tracked++) {
+        memcpy(report->tracked[report->n_tracked].name, names[report->n_tracked], DEV_SIZE);
+        report->tracked[report->n_tracked].up = netlink_is_up(d->netlink, names[report->n_tracked]);
     }
-    report->n_tracked = (uint8_t)n;
 }
 
-static bool may_change(const struct command *command)
-{
-    if (command->type == COMMAND_VIP_SET) {
-        return (command->vip_set.set & VIP_SET_TRACK) != 0;
-    }
-    return command->type == COMMAND_VIP_ADD || command->type == COMMAND_VIP_DELETE || command->type == COMMAND_APPLY;
-}
-
-bool tracked_differ(const struct daemon *d, const struct command *command)
+bool links_tracked_differ(const struct daemon *d, const struct command *command)
 {
     struct report now = {0};
+    bool may_change = !command || (command->type == COMMAND_VIP_SET && (command->vip_set.set & VIP_SET_TRACK)) || command->type == COMMAND_VIP_ADD ||
+                      command->type == COMMAND_VIP_DELETE || command->type == COMMAND_APPLY;
 
-    if (!d->replica.caught_up || (command != NULL && !may_change(command))) {
+    if (!d->replica.caught_up || !may_change) {
         return false;
     }
-    tracked_fill(d, &now);
+    fill_tracked(d, &now);
     return !tracked_equal(now.tracked, now.n_tracked, d->report.tracked, d->report.n_tracked);
+}
+
+/* ---------------------------------------------------------------- the report */
+
+static void tell_core(struct daemon *d)
+{
+    TELL_CORE(d, EV_LINKS, .report = &d->report);
+}
+
+void links_heard(struct daemon *d, const char *dev, bool answered, bool alone)
+{
+    struct link *link = (struct link *)own_link(d, dev);
+
+    if (link && link->up && (link->answered != answered || alone != (link->alone_ms != 0))) {
+        link->answered = answered;
+        link->alone_ms = !alone ? 0 : link->alone_ms ? link->alone_ms : daemon_wall_ms();
+        tell_core(d);
+    }
+}
+
+/* With the fence, an interface counts as up where that is in force. Those that have come up are announced on, those that have gone are told of; of
+ * containers and the like nobody wants to hear. */
+void links_changed(struct daemon *d)
+{
+    if (!d->replica.caught_up) {
+        adopt_links_changed(d);
+        return; /* an earlier run's fence, which knows its VIPs, stays in force until this run knows them */
+    }
+    struct report report = {.node = d->self, .identity = d->identity, .run = d->run, .witness = d->config->witness, .version = VIPD_VERSION,
+                            .reads_first = FORMAT_FIRST, .reads_last = FORMAT_LAST};
+    char names[LINKS_MAX][DEV_SIZE];
+    int n_names = 0;
+    bool is_cut = false;
+
+    memcpy(report.credential, credential_public(d->credential), sizeof report.credential);
+    report.n_links = (uint8_t)netlink_links(d->netlink, report.links, LINKS_MAX);
+    uint64_t lingers_ms = let_linger(d, &report);
+    FOR_FIRST(link, report.links, report.n_links) {
+        const struct link *before = own_link(d, link->name);
+        const struct mirror_link *known = netlink_link(d->netlink, link->name);
+        link->up = link->up && attachment_covers(d, link->name);
+        bool stays_up = before && before->up && link->up; /* else it is not known yet whether anybody answers there */
+        link->answered = !d->reach || (stays_up && before->answered); /* who cannot ask is taken at the interface's word */
+        link->alone_ms = stays_up && !d->config->witness ? before->alone_ms : 0;
+        if (link->up && !stays_up) {
+            addresses_announce_on(d, link->name);
+        }
+        if (!known || text_is(known->name, link->name)) { /* no alternative name */
+            TEXT_COPY(names[n_names++], link->name);
+        }
+        FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+            is_cut |= !link->up && addr_equal(&own->addr, &d->config->listen.addr);
+        }
+    }
+    FOR_FIRST(before, d->report.links, d->report.n_links) {
+        const struct link *link = link_named(report.links, report.n_links, before->name);
+        if (before->up && link_has_subnet(before) && (!link || !link->up)) {
+            log_write(LOG_LINK_DOWN, "dev=%s", before->name);
+        }
+    }
+    uint64_t shared_ms = order_shared(d, &report);
+    if (MIN(lingers_ms, shared_ms) != UINT64_MAX) {
+        timer_start(d, &d->linger_timer, links_changed, MIN(lingers_ms, shared_ms));
+    }
+    bgp_fill(d, &report);
+    fill_tracked(d, &report);
+    (void)log_error(LOG_NETLINK, "watch", watch_set_links(d->watch, (const char(*)[DEV_SIZE])names, n_names));
+    bool changed = memcmp(report.links, d->report.links, sizeof report.links) != 0;
+    d->report = report;
+    d->cut_ms = !is_cut ? 0 : d->cut_ms ? d->cut_ms : daemon_now_ms();
+    if (changed) {
+        host_links_changed(d, report.links, report.n_links);
+        guard_update_here(d);
+        addresses_renew_soon(d);
+    }
+    tell_core(d);
+    brought_follow(d);
 }

@@ -1,25 +1,12 @@
 /* vipd: the daemon's command line. */
 
-#include <fcntl.h>
 #include <getopt.h>
 #include <malloc.h>
-#include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/file.h"
-#include "base/log.h"
-#include "daemon/access.h"
-#include "daemon/clean.h"
+#include "io/control/access.h"
 #include "daemon/credential_file.h"
-#include "document/config.h"
-#include "daemon/daemon.h"
-#include "daemon/guest.h"
-#include "daemon/attachment.h"
-#include "daemon/recover.h"
+#include "daemon/kernel.h"
 #include "daemon/services.h"
 #include "io/process/confine.h"
 #include "io/process/priority.h"
@@ -83,71 +70,7 @@ static int confine(const struct config *config)
         return rv;
     }
     rv = rv ? rv : confine_calls();
-    if (rv) {
-        log_write(LOG_FATAL, "what=\"giving up privileges\" error=\"%s\"", strerror(-rv));
-    }
-    return rv;
-}
-
-struct options
-{
-    const char *path; /* of the node's file */
-    const char *whom; /* --join */
-    const char *data; /* --data */
-    const char *yes;  /* --yes */
-    bool check, credential, recover;
-};
-
-/* -1: to go on; else the exit status, as all is done or the options make no sense. */
-static int read_options(int argc, char **argv, struct options *ret)
-{
-    static const struct option OPTIONS[] = {
-        {"config", required_argument, NULL, 'c'}, {"check", no_argument, NULL, 'k'},
-        {"credential", no_argument, NULL, 'p'},
-        {"clean", no_argument, NULL, 'x'},        {"recover", no_argument, NULL, 'r'},
-        {"yes", required_argument, NULL, 'y'},    {"join", required_argument, NULL, 'j'},
-        {"data", required_argument, NULL, 'd'},   {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'V'},      {NULL, 0, NULL, 0},
-    };
-    for (int option; (option = getopt_long(argc, argv, "c:hV", OPTIONS, NULL)) != -1;) {
-        switch (option) {
-        case 'c':
-            ret->path = optarg;
-            break;
-        case 'k':
-            ret->check = true;
-            break;
-        case 'p':
-            ret->credential = true;
-            break;
-        case 'x':
-            return clean_all();
-        case 'j':
-            ret->whom = optarg;
-            break;
-        case 'd':
-            ret->data = optarg;
-            break;
-        case 'r':
-            ret->recover = true;
-            break;
-        case 'y':
-            ret->yes = optarg;
-            break;
-        case 'h':
-            return help();
-        case 'V':
-            printf("vipd %s\n", VIPD_VERSION);
-            return 0;
-        default:
-            return misused();
-        }
-    }
-    if (optind != argc) {
-        fprintf(stderr, "vipd: unexpected argument '%s'\n", argv[optind]);
-        return misused();
-    }
-    return -1;
+    return log_error(LOG_FATAL, "giving up privileges", rv);
 }
 
 /* --check: the file can be read; what a person may have overlooked. */
@@ -185,40 +108,65 @@ static int run(const char *path, struct config *config)
 int main(int argc, char **argv)
 {
     static struct config config;
-    struct options options = {.path = DEFAULT_CONFIG};
+    static int check, credential, recover;
+    static const struct option OPTIONS[] = {
+        {"config", required_argument, NULL, 'c'}, {"check", no_argument, &check, 1},      {"credential", no_argument, &credential, 1},
+        {"clean", no_argument, NULL, 'x'},        {"recover", no_argument, &recover, 1},  {"yes", required_argument, NULL, 'y'},
+        {"join", required_argument, NULL, 'j'},   {"data", required_argument, NULL, 'd'}, {"help", no_argument, NULL, 'h'},
+        {"version", no_argument, NULL, 'V'},      {0},
+    };
+    const char *path = DEFAULT_CONFIG, *whom = NULL, *data = NULL, *yes = NULL;
     char error[CONFIG_ERROR_SIZE];
+
     (void)file_fill_descriptors(O_RDWR);
     mallopt(M_MMAP_THRESHOLD, OWN_PAGES); /* else glibc raises it, and what a large request needed stays with the process */
-    int status = read_options(argc, argv, &options);
-    if (status >= 0) {
-        return status;
+    for (int option; (option = getopt_long(argc, argv, "c:hV", OPTIONS, NULL)) != -1;) {
+        switch (option) {
+        case 'c':
+            path = optarg;
+            break;
+        case 'j':
+            whom = optarg;
+            break;
+        case 'd':
+            data = optarg;
+            break;
+        case 'y':
+            yes = optarg;
+            break;
+        case 'x':
+            return clean_all();
+        case 'h':
+            return help();
+        case 'V':
+            printf("vipd %s\n", VIPD_VERSION);
+            return 0;
+        case '?':
+            return misused();
+        default:
+            break;
+        }
     }
-    if (options.whom) {
+    if (optind != argc) {
+        fprintf(stderr, "vipd: unexpected argument '%s'\n", argv[optind]);
+        return misused();
+    }
+    if (whom) {
         signal(SIGPIPE, SIG_IGN);
-        return guest_run(options.whom, options.data);
+        return guest_run(whom, data);
     }
-    if (options.data) {
-        fprintf(stderr, "vipd: --data goes with --join\n");
+    if (data || config_load(path, &config, error)) {
+        fprintf(stderr, "vipd: %s\n", data ? "--data goes with --join" : error);
         return 2;
     }
-    if (config_load(options.path, &config, error)) {
-        fprintf(stderr, "vipd: %s\n", error);
-        return 2;
-    }
-    if (options.check) {
-        return show_check(options.path, &config);
-    }
-    if (options.credential) {
-        return credential_show(&config);
+    if (check || credential) {
+        return check ? show_check(path, &config) : credential_show(&config);
     }
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow is a disk without room */
-    if (options.recover) {
-        return recover_run(&config, options.yes);
-    }
-    if (options.yes) {
+    if (yes && !recover) {
         fprintf(stderr, "vipd: --yes goes with --recover\n");
         return 2;
     }
-    return run(options.path, &config);
+    return recover ? recover_run(&config, yes) : run(path, &config);
 }

@@ -3,11 +3,6 @@
  * Happy path: every node of the table has a connection; before the founding, every one of the configuration. What the table says is kept on
  * disk, because after a start a node has to call somebody before it has a table. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "base/log.h"
 #include "daemon/daemon.h"
 #include "io/net/neighbours.h"
 
@@ -16,35 +11,29 @@
 
 const char *members_name(const struct daemon *d, uint64_t id)
 {
-    int slot = table_node_by_id(d->table, id);
-    if (slot != SLOT_NONE) {
-        return d->table->nodes[slot].name;
-    }
-    return id >= 1 && id <= (uint64_t)d->config->n_peers ? d->config->peers[id - 1].name : "?";
+    const struct node *node = member_of(d, id);
+    return node ? node->name : id >= 1 && id <= (uint64_t)d->config->n_peers ? d->config->peers[id - 1].name : "?";
 }
 
-/* The identity on record for a node, 0 = none. */
 uint64_t members_identity(const struct daemon *d, uint64_t id)
 {
-    int slot = table_node_by_id(d->table, id);
-    if (slot != SLOT_NONE && d->table->nodes[slot].identity) {
-        return d->table->nodes[slot].identity;
-    }
-    return storage_pinned(d, id);
+    const struct node *node = member_of(d, id);
+    uint64_t pinned = 0;
+
+    return node && node->identity ? node->identity : store_pinned(d->store, id, &pinned) ? 0 : pinned;
 }
 
-void members_hello(const struct daemon *d, struct hello *hello)
+void members_hello(const struct daemon *d, struct hello *ret)
 {
-    memset(hello, 0, sizeof *hello);
-    hello->cluster_id = d->table->cluster_id ? d->table->cluster_id : d->cluster_id;
-    hello->identity = d->identity;
-    hello->run = d->run;
-    hello->host = d->host;
-    hello->founded = d->founded;
-    hello->founders = d->founders;
-    hello->last_index = d->replica.last_index;
-    snprintf(hello->version, sizeof hello->version, "%s", VIPD_VERSION);
-    hello->format = d->table->cluster_id ? d->table->format : d->format;
+    *ret = (struct hello){.cluster_id = d->table->cluster_id ? d->table->cluster_id : d->cluster_id,
+                          .identity = d->identity,
+                          .run = d->run,
+                          .host = d->host,
+                          .founded = d->founded,
+                          .founders = d->founders,
+                          .last_index = d->replica.last_index,
+                          .version = VIPD_VERSION,
+                          .format = own_format(d)};
 }
 
 bool members_refusal_passes(const char *reason)
@@ -58,16 +47,12 @@ const char *members_refusal(const struct daemon *d, uint64_t id)
     return reason[0] && !members_refusal_passes(reason) ? reason : NULL;
 }
 
-/* ---------------------------------------------------------------- which there are */
-
 /* ---------------------------------------------------------------- connections */
 
 static void keep_connected(struct daemon *d, uint64_t id, const struct endpoint *at)
 {
-    if (id == d->self) {
-        return;
-    }
-    int rv = peers_set(d->peers, id, at);
+    int rv = id == d->self ? 0 : peers_set(d->peers, id, at);
+
     if (rv) {
         log_write(LOG_REFUSED, "who=%s reason=\"%s\"", members_name(d, id), strerror(-rv));
     }
@@ -77,59 +62,52 @@ static void keep_connected(struct daemon *d, uint64_t id, const struct endpoint 
 
 /* Members as the data directory keeps them: after a start the table stands where a leader says, and a node that nobody
  * calls any more (it was removed) has to call somebody to hear so. */
+void members_note_unlisted(struct daemon *d, uint64_t id)
+{
+    size_t at = 0;
+
+    while (at < d->n_unlisted && d->unlisted[at] != id) {
+        at++;
+    }
+    if (at == d->n_unlisted && at < NODES_MAX) {
+        d->unlisted[d->n_unlisted++] = id;
+    }
+}
+
 static void keep_members(struct daemon *d)
 {
     struct kept_member kept[NODES_MAX];
     size_t n = 0;
-    memset(kept, 0, sizeof kept);
-    for (int i = 0; i < NODES_MAX; i++) {
-        const struct node *node = &d->table->nodes[i];
-        if (node->used && node->id != d->self) {
-            kept[n].id = node->id;
-            kept[n++].at = node->at;
-        }
-    }
-    if (n && (n != d->n_kept_members || memcmp(kept, d->kept_members, sizeof kept) != 0)) {
-        memcpy(d->kept_members, kept, sizeof kept);
-        d->n_kept_members = n;
-        if (store_set(d->store, "members", kept, n * sizeof kept[0])) {
-            daemon_fatal(d, store_error(d->store));
-        }
-    }
-}
 
-/* Whether there were any. */
-static bool recall_members(struct daemon *d)
-{
-    struct kept_member kept[NODES_MAX];
-    size_t len = 0;
-    if (store_get(d->store, "members", kept, sizeof kept, &len) || len % sizeof kept[0]) {
-        return false;
+    memset(kept, 0, sizeof kept);
+    FOR_OTHERS(slot, node, d) {
+        kept[n].id = node->id;
+        kept[n++].at = node->at;
     }
-    for (size_t i = 0; i < len / sizeof kept[0]; i++) {
-        keep_connected(d, kept[i].id, &kept[i].at);
-        d->recalled[d->n_recalled++] = kept[i].id;
+    if (n && memcmp(kept, d->kept_members, sizeof kept) != 0) {
+        memcpy(d->kept_members, kept, sizeof kept);
+        storage_check(d, store_set(d->store, "members", kept, n * sizeof kept[0]));
     }
-    return len > 0;
 }
 
 /* The table knows better, where it is not older than the node. */
-static void forget_recalled(struct daemon *d)
+static void forget_unlisted(struct daemon *d)
 {
     size_t kept = 0;
-    for (size_t i = 0; i < d->n_recalled; i++) {
-        if (!table_may_have(d->table, d->recalled[i])) {
-            peers_unset(d->peers, d->recalled[i]);
-        } else if (table_node_by_id(d->table, d->recalled[i]) == SLOT_NONE) {
-            d->recalled[kept++] = d->recalled[i];
+
+    FOR_FIRST(id, d->unlisted, d->n_unlisted) {
+        if (!table_may_have(d->table, *id)) {
+            peers_unset(d->peers, *id);
+        } else if (!member_of(d, *id)) {
+            d->unlisted[kept++] = *id;
         }
     }
-    d->n_recalled = kept;
+    d->n_unlisted = kept;
 }
 
 uint64_t members_close(const struct daemon *d)
 {
-    uint64_t leader = d->consensus ? consensus_leader(d->consensus) : 0;
+    uint64_t leader = leader_by_raft(d);
     int self = own_slot(d), lead = table_node_by_id(d->table, leader);
     bool votes = self != SLOT_NONE && (d->table->voters >> self & 1);
     return leader == d->self ? UINT64_MAX : (votes ? d->table->voters : 0) | (lead == SLOT_NONE ? 0 : 1ull << lead);
@@ -138,9 +116,10 @@ uint64_t members_close(const struct daemon *d)
 void members_quiet(struct daemon *d)
 {
     uint64_t close = members_close(d);
-    for (int i = 0; i < NODES_MAX && d->peers && !d->closed; i++) {
-        if (d->table->nodes[i].used) {
-            peers_set_quiet(d->peers, d->table->nodes[i].id, !(close >> i & 1));
+
+    FOR_OTHERS(slot, node, d) {
+        if (d->peers && !d->closed) {
+            peers_set_quiet(d->peers, node->id, !has_bit(close, slot));
         }
     }
 }
@@ -163,7 +142,7 @@ void members_table_changed(struct daemon *d)
     }
     members_quiet(d);
     credentials_table_changed(d);
-    forget_recalled(d);
+    forget_unlisted(d);
     keep_members(d);
     struct hello hello;
     members_hello(d, &hello);
@@ -174,42 +153,46 @@ void members_table_changed(struct daemon *d)
 
 /* ---------------------------------------------------------------- begin */
 
-struct peers_config members_config(const struct daemon *d, uint64_t self)
+int members_listen(struct daemon *d, uint64_t self, const struct peers_ops *ops)
 {
-    return (struct peers_config){.cluster = d->config->cluster,
-                                 .name = d->config->node,
-                                 .keys = d->keys.key,
-                                 .n_keys = d->keys.n,
-                                 .credential = d->credential,
-                                 .self = self,
-                                 .listen = d->config->listen};
+    const struct peers_config config = {.cluster = d->config->cluster,
+                                        .name = d->name,
+                                        .keys = d->keys.key,
+                                        .n_keys = d->keys.n,
+                                        .credential = d->credential,
+                                        .self = self,
+                                        .listen = d->config->listen};
+    struct hello hello;
+
+    members_hello(d, &hello);
+    return peers_init(&d->peers, &d->loop, &config, &hello, ops, d);
 }
 
 bool members_cut_off(const struct daemon *d)
 {
-    uint64_t now = daemon_now_ms(), voters = d->table->voters;
     bool others = false, heard = false;
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        uint64_t id = d->table->nodes[slot].id;
-        if ((voters >> slot & 1) && id != d->self) {
-            others = true;
-            heard = heard || now - peers_silent_ms(d->peers, id) > d->cut_ms + d->table->timing.interval_ms;
-        }
+
+    FOR_OTHERS(slot, node, d) {
+        others |= has_bit(d->table->voters, slot);
+        heard |= has_bit(d->table->voters, slot) && daemon_now_ms() - peers_silent_ms(d->peers, node->id) > d->cut_ms + d->table->timing.interval_ms;
     }
     return d->cut_ms && others && !heard;
 }
 
 void members_begin(struct daemon *d)
 {
+    struct kept_member kept[NODES_MAX];
+    size_t len = 0;
+
     d->peers_changed = UINT64_MAX;
     if (d->table->cluster_id) {
         members_table_changed(d);
         return;
     }
-    bool recalled = recall_members(d);
-    for (int i = 0; !recalled && i < d->config->n_peers; i++) {
-        keep_connected(d, (uint64_t)i + 1, &d->config->peers[i].at);
-        d->recalled[d->n_recalled++] = (uint64_t)i + 1;
+    size_t n = store_get(d->store, "members", kept, sizeof kept, &len) || len % sizeof *kept ? 0 : len / sizeof *kept;
+    for (size_t i = 0; i < (n ? n : (size_t)d->config->n_peers); i++) { /* those on its disk, or else those of its file */
+        keep_connected(d, n ? kept[i].id : i + 1, n ? &kept[i].at : &d->config->peers[i].at);
+        members_note_unlisted(d, n ? kept[i].id : i + 1);
     }
 }
 
@@ -237,10 +220,9 @@ void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests)
     }
     d->asked_ms = now;
     d->n_silent = 0;
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &d->table->nodes[slot];
+    FOR_OTHERS(slot, node, d) {
         uint64_t for_ms = peers_silent_ms(d->peers, node->id);
-        if (node->used && node->id != d->self && for_ms >= least && for_ms <= GIVEN_UP_MS) {
+        if (for_ms >= least && for_ms <= GIVEN_UP_MS) {
             d->silent[d->n_silent++] = node->at.addr;
         }
     }

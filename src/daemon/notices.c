@@ -6,14 +6,6 @@
  * told what came of it; this node dies: the new leader sends the same message, with the same id, as soon as the node is known to be gone, or
  * after the time that a program has. So each event is told at least once, and a second time only in the latter case. */
 
-#include <errno.h>
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-#include "daemon/call.h"
 #include "daemon/notices_parts.h"
 
 #define LOOK_MS 100u
@@ -23,6 +15,7 @@
 #define OFTEN_MS 600000u   /* OFTEN messages within that are often: then the next one gathers for ... */
 #define OFTEN_GATHER_MS 60000u
 
+#define REPORT_BYTES 4096
 #define PROGRAM "vipd-notify"
 
 /* ---------------------------------------------------------------- what is due */
@@ -43,8 +36,8 @@ static bool look_for_moves(struct notices *n, uint64_t now)
     }
     n->moves = false;
     n->moves_until = now + LOOK_MS;
-    for (int slot = 0; slot < d->table->vips_end && !n->moves; slot++) {
-        n->moves = d->table->vips[slot].used && vip_state_moves(core_vip_state(d->core, slot, at, why));
+    FOR_USED_VIPS(slot, vip, d->table) {
+        n->moves = n->moves || vip_state_moves(core_vip_state(d->core, slot, at, why));
     }
     return n->moves;
 }
@@ -52,11 +45,9 @@ static bool look_for_moves(struct notices *n, uint64_t now)
 /* Whether what has happened belongs together and is over, so that a message can tell how it is. */
 static bool gather(struct sending *s, const struct receiver *receiver, uint64_t now)
 {
-    struct daemon *d = s->notices->d;
+    struct daemon *d = s->d;
     const struct table *table = d->table;
-    if (s->looked < receiver->told) {
-        s->looked = receiver->told;
-    }
+    s->looked = MAX(s->looked, receiver->told);
     if (table->n_history > s->looked) {
         bool test = notice_has_test(table, receiver, s->looked, table->n_history);
         s->looked = table->n_history;
@@ -79,25 +70,22 @@ static bool gather(struct sending *s, const struct receiver *receiver, uint64_t 
     if (is_often(s, now)) {
         return now >= s->first_ms + OFTEN_GATHER_MS;
     }
-    return now >= s->first_ms + GATHER_MS || (now >= s->last_ms + QUIET_MS && !look_for_moves(s->notices, now));
+    return now >= s->first_ms + GATHER_MS || (now >= s->last_ms + QUIET_MS && !look_for_moves(d->notices, now));
 }
 
 static bool decide(struct sending *s, const struct receiver *receiver, uint64_t now)
 {
-    struct daemon *d = s->notices->d;
+    struct daemon *d = s->d;
     if (!gather(s, receiver, now)) {
         return false;
     }
     struct api_view view = requests_view(d, false);
     struct notice_due due;
     notice_due(&view, receiver, d->table->n_history, &due);
-    notices_item(receiver, due.any ? DELIVERY_BEGINS : DELIVERY_SKIPS, &s->item);
+    notices_item(s, receiver, due.any ? DELIVERY_BEGINS : DELIVERY_SKIPS);
     s->item.end = d->table->n_history;
     s->item.unheld = due.unheld;
-    s->first_ms = s->last_ms = 0;
-    s->tries = 0;
-    s->left = 0;
-    s->next_ms = 0;
+    s->first_ms = s->last_ms = s->left = s->next_ms = s->tries = 0;
     if (due.any) {
         s->begun[s->n_begun++ % OFTEN] = now;
     }
@@ -107,27 +95,26 @@ static bool decide(struct sending *s, const struct receiver *receiver, uint64_t 
 /* A message that another node began may be out: it is waited for its word, as long as the node is there to give it. */
 static bool await_sender(struct sending *s, const struct receiver *receiver, uint64_t now)
 {
-    const struct daemon *d = s->notices->d;
-    int node = table_node_by_id(d->table, receiver->sender);
+    const struct daemon *d = s->d;
+    const struct node *node = member_of(d, receiver->sender);
     if (receiver->sender == d->self) {
         return true;
     }
     s->other_ms = s->other_ms ? s->other_ms : now;
-    return node == SLOT_NONE || d->table->nodes[node].status != NODE_ADMITTED || now >= s->other_ms + SEND_MS;
+    return !node || node->status != NODE_ADMITTED || now >= s->other_ms + SEND_MS;
 }
 
 static void forget(struct sending *s, const struct receiver *receiver)
 {
-    struct notices *n = s->notices;
     child_abandon(s->child);
-    *s = (struct sending){.notices = n, .created = receiver->name[0] ? receiver->created : 0, .looked = receiver->told};
+    *s = (struct sending){.d = s->d, .created = receiver->name[0] ? receiver->created : 0, .looked = receiver->told};
 }
 
 /* Whether that was some work. */
 static bool look_at(struct sending *s, uint64_t now)
 {
-    struct daemon *d = s->notices->d;
-    const struct receiver *receiver = &d->table->receivers[s - d->notices->sending];
+    struct daemon *d = s->d;
+    const struct receiver *receiver = receiver_of(s);
     if (s->created != (receiver->name[0] ? receiver->created : 0)) {
         forget(s, receiver);
     }
@@ -138,7 +125,7 @@ static bool look_at(struct sending *s, uint64_t now)
         s->other_ms = 0;
         return decide(s, receiver, now);
     }
-    if (notice_has_test(d->table, receiver, s->looked > s->hurried ? s->looked : s->hurried, d->table->n_history)) {
+    if (notice_has_test(d->table, receiver, MAX(s->looked, s->hurried), d->table->n_history)) {
         s->next_ms = now; /* somebody waits, and may have mended what was wrong */
         s->hurried = d->table->n_history; /* the test itself is not looked at yet: it gets a message of its own */
     }
@@ -150,8 +137,9 @@ static bool look_at(struct sending *s, uint64_t now)
 }
 
 /* The table has it, or will never take it: it was decided on another state. */
-static bool is_said(const struct sending *s, const struct receiver *receiver)
+static bool is_said(const struct sending *s)
 {
+    const struct receiver *receiver = receiver_of(s);
     if (s->item.what == DELIVERY_BEGINS && s->item.end == receiver->told) {
         return receiver->end != 0 || receiver->unheld == 0;
     }
@@ -164,12 +152,11 @@ static void say(struct notices *n, uint64_t now)
 {
     struct daemon *d = n->d;
     struct command command = {.type = COMMAND_DELIVERY, .at_ms = daemon_wall_ms(), .delivery = {.sender = d->self}};
-    for (int i = 0; i < RECEIVERS_MAX; i++) {
-        struct sending *s = &n->sending[i];
+    FOR_ALL(s, n->sending) {
         if (s->item.what == DELIVERY_NONE) {
             continue;
         }
-        if (is_said(s, &d->table->receivers[i])) {
+        if (is_said(s)) {
             s->item = (struct delivery_item){.what = DELIVERY_NONE};
             s->said_ms = 0;
             n->next_ms = 0;
@@ -179,8 +166,8 @@ static void say(struct notices *n, uint64_t now)
         }
     }
     if (command.delivery.n_items > 0 && !raft_propose(d, &command)) {
-        for (int i = 0; i < RECEIVERS_MAX; i++) {
-            n->sending[i].said_ms = 0;
+        FOR_ALL(s, n->sending) {
+            s->said_ms = 0;
         }
     }
 }
@@ -188,13 +175,14 @@ static void say(struct notices *n, uint64_t now)
 /* This node leads no more: what it has sent since then the leader of now has to know. */
 static void hand_over(struct notices *n, uint64_t now)
 {
-    for (int i = 0; i < RECEIVERS_MAX; i++) {
-        struct sending *s = &n->sending[i];
-        if (s->item.what != DELIVERY_DONE || is_said(s, &n->d->table->receivers[i])) {
+    FOR_ALL(s, n->sending) {
+        if (s->item.what != DELIVERY_DONE || is_said(s)) {
             s->item.what = DELIVERY_NONE;
         } else if (now >= s->said_ms + 1000) {
             s->said_ms = now;
-            notices_report(n->d, &s->item);
+            AUTO_ARENA(arena, REPORT_BYTES);
+            (void)requests_tell(n->d, "notify.report",
+                                value_row(&arena, "name %s, created %ju, end %ju, unheld %u", s->item.name, s->item.created, s->item.end, s->item.unheld), &arena);
         }
     }
 }
@@ -203,7 +191,7 @@ void notices_poll(struct daemon *d)
 {
     struct notices *n = d->notices;
     uint64_t now = daemon_now_ms();
-    if (!n || !d->requests || now < n->next_ms || d->shutting || d->table->format < 2) {
+    if (now < n->next_ms || d->shutting || d->table->format < 2) {
         return;
     }
     if (!core_is_leader(d->core)) {
@@ -247,9 +235,9 @@ static void find_program(struct notices *n)
     ssize_t len = readlink("/proc/self/exe", own, sizeof own - 1);
     char *slash = len > 0 ? memrchr(own, '/', (size_t)len) : NULL;
     int folder = slash ? (int)(slash - own) : 0;
-    snprintf(n->program, sizeof n->program, "%.*s/" PROGRAM, folder, own);
+    TEXT_PRINT(n->program, "%.*s/" PROGRAM, folder, own);
     if (access(n->program, X_OK) < 0) {
-        snprintf(n->program, sizeof n->program, "%.*s/../libexec/vipd/" PROGRAM, folder, own);
+        TEXT_PRINT(n->program, "%.*s/../libexec/vipd/" PROGRAM, folder, own);
     }
 }
 
@@ -257,8 +245,8 @@ void notices_open(struct daemon *d)
 {
     struct notices *n = d->notices = parts_memory(d, sizeof *n);
     n->d = d;
-    for (int i = 0; i < RECEIVERS_MAX; i++) {
-        n->sending[i].notices = n;
+    FOR_ALL(s, n->sending) {
+        s->d = d;
     }
     find_program(n);
     d->notices_told = (struct api_notices){.ud = n, .state = state};
@@ -267,8 +255,8 @@ void notices_open(struct daemon *d)
 /* A message that is under way would hold up the end for seconds, and the next run would come after the lease. Whoever leads then sends it again. */
 void notices_close(struct daemon *d)
 {
-    for (int i = 0; d->notices && i < RECEIVERS_MAX; i++) {
-        child_abandon(d->notices->sending[i].child);
-        d->notices->sending[i].child = NULL;
+    FOR_ALL(s, d->notices->sending) {
+        child_abandon(s->child);
+        s->child = NULL;
     }
 }

@@ -3,18 +3,14 @@
 
 /* Between the files that deliver notifications: notices.c decides what is due, notices_send.c sends it. */
 
-#include <limits.h>
-
-#include "api/notices.h"
-#include "daemon/daemon.h"
-#include "io/process/child.h"
+#include "daemon/call.h"
 
 #define OFTEN 6        /* so many messages in a short time are often */
 #define SEND_MS 30000u /* that a program has */
 
 struct sending
 {
-    struct notices *notices;
+    struct daemon *d;
     uint64_t created;   /* of the receiver that this is about; 0: none */
     struct child *child;
     struct delivery_item item; /* what is to be said of it; what: DELIVERY_NONE = nothing */
@@ -44,10 +40,13 @@ struct notices
     struct sending sending[RECEIVERS_MAX];
 };
 
-/* What is to be said of the message that the receiver has. */
-void notices_item(const struct receiver *receiver, enum delivery what, struct delivery_item *ret);
+static inline const struct receiver *receiver_of(const struct sending *s)
+{
+    return &s->d->table->receivers[s - s->d->notices->sending];
+}
+
+/* What is to be said of the message that the receiver has; its `unheld` stays. */
+void notices_item(struct sending *s, const struct receiver *receiver, enum delivery what);
 void notices_transmit(struct sending *s, const struct receiver *receiver);
-/* Tells the leader what this node has sent. */
-void notices_report(struct daemon *d, const struct delivery_item *item);
 
 #endif

@@ -5,43 +5,34 @@
  * Failure modes: events that arise while actions are carried out (a result, progress of Raft) wait in the queue, results first. A queue that
  * overflows is a bug and ends the process, because a lost event could leave a VIP held. */
 
-#include <stdlib.h>
-
-#include "base/log.h"
-#include "daemon/backends.h"
-#include "daemon/daemon.h"
+#include "daemon/kernel.h"
 #include "daemon/services.h"
-#include "io/net/requester.h"
 #include "io/process/priority.h"
-#include "wire/command.h"
 
-static void pump_run(struct daemon *d);
+#define EARLY_MS 2 /* as much as two timers of the same interval differ */
 
-static void put(struct event_queue *queue, const struct event *event)
-{
-    if (queue->n == EVENTS_MAX) {
-        abort(); /* bounded by what one step's actions can cause */
-    }
-    queue->ring[(queue->head + queue->n++) % EVENTS_MAX] = *event;
-}
+static daemon_fn pump_run;
 
 static void take_in(struct daemon *d, struct event_queue *queue, const struct event *event)
 {
     if (d->closed) {
         return;
     }
-    put(queue, event);
+    if (queue->n == EVENTS_MAX) {
+        abort(); /* bounded by what one step's actions can cause */
+    }
+    queue->ring[(queue->head + queue->n++) % EVENTS_MAX] = *event;
     if (!d->pumping) {
         pump_run(d);
     }
 }
 
-void daemon_event(struct daemon *d, struct event *event)
+void daemon_event(struct daemon *d, const struct event *event)
 {
     take_in(d, &d->queue, event);
 }
 
-void daemon_result(struct daemon *d, struct event *event)
+void daemon_result(struct daemon *d, const struct event *event)
 {
     take_in(d, &d->urgent, event);
 }
@@ -60,39 +51,39 @@ uint64_t raft_propose(struct daemon *d, const struct command *command)
     return taken ? index : 0;
 }
 
-static void tick(struct daemon *d, uint64_t now_ms)
+void raft_check(struct daemon *d, int result, const char *what)
 {
-    if (d->consensus && consensus_tick(d->consensus, now_ms) < 0) {
-        daemon_fatal(d, "raft");
-        return;
+    if (result < 0) {
+        daemon_fatal(d, what);
     }
-    raft_arm(d);
 }
 
-static void on_timer(uv_timer_t *timer)
+uint64_t leader_by_raft(const struct daemon *d)
 {
-    tick(timer->data, daemon_now_ms());
+    return d->consensus ? consensus_leader(d->consensus) : 0;
+}
+
+/* It may be a moment early: raft_ride(). */
+static void tick(struct daemon *d)
+{
+    raft_check(d, consensus_tick(d->consensus, MAX(daemon_now_ms(), MIN(consensus_timeout_ms(d->consensus), daemon_now_ms() + EARLY_MS))), "raft");
+    raft_arm(d);
 }
 
 /* A leader's heartbeats may be late, and go with those of the core: raft_ride(). */
 void raft_arm(struct daemon *d)
 {
-    if (!d->consensus || d->closed) {
-        return;
+    if (d->consensus) {
+        uint64_t now = daemon_now_ms(), at = MAX(consensus_timeout_ms(d->consensus), now);
+        timer_start(d, &d->raft_timer, tick, MIN(at - now + (consensus_is_leader(d->consensus) ? d->table->timing.interval_ms / 2 : 0), 60000));
     }
-    uint64_t now = daemon_now_ms(), at = consensus_timeout_ms(d->consensus);
-    uint64_t wait = (at > now ? at - now : 0) + (consensus_is_leader(d->consensus) ? d->table->timing.interval_ms / 2 : 0);
-    uv_timer_start(&d->raft_timer, on_timer, wait < 60000 ? wait : 60000, 0);
 }
-
-#define EARLY_MS 2 /* as much as two timers of the same interval differ */
 
 /* In the turn of a heartbeat. */
 static void raft_ride(struct daemon *d)
 {
-    uint64_t now = daemon_now_ms(), at = d->consensus ? consensus_timeout_ms(d->consensus) : UINT64_MAX;
-    if (at <= now + EARLY_MS) {
-        tick(d, at > now ? at : now);
+    if (d->consensus && consensus_timeout_ms(d->consensus) <= daemon_now_ms() + EARLY_MS) {
+        tick(d);
     }
 }
 
@@ -101,26 +92,11 @@ static void raft_ride(struct daemon *d)
 static void propose(struct daemon *d, uint64_t token, const struct command *command)
 {
     uint64_t index = raft_propose(d, command);
+
     if (token) {
         requests_proposed(d, token, index);
     } else {
-        struct event event = {.type = EV_PROPOSED, .proposed = {.token = 0, .index = index}};
-        daemon_result(d, &event);
-    }
-}
-
-static void barrier(struct daemon *d)
-{
-    /* the consensus appends an entry of its own term on winning (L6) */
-    struct event event = {.type = EV_PROPOSED, .proposed = {.token = 0, .index = consensus_barrier(d->consensus)}};
-    daemon_result(d, &event);
-}
-
-static void elect(struct daemon *d)
-{
-    /* a refusal is fine: Raft's own timers are the fall-back */
-    if (consensus_elect(d->consensus, daemon_now_ms()) < 0) {
-        daemon_fatal(d, "election");
+        daemon_result(d, &(struct event){.type = EV_PROPOSED, .proposed.index = index});
     }
 }
 
@@ -133,8 +109,7 @@ static void report(struct daemon *d, uint64_t to)
     }
     if (to == d->self) {
         d->report = *core_report(d->core);
-        struct event event = {.type = EV_REPORT, .report = &d->report};
-        daemon_event(d, &event);
+        TELL_CORE(d, EV_REPORT, .report = &d->report);
     } else {
         members_report(d, to);
     }
@@ -155,23 +130,21 @@ static unsigned execute(struct daemon *d, const struct action *action, unsigned 
         break;
     case ACT_ADDR_DEL:
     case ACT_ADDR_ADD:
-        return kernel_addresses(d, action, left);
+        return addresses_change(d, action, left);
     case ACT_PROBE:
         foreign_probe(d, action);
         break;
     case ACT_ANNOUNCE:
-        kernel_announce(d, action->vip);
+        addresses_announce(d, action->vip);
         break;
     case ACT_SILENCE:
-        kernel_silence(d, action->vip);
+        announce_stop(d->announce, action->vip);
         break;
     case ACT_DEFEND:
         announce_once(d->announce, action->vip);
         break;
     case ACT_HOOK:
-        if (!copies_hold(d, action)) {
-            hooks_ask(d, action);
-        }
+        (action->hook.point == HOOK_BEFORE_RELEASE ? copies_hold : hooks_ask)(d, action);
         break;
     case ACT_RESET:
         resets_ask(d, action);
@@ -183,7 +156,8 @@ static unsigned execute(struct daemon *d, const struct action *action, unsigned 
         propose(d, action->propose.token, action->propose.command);
         break;
     case ACT_BARRIER:
-        barrier(d);
+        /* the consensus appends an entry of its own term on winning (L6) */
+        daemon_result(d, &(struct event){.type = EV_PROPOSED, .proposed.index = consensus_barrier(d->consensus)});
         break;
     case ACT_REPLY:
         requests_outcome(d, action->reply.token, &action->reply.outcome);
@@ -192,12 +166,10 @@ static unsigned execute(struct daemon *d, const struct action *action, unsigned 
         report(d, action->to);
         break;
     case ACT_ELECT:
-        elect(d);
+        raft_check(d, consensus_elect(d->consensus, daemon_now_ms()), "election"); /* a refusal is fine: Raft's own timers are the fall-back */
         break;
     case ACT_TRANSFER:
-        if (consensus_transfer(d->consensus, action->to, daemon_now_ms()) < 0) {
-            daemon_fatal(d, "transfer");
-        }
+        raft_check(d, consensus_transfer(d->consensus, action->to, daemon_now_ms()), "transfer");
         break;
     case ACT_LOG:
         core_log_write(d, action);
@@ -213,56 +185,36 @@ static unsigned execute(struct daemon *d, const struct action *action, unsigned 
 
 /* ---------------------------------------------------------------- events */
 
-static bool take(struct event_queue *queue, struct event *ret)
+static void on_core_timer(struct daemon *d)
 {
-    if (!queue->n) {
-        return false;
-    }
-    *ret = queue->ring[queue->head];
-    queue->n--;
-    queue->head = queue->n ? (queue->head + 1) % EVENTS_MAX : 0; /* one that is rarely long stays in a page */
-    return true;
-}
-
-static void on_core_timer(uv_timer_t *timer)
-{
-    struct daemon *d = timer->data;
     time_ns now = daemon_now();
-    histogram_note(&d->metrics.delays, now > d->due ? (now - d->due) / 1000 : 0);
-    struct event event = {.type = EV_TIMER};
-    daemon_event(d, &event);
+
+    histogram_note(&d->metrics.delays, (MAX(now, d->due) - d->due) / 1000);
+    TELL_CORE(d, EV_TIMER);
 }
 
-static void on_core_now(uv_idle_t *idle)
+bool may_hold(const struct daemon *d, int slot)
 {
-    struct daemon *d = idle->data;
-    struct event event = {.type = EV_CONTINUE};
-    uv_idle_stop(idle);
-    daemon_event(d, &event);
+    return core_may_hold(d->core, slot, daemon_now());
+}
+
+void pump_continue(struct daemon *d)
+{
+    TELL_CORE(d, EV_CONTINUE);
 }
 
 static void arm(struct daemon *d)
 {
-    if (d->closed) {
-        return;
-    }
     time_ns now = daemon_now();
-    uint64_t wait_ms = 1000;
-    if (d->actions.more) {
-        wait_ms = 0;
-    } else if (d->actions.deadline != UINT64_MAX) {
-        wait_ms = d->actions.deadline > now ? (d->actions.deadline - now + MS - 1) / MS : 0;
-        wait_ms = wait_ms < 1000 ? wait_ms : 1000;
-    }
-    uv_timer_stop(&d->core_timer);
-    uv_idle_stop(&d->core_now);
-    if (wait_ms == 0) {
-        uv_idle_start(&d->core_now, on_core_now);
+
+    if (d->actions.more || d->actions.deadline <= now) {
+        timer_start(d, &d->core_timer, pump_continue, NEXT_TURN);
         return;
     }
+    uint64_t wait_ms = (MIN(d->actions.deadline - now, 1000 * MS) + MS - 1) / MS;
     priority_again();
     uv_update_time(&d->loop);
-    uv_timer_start(&d->core_timer, on_core_timer, wait_ms, 0);
+    timer_start(d, &d->core_timer, on_core_timer, wait_ms);
     d->due = now + wait_ms * MS;
 }
 
@@ -272,18 +224,16 @@ static void step(struct daemon *d, struct event *event)
     clock_look(&d->clock, daemon_now(), &event->slew);
     event->now = daemon_now();
     event->writing_since = d->consensus ? consensus_writing_since_ms(d->consensus) * MS : 0;
-    event->waits = d->requester && requester_is_late(d->requester);
+    event->waits = requester_is_late(d->requester);
     event->wall_ms = daemon_wall_ms();
     event->phase = interval_ms ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
     time_ns late = event->now > d->actions.deadline ? event->now - d->actions.deadline : 0;
     if (late > interval_ms * MS && interval_ms) {
         log_write(LOG_TIMING, "late_ms=%llu busy_ms=%llu interval_ms=%u realtime=%s", late / MS,
-                  (daemon_worked() - d->ran) / MS, d->table->timing.interval_ms,
+                  (clock_ns(CLOCK_THREAD_CPUTIME_ID) - d->ran) / MS, d->table->timing.interval_ms,
                   priority_is_realtime() ? "yes" : "no");
     }
-    if (event->type == EV_APPLIED) {
-        d->applied_queued = false;
-    }
+    d->applied_queued &= event->type != EV_APPLIED;
     bool catches_up = event->type == EV_DISK && event->disk.caught_up && !core_caught_up(d->core);
     if (catches_up) {
         adopt_take(d, event);
@@ -300,16 +250,13 @@ static void step(struct daemon *d, struct event *event)
 
 static void pump_run(struct daemon *d)
 {
-    struct event event;
     d->pumping = true;
-    while (!d->closed) {
-        unsigned more = d->urgent.n;
-        if (take(&d->urgent, &event)) {
-            if (event.type == EV_KERNEL) {
-                event.kernel.more = more > 1;
-            }
-        } else if (!take(&d->queue, &event)) {
-            break;
+    while (!d->closed && d->urgent.n + d->queue.n > 0) {
+        struct event_queue *queue = d->urgent.n ? &d->urgent : &d->queue;
+        struct event event = queue->ring[queue->head];
+        queue->head = --queue->n ? (queue->head + 1) % EVENTS_MAX : 0; /* one that is rarely long stays in a page */
+        if (event.type == EV_KERNEL && queue == &d->urgent) {
+            event.kernel.more = queue->n > 0;
         }
         step(d, &event);
     }
@@ -317,77 +264,54 @@ static void pump_run(struct daemon *d)
     d->pumped = true;
 }
 
-static void follow_up(struct daemon *d)
-{
-    d->pumped = false;
-    if (d->consensus && !d->table->cluster_id && !d->found_proposed && consensus_is_leader(d->consensus) &&
-        d->table->applied >= consensus_barrier(d->consensus)) {
-        founding_propose(d);
-    }
-    health_poll(d);
-    backends_poll(d);
-    services_poll(d);
-    resets_poll(d);
-    notices_poll(d);
-}
-
 /* How long this thread has computed since the loop last waited: nothing was sent or heard meanwhile. */
 static void note_work(struct daemon *d)
 {
     uint32_t interval_ms = d->table->timing.interval_ms;
-    time_ns now = daemon_worked(), worked = now - d->ran;
+    time_ns now = clock_ns(CLOCK_THREAD_CPUTIME_ID), worked = now - d->ran;
     d->ran = now;
     if (!d->replica.caught_up) { /* it holds nothing yet */
         return;
     }
     histogram_note(&d->metrics.work, worked / 1000);
-    if (worked / 1000 > d->metrics.work_longest_us) {
-        d->metrics.work_longest_us = worked / 1000;
-    }
+    d->metrics.work_longest_us = MAX(worked / 1000, d->metrics.work_longest_us);
     if (worked > interval_ms * MS / 4) {
         log_write(LOG_WORKED, "worked_ms=%llu interval_ms=%u", worked / MS, interval_ms);
-    }
-}
-
-static void end_turn(struct daemon *d)
-{
-    follow_up(d);
-    requests_poll(d);
-    while (d->pumped && !d->closed) { /* by what was called above */
-        follow_up(d);
-    }
-    if (!d->closed) {
-        arm(d);
-        raft_arm(d);
     }
 }
 
 /* Before the loop waits: what follows from all events of this turn, as there are twenty heartbeats in some. */
 static void on_turn_end(uv_prepare_t *prepare)
 {
-    struct daemon *d = prepare->data;
+    struct daemon *d = prepare->loop->data;
+
     founding_poll(d);
-    if (d->beat && !d->closed) { /* to wake up costs more than this work: what is due now and then is done together */
+    if (d->beat) { /* to wake up costs more than this work: what is due now and then is done together */
         d->beat = false;
         raft_ride(d);
         reach_ride(d);
     }
-    if (d->pumped && !d->closed) {
-        end_turn(d);
+    while (d->pumped) { /* again by what is called here */
+        d->pumped = false;
+        founding_propose(d);
+        health_poll(d);
+        backends_poll(d);
+        services_poll(d);
+        resets_poll(d);
+        notices_poll(d);
+        if (!d->pumped) {
+            requests_poll(d);
+            arm(d);
+            raft_arm(d);
+        }
     }
     note_work(d);
 }
 
 void pump_open(struct daemon *d)
 {
-    timer_open(d, &d->core_timer, d);
-    timer_open(d, &d->raft_timer, d);
-    idle_open(d, &d->core_now);
     uv_prepare_init(&d->loop, &d->turn_end);
-    d->turn_end.data = d;
     uv_prepare_start(&d->turn_end, on_turn_end);
-    uv_unref((uv_handle_t *)&d->turn_end);
     d->actions.deadline = UINT64_MAX;
-    clock_init(&d->clock);
     arm(d);
 }

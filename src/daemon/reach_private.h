@@ -1,12 +1,11 @@
 #ifndef VIPD_REACH_PRIVATE_H
 #define VIPD_REACH_PRIVATE_H
 
-/* What the files of reach.c have in common. */
+/* Between reach.c (asks the VIPs of other nodes), reach_own.c (looks at those of this one), and reach_heard.c (who is there, by all that was heard). */
 
-#include "daemon/neighbour_watch.h"
+#include "daemon/kernel.h"
 #include "io/net/echo.h"
-#include "io/net/tcp_probe.h"
-#include "io/net/route.h"
+#include "io/net/neighbours.h"
 
 #define TICK_MS 200
 #define SOON 48      /* questions in one tick about VIPs that have moved or are silent ... */
@@ -20,16 +19,18 @@
 #define QUIET 7      /* ... without an answer by an interface: other nodes are asked for one */
 #define TAKE_BACK 3  /* times that the owner says of a VIP that nothing speaks against answers any more: heartbeats get lost */
 #define HOSTS 3      /* other nodes that are asked for that at a time ... */
-#define OWNERS (HOST_ASKED - 1) /* ... and nodes that have silent VIPs */
+#define OWNERS 8     /* ... and nodes that have silent VIPs */
 #define MUTE_FOR 150 /* ticks after a firewall of this host has dropped a VIP's answer: the next question comes earlier, unless thousands are silent */
 #define LOOKS_MAX 2048 /* VIPs that are looked at in one tick */
 #define OUT_MAX 512
 #define TCP_PROBES_MAX 16 /* attempts at connections at a time */
 #define FAR_GATEWAYS 4
+#define AGAIN_MAX 16 /* neighbours that are asked for anew in one look */
 
 struct question
 {
     bool open;
+    int fd; /* of an attempt at a connection */
     uint64_t token;
     uint32_t at; /* tick */
     int16_t vip; /* SLOT_NONE: a node's own address */
@@ -59,12 +60,17 @@ struct own_link
     uint8_t reach;
 };
 
-struct own_watch /* by an interface of this node: whether anybody answers there */
+/* What was heard by an interface of this node, which the table has at that place. */
+struct heard
 {
-    unsigned ifindex; /* the interfaces that the table has may stand in another order than before */
-    uint32_t since;   /* tick: only later answers count */
-    int16_t vip;      /* one that could be there, or SLOT_NONE */
-    bool unknown;     /* it was not known at the last look */
+    unsigned ifindex;          /* the interfaces that the table has may stand in another order than before */
+    uint32_t nodes[NODES_MAX]; /* the last tick in which the node answered there; 0 = never */
+    uint64_t echoes;           /* nodes that have answered an echo: with them its absence says something */
+    unsigned lonely;           /* looks at the kernel's neighbours in a row that found nobody */
+    uint32_t since;            /* tick: only later answers say whether anybody answers there */
+    int16_t vip;               /* one that could be there, or SLOT_NONE */
+    bool unknown;              /* that was not known at the last look */
+    struct own_link own[LINKS_MAX][2]; /* what speaks against answers by it to the subnet of another, of IPv4 and IPv6 */
 };
 
 struct far_gateway /* by which VIPs of this node answer clients beyond their subnet */
@@ -75,57 +81,83 @@ struct far_gateway /* by which VIPs of this node answer clients beyond their sub
     uint8_t mac[MAC_SIZE];
 };
 
+/* One look at the kernel's neighbours. */
+struct look
+{
+    uint64_t at_ms;
+    unsigned n_links, ifindex[LINKS_MAX];
+    struct neighbours seen;
+    int error;
+    struct addrs /* that the kernel is made to ask for anew after this look; after the one before, so that this one tells who has answered */
+    {
+        unsigned n;
+        struct addr of[AGAIN_MAX];
+    } again, asked;
+};
+
 struct reach_round
 {
     struct daemon *d;
-    struct echo *echo;
-    uv_timer_t timer;
+    struct echo echo[2]; /* of IPv4 and IPv6 */
+    struct timer timer;
     uint32_t tick;
-    int next, next_soon; /* VIPs */
+    int self;                /* this node's slot, and ... */
+    const struct node *node; /* ... the node, during a tick */
+    int next, next_soon;     /* VIPs */
     uint64_t soon[VIPS_MAX / 64]; /* those that have moved, or are silent */
     uint64_t changed;             /* of the table, as last looked for moves */
     uint32_t hosts_at, turn;
     uint32_t doubt;     /* the tick until which something is silent, and it has to be known whether that is this node's fault */
     struct addr silent; /* such an address */
     unsigned n_silent;
-    struct question silent_of[OWNERS]; /* unanswered ones, of different nodes: whether anybody says that he has the address */
+    struct question silent_of[OWNERS];    /* unanswered ones, of different nodes: whether anybody says that he has the address */
     struct question by_arp[NODES_MAX][2]; /* the last one of each node for which that was asked, of IPv4 and IPv6 */
-    struct neighbour_watch *seen;
     unsigned next_question;
-    struct question questions[OUT_MAX];
+    struct question questions[OUT_MAX], tcp_probes[TCP_PROBES_MAX];
     struct state states[VIPS_MAX];
-    struct own_watch on[LINKS_MAX];
-    uint32_t heard[LINKS_MAX][NODES_MAX]; /* the last tick in which the node answered by that interface; 0 = never */
-    uint32_t own_heard[NODES_MAX][LINKS_MAX][2]; /* ... by its own IPv4 and IPv6 address on that interface of it, when a VIP there was silent */
-    uint64_t echoes[LINKS_MAX];           /* nodes that have answered an echo by it: with them its absence says something */
-    struct own_link own[LINKS_MAX][LINKS_MAX][2]; /* what speaks against answers by an interface to the subnet of another, of IPv4 and IPv6 */
-    struct far_gateway gateways[FAR_GATEWAYS];
-    unsigned next_gateway;
-    struct question tcp_probes[TCP_PROBES_MAX];
-    int tcp_probe_fds[TCP_PROBES_MAX]; /* of those that are open */
     struct asked_vip told[2 * OUT_MAX];
     unsigned n_told;
     unsigned n_routed; /* routed VIPs that were asked for in this tick */
     uint64_t secret;   /* of their tokens */
+
+    struct heard heard[LINKS_MAX];
+    uint32_t own_heard[NODES_MAX][LINKS_MAX][2]; /* the last tick in which a node answered by its own IPv4 and IPv6 address on that interface of it */
+    struct far_gateway gateways[FAR_GATEWAYS];
+    unsigned next_gateway;
+    struct look look, next_look; /* the last one; the worker's */
 };
 
-/* reach_round.c */
-void reach_tell_of(struct reach_round *round, int vip, uint64_t moved, enum reach reach);
-void reach_put_soon(struct reach_round *round, int vip, bool on);
+/* reach.c */
+void reach_tell_of(struct reach_round *round, int vip, enum reach reach);
+/* The VIP is looked at again after so many ticks: before others, if that is `soon`. */
+void reach_plan(struct reach_round *round, int vip, uint32_t ticks, bool soon);
+/* 0 or -errno. Without a tag nobody minds the answer: the kernel asks for the neighbour. */
+int reach_echo(const struct reach_round *round, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag);
+
+/* reach_heard.c */
+enum host_seen
+{
+    HOST_UNKNOWN,
+    HOST_THERE,
+    HOST_GONE,
+};
+
+/* Looks at the kernel's neighbours, beside the loop, at most once a second. Then the kernel is made to ask anew for these and, where nobody was heard,
+ * for the gateway and neighbours of before. */
+void heard_look(struct reach_round *round, const struct addrs *silent);
 /* Whether another node than `but` has answered by that interface lately. */
-bool reach_hears(const struct reach_round *round, int link, int but, uint32_t ticks);
-/* Somebody answered. False: it may have been another host that has the VIP's address, as the VIP's node does not answer by its own. */
-bool reach_counts(struct reach_round *round, const struct question *question);
-/* Such an address is silent: others are asked, too. */
-void reach_doubt(struct reach_round *round, const struct addr *silent);
+bool heard_node(const struct reach_round *round, int link, int but, uint32_t ticks);
+/* Whether anybody answers there, or nobody has for some looks, all made in that time. */
+enum host_seen heard_anybody(const struct reach_round *round, int link, uint64_t within_ms);
+/* Whether a host says that it has the address, by the last look that asked for it anew. */
+enum host_seen heard_address(const struct reach_round *round, const struct addr *addr);
+/* Fills in what neighbours say of the silence: whether others answer than the VIP and its node, and whether the kernel has another hardware address for it. */
+void heard_beside(const struct reach_round *round, const struct question *question, struct silence *silence);
 
-/* Of a VIP that this node holds itself; whether there was something to say. */
-bool reach_look_at_own(struct reach_round *round, int vip, int self);
-
-/* reach_routers.c */
+/* reach_own.c */
 #define REACH_OF_ROUTER 0x8000u /* in the number of an echo */
-/* Of a routed VIP that this node holds itself; whether it took a question. */
-bool reach_ask_routers(struct reach_round *round, int vip, int self);
+/* Of a VIP that this node holds itself; whether it took a question. */
+bool reach_look_at_own(struct reach_round *round, int vip);
 void reach_router_answers(struct reach_round *round, const struct echo_tag *tag);
 
 #endif

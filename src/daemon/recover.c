@@ -7,23 +7,7 @@
  * because the lost majority had not told it yet is lost; so the survivor with the highest term and index is the one to
  * recover. */
 
-#include "daemon/recover.h"
-
-#include <errno.h>
-#include <netinet/in.h>
-#include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/random.h>
-#include <sys/socket.h>
-#include <time.h>
-#include <unistd.h>
-
-#include "io/raft/consensus.h"
-#include "io/net/sockaddr.h"
-#include "io/store/store.h"
-#include "wire/command.h"
+#include "daemon/daemon.h"
 #include "wire/snapshot.h"
 
 #define ANSWER_MS 500 /* for the connection to a member that should be off */
@@ -36,6 +20,7 @@ struct recovery
     struct table *table;
     void *scratch;
     uint64_t self, last_index, last_term;
+    uint64_t others; /* the other members, a set of slots */
 };
 
 /* ---------------------------------------------------------------- what the directory has */
@@ -50,14 +35,10 @@ static int apply_entry(struct recovery *r, const struct consensus_entry *entry)
     }
     if (entry->type == CONSENSUS_CHANGE) {
         struct consensus_server servers[CONSENSUS_SERVERS_MAX];
-        struct server list[CONSENSUS_SERVERS_MAX];
         unsigned n = 0;
         int rv = consensus_servers_in(entry->data, entry->len, servers, CONSENSUS_SERVERS_MAX, &n);
-        for (unsigned i = 0; !rv && i < n && i < CONSENSUS_SERVERS_MAX; i++) {
-            list[i] = (struct server){.id = servers[i].id, .voter = servers[i].role == CONSENSUS_VOTER};
-        }
         if (!rv) {
-            table_configure(r->table, entry->index, list, n);
+            replica_configured(r->table, entry->index, servers, n);
         }
         return rv;
     }
@@ -93,10 +74,7 @@ static int load(struct recovery *r)
     char text[STORE_TEXT_SIZE] = "";
     struct store_options options = {.path = r->config->data, .cluster = r->config->cluster, .node = r->config->node};
     int rv = store_open(&options, &r->store, text);
-    if (!rv) {
-        rv = store_load(r->store, &r->state, text);
-    }
-    if (rv) {
+    if ((rv = rv ? rv : store_load(r->store, &r->state, text))) {
         fprintf(stderr, "vipd: %s\n", text);
         return rv == -EBUSY ? 3 : 1;
     }
@@ -112,118 +90,71 @@ static int load(struct recovery *r)
                 r->config->node, r->config->data);
         return 1;
     }
+    FOR_EACH_NODE(slot, node, r->table) {
+        r->others |= (uint64_t)(node->id != r->self) << slot;
+    }
     return 0;
 }
 
 /* ---------------------------------------------------------------- what a person has to know, and to say */
 
-static unsigned print_others(const struct recovery *r)
-{
-    unsigned n = 0;
-    char at[ENDPOINT_TEXT_MAX];
-    for (int i = 0; i < NODES_MAX; i++) {
-        const struct node *node = &r->table->nodes[i];
-        unsigned owned = 0;
-        if (!node->used || node->id == r->self) {
-            continue;
-        }
-        for (int k = 0; k < r->table->vips_end; k++) {
-            owned += r->table->vips[k].used && r->table->vips[k].owner == i;
-        }
-        printf("  %-20s %-8s at %s, owned %u VIP%s\n", node->name, node_role_text(node->role),
-               endpoint_format(&node->at, at), owned, owned == 1 ? "" : "s");
-        n++;
-    }
-    return n;
-}
-
-static void print_names(const struct recovery *r)
-{
-    const char *comma = "";
-    for (int i = 0; i < NODES_MAX; i++) {
-        if (r->table->nodes[i].used && r->table->nodes[i].id != r->self) {
-            printf("%s%s", comma, r->table->nodes[i].name);
-            comma = ",";
-        }
-    }
-}
-
 static int explain(const struct recovery *r)
 {
-    printf("node %s of cluster %s: log up to index %llu of term %llu\n\n", r->config->node, r->table->cluster,
-           (unsigned long long)r->last_index, (unsigned long long)r->last_term);
-    printf("The other members:\n");
-    if (!print_others(r)) {
+    printf("node %s of cluster %s: log up to index %ju of term %ju\n\nThe other members:\n", r->config->node, r->table->cluster, r->last_index, r->last_term);
+    if (!r->others) {
         printf("  none: nothing is lost, start the daemon\n");
         return 1;
+    }
+    FOR_BITS(other, r->others) {
+        const struct node *node = &r->table->nodes[other];
+        unsigned owned = 0;
+        FOR_USED_VIPS(slot, vip, r->table) {
+            owned += vip->owner == other;
+        }
+        printf("  %-20s %-8s at %s, owned %u VIP%s\n", node->name, node_role_text(node->role), ENDPOINT_TEXT(&node->at), owned, owned == 1 ? "" : "s");
     }
     printf("\nRecovering makes a new cluster of this node alone. Do it only when the majority of the voters is lost for good,\n"
            "and on the surviving voter with the highest term and index (run this on each). EVERY member above must be off\n"
            "(powered off, or its vipd stopped) and must never start vipd with its old data again: one that did could hold\n"
            "VIPs beside this node. What only the lost members knew is lost.\n\nThen:\n  vipd -c FILE --recover --yes ");
-    print_names(r);
-    printf("\n");
+    for (uint64_t left = r->others; left;) {
+        int other = bits_take(&left);
+        printf("%s%s", r->table->nodes[other].name, left ? "," : "\n");
+    }
     return 3;
 }
 
 /* Whether `yes` is every other member, no one else, and no one twice. */
 static bool names_all(const struct recovery *r, const char *yes)
 {
-    uint64_t named = 0, others = 0;
+    uint64_t missing = r->others;
     char copy[NODES_MAX * NAME_SIZE], *save = NULL;
-    for (int i = 0; i < NODES_MAX; i++) {
-        others |= (uint64_t)(r->table->nodes[i].used && r->table->nodes[i].id != r->self) << i;
-    }
-    snprintf(copy, sizeof copy, "%s", yes);
+
+    TEXT_COPY(copy, yes);
     for (char *name = strtok_r(copy, ",", &save); name; name = strtok_r(NULL, ",", &save)) {
         int slot = table_node_by_name(r->table, name);
-        if (slot == SLOT_NONE || !(others >> slot & 1)) {
+        if (slot == SLOT_NONE || !has_bit(r->others, slot)) {
             fprintf(stderr, "vipd: %s is not another member of the cluster\n", name);
             return false;
         }
-        named |= 1ull << slot;
+        missing &= ~(1ull << slot);
     }
-    for (int i = 0; i < NODES_MAX; i++) {
-        if ((others & ~named) >> i & 1) {
-            fprintf(stderr, "vipd: --yes does not name %s: every other member must be off, and named\n",
-                    r->table->nodes[i].name);
-            return false;
-        }
+    if (missing) {
+        fprintf(stderr, "vipd: --yes does not name %s: every other member must be off, and named\n", r->table->nodes[__builtin_ctzll(missing)].name);
     }
-    return true;
-}
-
-static bool answers(const struct endpoint *at)
-{
-    struct sockaddr_storage to;
-    socklen_t len = sockaddr_from(at, &to);
-    int fd = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    int error = ECONNREFUSED;
-    if (fd < 0) {
-        return false;
-    }
-    if (connect(fd, (const struct sockaddr *)&to, len) == 0) {
-        error = 0;
-    } else if (errno == EINPROGRESS) {
-        struct pollfd wait = {.fd = fd, .events = POLLOUT};
-        socklen_t size = sizeof error;
-        if (poll(&wait, 1, ANSWER_MS) == 1 && getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0) {
-            error = errno;
-        }
-    }
-    close(fd);
-    return error == 0;
+    return !missing;
 }
 
 /* The person may be wrong. */
 static bool all_are_silent(const struct recovery *r)
 {
     bool silent = true;
-    char at[ENDPOINT_TEXT_MAX];
-    for (int i = 0; i < NODES_MAX; i++) {
-        const struct node *node = &r->table->nodes[i];
-        if (node->used && node->id != r->self && answers(&node->at)) {
-            fprintf(stderr, "vipd: node %s is not off: it answers at %s\n", node->name, endpoint_format(&node->at, at));
+
+    FOR_BITS(other, r->others) {
+        const struct node *node = &r->table->nodes[other];
+        AUTO_CLOSE int fd = socket_to(NULL, &node->at, SOCK_STREAM);
+        if (socket_await(fd, ANSWER_MS) == 0) {
+            fprintf(stderr, "vipd: node %s is not off: it answers at %s\n", node->name, ENDPOINT_TEXT(&node->at));
             silent = false;
         }
     }
@@ -232,58 +163,26 @@ static bool all_are_silent(const struct recovery *r)
 
 /* ---------------------------------------------------------------- the new cluster */
 
-static int64_t wall_ms(void)
+static int write_all(struct recovery *r)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
+    const struct consensus_server alone = {.id = r->self, .address = r->config->node, .role = CONSENSUS_VOTER};
+    struct consensus_snapshot snapshot = {.index = r->table->applied, .term = r->state->term + 1, .configuration_index = r->table->applied};
+    struct consensus_job job = {.number = 1, .set_vote = true, .term = snapshot.term, .truncate_from = 1, .snapshot = &snapshot}, *jobs[] = {&job};
+    AUTO_FREE void *configuration = NULL, *data = NULL;
+    int rv = consensus_founding(&alone, 1, &configuration, &snapshot.configuration_len);
 
-static int write_all(struct recovery *r, const void *configuration, size_t configuration_len)
-{
-    uint64_t index = r->table->applied;
-    size_t len = 0;
-    int rv = snapshot_encode(r->table, NULL, 0, &len);
-    void *data = rv ? NULL : malloc(len);
-    if (!data || snapshot_encode(r->table, data, len, &len)) {
-        free(data);
-        return -ENOMEM;
-    }
-    struct consensus_snapshot snapshot = {.index = index,
-                                          .term = r->state->term + 1,
-                                          .configuration_index = index,
-                                          .configuration = configuration,
-                                          .configuration_len = configuration_len,
-                                          .data = data,
-                                          .len = len};
-    struct consensus_job job = {
-        .number = 1, .set_vote = true, .term = r->state->term + 1, .vote = 0, .truncate_from = 1, .snapshot = &snapshot};
-    struct consensus_job *jobs[] = {&job};
-    rv = store_write(r->store, jobs, 1);
-    free(data);
-    if (!rv) {
-        rv = store_set(r->store, "members", "", 0);
-    }
+    rv = rv ? rv : replica_snapshot(r->table, &data, &snapshot.len);
+    snapshot.configuration = configuration;
+    snapshot.data = data;
+    rv = rv ? rv : store_write(r->store, jobs, 1);
+    rv = rv ? rv : store_set(r->store, "members", "", 0);
     return rv ? rv : store_set_u64(r->store, "cluster-id", r->table->cluster_id);
 }
 
 static int recover(struct recovery *r)
 {
-    struct consensus_server alone = {.id = r->self, .address = r->config->node, .role = CONSENSUS_VOTER};
-    uint64_t cluster_id = 0;
-    void *configuration = NULL;
-    size_t len = 0;
-    while (!cluster_id) {
-        if (getrandom(&cluster_id, sizeof cluster_id, 0) != sizeof cluster_id) {
-            return 1;
-        }
-    }
-    table_recover(r->table, r->last_index + 1, r->self, cluster_id, wall_ms());
-    int rv = consensus_founding(&alone, 1, &configuration, &len);
-    if (!rv) {
-        rv = write_all(r, configuration, len);
-    }
-    free(configuration);
+    table_recover(r->table, r->last_index + 1, r->self, daemon_random(), daemon_wall_ms());
+    int rv = write_all(r);
     if (rv) {
         fprintf(stderr, "vipd: %s: %s\n", r->config->data, rv == -ENOMEM ? "no memory" : store_error(r->store));
         return 1;
@@ -298,15 +197,7 @@ int recover_run(const struct config *config, const char *yes)
 {
     struct recovery r = {.config = config};
     int status = load(&r);
-    if (!status && !yes) {
-        status = explain(&r);
-    } else if (!status && !names_all(&r, yes)) {
-        status = 2;
-    } else if (!status && !all_are_silent(&r)) {
-        status = 3;
-    } else if (!status) {
-        status = recover(&r);
-    }
+    status = status ? status : !yes ? explain(&r) : !names_all(&r, yes) ? 2 : !all_are_silent(&r) ? 3 : recover(&r);
     store_close(r.store);
     free(r.table);
     free(r.scratch);

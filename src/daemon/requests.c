@@ -2,253 +2,237 @@
  *
  * Happy path: a request comes from the control socket; on the leader a change becomes a command, is proposed, and is
  * answered when its entry has been applied; elsewhere it goes to the leader over the peer connection and the
- * reply comes back the same way. Failure modes: no leader (waited for until the request's time is up, then exit code 4; what
- * is only read is answered from this node's own view); the leader changes half way (asked again: the request's id makes
- * sure that a change is done once); a decision went stale (made anew on the new table); the client went away (the
+ * reply comes back the same way. Failure modes: no leader (waited for a moment, then exit code 4; what
+ * is only read is answered from this node's own view); the leader changes half way (a question goes to the next one; of a change the client is told
+ * `unknown`, and repeats it with the same id, so that it is done once); a decision went stale (made anew on the new table); the client went away (the
  * reply is dropped by the control socket). */
 
+#include "base/big_endian.h"
 #include "daemon/call.h"
-#include "daemon/backends.h"
-
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
+#include "daemon/services.h"
 #include "io/process/aside.h"
 #include "io/process/pages.h"
 
 #define STALL_MS 50 /* so late the calls are looked after only where the process stood still */
-#define TURN_MS 5 /* for all calls together, then the loop turns */
+#define TURN_MS 5   /* for all calls together, then the loop turns */
 #define REST_MS 1000
-#define TIMEOUT_MS 10000u     /* for a leader, when the client does not say */
+#define TIMEOUT_MS 10000u /* when the client does not say */
 
 /* ---------------------------------------------------------------- where it is answered */
 
-static bool in_group(void *ud, gid_t group)
+/* The leadership went from the leader that was asked to hand it over: a change without an entry of its own. */
+static void handed_over(struct daemon *d, struct call *call)
 {
-    return control_in_group(ud, group);
+    call_outcome(d, call, &(struct outcome){.code = OUTCOME_DONE, .index = d->table->applied});
 }
 
-static bool is_admins(const struct daemon *d, const struct call *call)
+static void to_leader(struct daemon *d, struct call *call)
 {
-    const char *hint;
-    return call->local ? access_refusal(&d->requests->access, call->uid, in_group, call->local, true, &hint) == NULL : call->favoured;
-}
+    /* others may lead by now: the refusal of a change would speak of an old table */
+    bool leads = core_is_leader(d->core) && (call->kind != API_CHANGE || core_speaks(d->core, daemon_now()));
 
-static void dispatch(struct daemon *d, struct call *call)
-{
-    bool leads = core_is_leader(d->core);
-    if (call->kind == API_CHANGE && !core_speaks(d->core, daemon_now())) {
-        leads = false; /* others may lead by now: a refusal would speak of an old table */
-    }
-    if (call->kind == API_OWN || call->kind == API_UNKNOWN || (call->kind == API_REPORT && call->local)) {
-        call_answer(d, call, false);
-        return;
-    }
-    if (call->kind == API_REPORT && !call->local) {
-        if (strcmp(call->request.op, "node.report") == 0) {
-            reports_take(d, call);
-        } else {
-            (strncmp(call->request.op, "notify.", 7) == 0 ? notices_reported : backends_reported)(d, call->from, &call->request);
-        }
-        call->state = CALL_DONE;
-        return;
-    }
-    if (call->kind == API_NODE) {
-        (strcmp(call->request.op, "invite") == 0 ? call_invite : call_key)(d, call);
-        return;
-    }
-    if (call->kind == API_HOLDER) {
-        call_announce(d, call);
-        return;
-    }
-    if (call->kind == API_EVENTS) {
-        call_follow(d, call);
-        return;
-    }
-    if (leads && !(call->kind == API_DAEMON && call->index && core_leader(d->core) != d->self)) {
+    if (call->kind == API_DAEMON && call->index && (!leads || core_leader(d->core) != d->self)) {
+        handed_over(d, call);
+    } else if (leads) {
         call_lead(d, call);
-        return;
-    }
-    if (call->kind == API_DAEMON && call->index) {
-        struct outcome outcome = {.code = OUTCOME_DONE};
-        call_outcome(d, call, &outcome); /* handed over */
-        return;
-    }
-    if (!call->local && !call->guest) {
-        call_no_quorum(d, call); /* the asker finds the new leader */
-        return;
-    }
-    if (strcmp(call->request.op, "doctor") == 0) {
-        reports_tell(d); /* it arrives first */
-    }
-    if (call_forward(d, call, core_leader(d->core))) {
-        return;
-    }
-    uint64_t now = daemon_now_ms();
-    if (call->kind == API_READ && !call_is_patient(call, now)) {
-        call_answer_alone(d, call);
-        return;
-    }
-    if (call->kind == API_CHANGE && !call->proposed && !call_is_patient(call, now)) {
-        call_no_quorum(d, call);
-        return;
-    }
-    call_again(call, CALL_RETRY_MS);
-}
-
-/* ---------------------------------------------------------------- time */
-
-static void poll_waiting(struct daemon *d, struct call *call, uint64_t now)
-{
-    bool bad = false;
-    struct api_view view = requests_view(d, false);
-    call->hurried = now < call->retry_at_ms;
-    if (call->hurried) {
-        return;
-    }
-    call->retry_at_ms = now + 3 + (uint64_t)d->table->vips_end / 500; /* it looks at every VIP */
-    if (!core_is_leader(d->core)) {
-        call_again(call, 0);
-    } else if (api_settled(&view, &call->request, &bad)) {
-        if (call_confirm(d, call)) { /* what it has heard may be old, too */
-            call_answer(d, call, false);
+    } else if (!call->local && !call->guest) {
+        call_no_quorum(d, call); /* the node that asked finds the new leader */
+    } else {
+        if (call_is(call, "doctor")) {
+            reports_tell(d); /* it arrives first */
         }
-    } else if (bad || now >= call->wait_until_ms) {
-        call_answer(d, call, false);
-    } else {
-        call->confirmed = false;
-    }
-}
-
-/* Nobody has confirmed that this node leads, or the leader has not said how far it is. */
-static void poll_unconfirmed(struct daemon *d, struct call *call, uint64_t now)
-{
-    if (call->state == CALL_CONFIRMING) {
-        call_look_at_round(d, call);
-    }
-    bool waits = call->state == CALL_CONFIRMING || (call->state == CALL_FORWARDED && call->kind == API_EVENTS);
-    if (!waits || call->kind == API_WAIT || call_is_patient(call, now)) {
-        return;
-    }
-    if (call->kind == API_EVENTS) {
-        call_again(call, 0);
-    } else if (call->kind == API_READ && call->local) {
-        call_answer_alone(d, call);
-    } else {
-        call_no_quorum(d, call);
-    }
-}
-
-static void judge(struct daemon *d, struct call *call);
-
-static void poll_call(struct daemon *d, struct call *call, uint64_t now)
-{
-    if (!call->judged || (!call->open && (call->state != CALL_FORWARDED || now >= call->until_ms))) {
-        judge(d, call);
-        if (call->state == CALL_DONE || !call->open) {
+        if (call_forward(d, call, requests_leader(d), NULL)) {
             return;
         }
-    }
-    poll_unconfirmed(d, call, now);
-    if (call->state == CALL_READY && now >= call->retry_at_ms) {
-        call->crowded = false;
-        dispatch(d, call);
-    }
-    if (call->state == CALL_WAITING) {
-        poll_waiting(d, call, now);
-    }
-    if (call->state == CALL_FOLLOWING) {
-        call_poll_events(d, call, now);
-    }
-    if (call->state != CALL_DONE && call->state != CALL_READING && now >= call->until_ms) {
-        if (call->crowded) {
-            struct control_reply reply = {.code = CONTROL_TIMEOUT, .error = "other documents are being looked at", .hint = "try again", .retry = true};
-            call_finish(d, call, &reply);
-        } else if (call->kind == API_READ || call->kind == API_EVENTS) {
-            call_answer_alone(d, call);
-        } else if (call->kind == API_NODE || call->kind == API_HOLDER) {
-            call_no_node(d, call);
-        } else if (call->state == CALL_WAITING) {
-            call_answer(d, call, false);
+        if (call_is_patient(call) || (call->kind != API_READ && call->kind != API_CHANGE)) {
+            call_again(call, CALL_AGAIN_MS);
+        } else if (call->kind == API_READ) {
+            call_answer(d, call, true);
         } else {
             call_no_quorum(d, call);
         }
     }
 }
 
-/* What was answered needed the scratch memory, some of it a lot: at rest it takes no room. */
-static void on_rest(uv_timer_t *timer)
+static void dispatch(struct daemon *d, struct call *call)
 {
-    struct requests *r = ((struct daemon *)timer->data)->requests;
-    pages_give_back(&r->scratch, sizeof r->scratch);
+    call->crowded = false;
+    if (call->kind == API_OWN || call->kind == API_UNKNOWN || (call->kind == API_REPORT && call->local)) {
+        call_answer(d, call, false);
+    } else if (call->kind == API_REPORT) {
+        if (call_is(call, "node.report")) {
+            reports_take(d, call);
+        } else {
+            (call_is(call, "notify.report") ? notices_reported : backends_reported)(d, call->from, &call->request);
+        }
+        call->state = CALL_DONE;
+    } else if (call->kind == API_NODE) {
+        (call_is(call, "invite") ? call_invite : call_key)(d, call);
+    } else {
+        (call->kind == API_HOLDER ? call_announce : call->kind == API_EVENTS ? call_follow : to_leader)(d, call);
+    }
 }
 
-static void sweep(struct daemon *d)
+/* Its time is up, or that for what it waits for. */
+static void give_up(struct daemon *d, struct call *call, uint64_t now)
+{
+    if (call->crowded) {
+        call_finish(d, call, &(struct control_reply){.code = CONTROL_TIMEOUT, .error = "other documents are being looked at", .hint = "try again", .retry = true});
+    } else if (call->kind == API_EVENTS && now < call->until_ms) {
+        call_again(call, 0); /* it follows them without the leader's word */
+    } else if (call->kind == API_EVENTS || (call->kind == API_READ && call->local)) {
+        call_answer(d, call, true);
+    } else if (call->kind == API_NODE || call->kind == API_HOLDER) {
+        call_no_node(d, call);
+    } else {
+        call_no_quorum(d, call);
+    }
+}
+
+/* ---------------------------------------------------------------- a new call */
+
+static bool in_group(void *ud, gid_t group)
+{
+    return control_in_group(ud, group);
+}
+
+/* NULL: it may be done for this client. The node that took a request from its client judged it already. */
+static const char *refusal(const struct daemon *d, const struct call *call, bool changes, const char **ret_hint)
+{
+    return call->local ? access_refusal(&d->requests->access, call->uid, in_group, call->local, changes, ret_hint) : NULL;
+}
+
+static void judge(struct daemon *d, struct call *call)
+{
+    const char *hint = NULL;
+
+    call->judged = true;
+    call->until_ms = call->begun_ms + (call->request.timeout_ms ? call->request.timeout_ms : TIMEOUT_MS);
+    call->kind = api_kind(call->request.op);
+    call->favoured = call->local ? !refusal(d, call, true, &hint) : call->favoured;
+    bool changes = ((call->kind == API_CHANGE || call->kind == API_HOLDER) && !call->request.dry_run) || call->kind == API_DAEMON ||
+                   (call_is(call, "export") && value_get_bool(call->request.args, "secrets", false)) ||
+                   (call->kind == API_NODE && !call_is(call, "key.show"));
+    const char *why = refusal(d, call, changes, &hint);
+    if (why) {
+        call_refuse(d, call, CONTROL_FAILED, hint, "%s", why);
+    } else if (call->kind == API_CHANGE && !call->request.id) {
+        call_refuse(d, call, CONTROL_USAGE, NULL, "a change needs an id, so that it is done once");
+    } else if (call->kind == API_CHANGE && call->local && !call->request.has_since && d->replica.caught_up &&
+               control_request_date(&call->bytes, &call->len, d->table->applied) == 0) {
+        /* A client's first attempt may come without an index of before it (client/ask.c). Should it reach the leader after a repetition that was done
+         * and is forgotten, it is known by this one. */
+        call->request.has_since = true;
+        call->request.since = d->table->applied;
+    }
+}
+
+/* Reads what is asked, and whether it may be done. False: the call waits for room, or was refused. */
+static bool read_request(struct daemon *d, struct call *call)
+{
+    const char *why = NULL;
+
+    if (call_open(d, call, &why)) {
+        if (!call->judged) {
+            judge(d, call);
+        }
+    } else if (why) {
+        call_refuse(d, call, call->arena.starved ? CONTROL_FAILED : CONTROL_USAGE, NULL, "%s", why);
+    } else if (daemon_now_ms() < call->until_ms) {
+        call->soonest_ms = call->latest_ms = daemon_now_ms() + CALL_AGAIN_MS;
+    } else if (call->judged) {
+        call_no_quorum(d, call); /* it was passed on before */
+    } else {
+        call_refuse(d, call, CONTROL_TIMEOUT, "try again", "other large requests take the room of this one; nothing was changed");
+    }
+    return call->open && call->state != CALL_DONE;
+}
+
+void call_begin(struct daemon *d, struct call *call)
 {
     struct requests *r = d->requests;
-    unsigned before = r->n;
-    for (struct call **at = &r->calls; *at;) {
-        struct call *call = *at;
-        if (call->state != CALL_DONE) {
-            at = &call->next;
-            continue;
+
+    call->token = ++r->tokens;
+    call->begun_ms = daemon_now_ms();
+    call->until_ms = call->begun_ms + TIMEOUT_MS;
+    call->next = r->calls;
+    r->calls = call;
+    r->n++;
+    (void)read_request(d, call);
+    requests_poll(d);
+}
+
+static void on_request(void *ud, struct control_call *local, const void *bytes, size_t len, uid_t uid)
+{
+    struct call *call = call_new(ud, true, bytes, len);
+
+    if (!call) {
+        control_reply(local, NULL, 0);
+        return;
+    }
+    call->local = local;
+    call->uid = uid;
+    call_begin(ud, call);
+}
+
+void requests_forwarded(struct daemon *d, uint64_t from, const void *data, size_t len)
+{
+    if (len < CALL_FORWARD_HEAD) {
+        d->counters.malformed++;
+        return;
+    }
+    uint64_t number = big_endian_get(data, 8);
+    uint32_t uid = (uint32_t)big_endian_get((const uint8_t *)data + 8, 4);
+    bool favoured = uid == 0 || (number & CALL_FAVOURED);
+    struct call *call = call_new(d, favoured, (const uint8_t *)data + CALL_FORWARD_HEAD, len - CALL_FORWARD_HEAD);
+    if (call) {
+        call->from = from;
+        call->corr = number;
+        call->uid = uid;
+        call->favoured = favoured;
+        call_begin(d, call);
+    }
+}
+
+/* ---------------------------------------------------------------- each turn of the loop in which something has happened */
+
+static uint64_t due_ms(const struct call *call)
+{
+    return call->state >= CALL_WORKING ? UINT64_MAX : MIN(call->latest_ms, call->until_ms);
+}
+
+static void poll_call(struct daemon *d, struct call *call, uint64_t now)
+{
+    if (call->state == CALL_CONFIRMING && call->round && call->round <= d->requests->confirmed && d->table->applied >= call->index) {
+        call->confirmed = true;
+        call->index = 0;
+        call->state = CALL_WAITS;
+        call->soonest_ms = 0;
+    }
+    bool is_due = now >= due_ms(call);
+    if (call->state == CALL_WAITS && now < call->soonest_ms && !is_due) {
+        call->latest_ms = MIN(call->soonest_ms, call->latest_ms);
+    } else if ((call->state == CALL_WAITS || is_due) && read_request(d, call)) {
+        if (call->state == CALL_WAITS) {
+            dispatch(d, call);
+            is_due = call->state < CALL_WORKING && now >= call->until_ms;
         }
-        *at = call->next;
-        r->n--;
-        value_arena_close(&call->arena);
-        value_arena_close(&call->note_arena);
-        call_free_document(d, call->document);
-        free(call->bytes);
-        free(call);
-    }
-    if (r->n < before && !uv_is_active((uv_handle_t *)&r->rest)) {
-        uv_timer_start(&r->rest, on_rest, REST_MS, 0); /* not for each answer: its pages would have to be made anew for the next */
+        if (is_due) {
+            give_up(d, call, now);
+        }
     }
 }
 
-static void on_timer(uv_timer_t *timer)
+/* Every call of one class once, those that were not reached the last time first; false: there was no time for some of them. What a user may ask for
+ * takes up to some milliseconds each, and the loop has heartbeats to send. Administrators have half of the time, however many others there are. */
+static bool poll_calls(struct daemon *d, uint64_t now, bool favoured)
 {
-    requests_poll(timer->data);
-}
+    uint64_t end = daemon_now_ms() + TURN_MS / 2, *next = &d->requests->next[favoured], from = *next;
 
-/* When a call is to be looked after though nothing happens: its own times. Events, answers of others and committed entries each have
- * the calls looked after as they come. */
-static uint64_t next_look_ms(const struct call *call, uint64_t now)
-{
-    uint64_t at = call->state == CALL_READING ? UINT64_MAX : call->until_ms;
-    uint64_t patient = call->begun_ms + CALL_READ_PATIENCE_MS;
-    if ((call->state == CALL_CONFIRMING || call->state == CALL_FORWARDED) && patient > now) {
-        at = patient < at ? patient : at;
-    } else if (call->state == CALL_READY) {
-        at = call->retry_at_ms < at ? call->retry_at_ms : at;
-    } else if (call->state == CALL_WAITING || call->state == CALL_FOLLOWING) {
-        uint64_t own = call->hurried ? call->retry_at_ms : call->wait_until_ms;
-        at = own < at ? own : at;
-    }
-    return at;
-}
-
-static uint64_t next_poll_ms(const struct requests *r, uint64_t now)
-{
-    uint64_t at = UINT64_MAX;
-    for (const struct call *call = r->calls; call; call = call->next) {
-        uint64_t own = next_look_ms(call, now);
-        at = own < at ? own : at;
-    }
-    return at > now ? at - now : 0;
-}
-
-/* Every call once, those that were not reached the last time first; false: there was no time for some of them. What a user may
- * ask for takes up to some milliseconds each, and the loop has heartbeats to send. */
-static bool poll_some(struct daemon *d, uint64_t now, bool favoured, uint64_t *next)
-{
-    uint64_t end = daemon_now_ms() + TURN_MS / 2, from = *next;
     for (int round = 0; round < 2; round++) {
-        for (struct call *call = d->requests->calls; call; call = call->next) {
+        FOR_CALLS(call, d) {
             if (call->state == CALL_DONE || call->favoured != favoured || (call->token <= from) != (round == 0)) {
-                continue; /* calls stand with the newest first: what is left is older */
+                continue;
             }
             if (daemon_now_ms() >= end) {
                 *next = call->token;
@@ -261,152 +245,207 @@ static bool poll_some(struct daemon *d, uint64_t now, bool favoured, uint64_t *n
     return true;
 }
 
-/* Those of administrators have half of the time for themselves, however many others there are. */
-static bool poll_calls(struct daemon *d, uint64_t now)
+/* What was answered needed the scratch memory, some of it a lot: at rest it takes no room. */
+static void on_rest(struct daemon *d)
 {
-    bool all = poll_some(d, now, true, &d->requests->next[0]);
-    return poll_some(d, now, false, &d->requests->next[1]) && all;
+    pages_give_back(&d->requests->scratch, sizeof d->requests->scratch);
 }
 
-/* While this process stood still nobody's answer could be read, and on a host that did, others could not answer: each call waits anew. */
-static void excuse_stall(struct requests *r, uint64_t now)
+/* Frees those that are done; returns when the next one is due though nothing happens. */
+static uint64_t sweep(struct daemon *d)
 {
-    if (now - STALL_MS < r->look_ms) {
-        return;
+    uint64_t first_ms = UINT64_MAX;
+
+    for (struct call **at = &d->requests->calls, *call; (call = *at);) {
+        first_ms = MIN(first_ms, due_ms(call));
+        if (call->state != CALL_DONE) {
+            at = &call->next;
+            continue;
+        }
+        *at = call->next;
+        d->requests->n--;
+        value_arena_close(&call->arena);
+        value_arena_close(&call->note_arena);
+        call_free_document(d, call->document);
+        free(call->bytes);
+        free(call);
+        timer_within(d, &d->requests->rest, on_rest, REST_MS); /* not for each answer: its pages would have to be made anew for the next */
     }
-    for (struct call *call = r->calls; call; call = call->next) {
-        call->begun_ms = now;
-    }
+    return first_ms;
 }
 
 /* Once in a turn of the loop, whatever happened in it: so answers have a share of the loop's time, and all calls that want to know whether
  * this node still leads share a question. */
-static void on_turn(uv_idle_t *idle)
+static void on_turn(struct daemon *d)
 {
-    struct daemon *d = idle->data;
     struct requests *r = d->requests;
     uint64_t now = daemon_now_ms();
-    uv_idle_stop(idle);
-    excuse_stall(r, now);
-    bool in_time = poll_calls(d, now), can_go_on = call_begin_rounds(d);
-    sweep(d);
-    r->look_ms = now;
-    if (!in_time || can_go_on) {
-        requests_poll(d);
-    } else if (r->calls) {
-        uint64_t wait_ms = next_poll_ms(r, now);
-        r->look_ms += wait_ms;
-        uv_timer_start(&r->timer, on_timer, wait_ms, 0);
-    } else {
-        r->look_ms = UINT64_MAX;
+
+    /* While this process stood still nobody's answer could be read, and on a host that did, others could not answer: each call waits anew. */
+    for (struct call *call = now - STALL_MS >= r->look_ms ? r->calls : NULL; call; call = call->next) {
+        call->begun_ms = now;
+        call->latest_ms = call->state == CALL_WAITS ? call->latest_ms : MAX(call->latest_ms, now + CALL_READ_PATIENCE_MS);
+    }
+    bool in_time = poll_calls(d, now, true);
+    in_time &= poll_calls(d, now, false);
+    bool can_go_on = call_begin_rounds(d);
+    uint64_t next_ms = sweep(d);
+    r->look_ms = !in_time || can_go_on ? now : MAX(next_ms, now);
+    if (r->look_ms != UINT64_MAX && !uv_is_active((uv_handle_t *)&r->timer.idle)) {
+        timer_start(d, &r->timer, on_turn, r->look_ms > now ? r->look_ms - now : NEXT_TURN);
     }
 }
 
 void requests_poll(struct daemon *d)
 {
-    if (d->requests && d->requests->calls) {
-        uv_idle_start(&d->requests->turn, on_turn);
+    if (d->requests->calls) {
+        timer_start(d, &d->requests->timer, on_turn, NEXT_TURN);
     }
 }
 
-/* ---------------------------------------------------------------- a new call */
+/* ---------------------------------------------------------------- what happens while calls are under way */
 
-/* NULL: it may be done for this client. The node that took a request from its client judged it already. */
-static const char *refusal(struct daemon *d, const struct call *call, const char **ret_hint)
+void requests_reply(struct daemon *d, uint64_t from, const void *data, size_t len)
 {
-    bool changes = ((call->kind == API_CHANGE || call->kind == API_HOLDER) && !call->request.dry_run) ||
-                   call->kind == API_DAEMON ||
-                   (strcmp(call->request.op, "export") == 0 && value_as_bool(value_get(call->request.args, "secrets"), false)) ||
-                   (call->kind == API_NODE && strcmp(call->request.op, "key.show") != 0);
-
-    return !call->local ? NULL
-                        : access_refusal(&d->requests->access, call->uid, in_group, call->local, changes, ret_hint);
-}
-
-/* A client's first attempt may come without an index of before it (client/ask.c). Should it reach the leader after a repetition that was done and is
- * forgotten, it is known by this one. */
-static void date(struct daemon *d, struct call *call)
-{
-    if (call->local && !call->request.has_since && d->replica.caught_up && control_request_date(&call->bytes, &call->len, d->table->applied) == 0) {
-        call->request.has_since = true;
-        call->request.since = d->table->applied;
-    }
-}
-
-/* Reads what is asked, and whether it may be done; or the call waits for room, or is refused. */
-static void judge(struct daemon *d, struct call *call)
-{
-    const char *why = NULL, *hint = NULL;
-    if (!call_open(d, call, &why)) {
-        if (why) {
-            call_refuse(d, call, call->arena.starved ? CONTROL_FAILED : CONTROL_USAGE, why, NULL);
-        } else if (call->judged && daemon_now_ms() >= call->until_ms) {
-            call_no_quorum(d, call); /* it was passed on before */
-        } else if (daemon_now_ms() >= call->until_ms) {
-            call_refuse(d, call, CONTROL_TIMEOUT, "other large requests take the room of this one; nothing was changed", "try again");
-        } else {
-            call->retry_at_ms = daemon_now_ms() + CALL_RETRY_MS; /* 0: the timer would run without a pause */
-        }
+    if (len < CALL_REPLY_HEAD + CONTROL_FRAME_SIZE) {
+        d->counters.malformed++;
         return;
     }
-    if (call->judged) {
-        return;
+    struct call *call = call_find(d, big_endian_get(data, 8) & ~CALL_FAVOURED);
+    if (!call || call->state != CALL_FORWARDED || call->leader != from) {
+        return; /* it was given up, or asked elsewhere, meanwhile */
     }
-    call->judged = true;
-    call->until_ms = call->begun_ms + (call->request.timeout_ms ? call->request.timeout_ms : TIMEOUT_MS);
-    call->kind = api_kind(call->request.op);
-    call->favoured = is_admins(d, call);
-    why = refusal(d, call, &hint);
-    if (why) {
-        call_refuse(d, call, CONTROL_FAILED, why, hint);
-    } else if (call->kind == API_CHANGE && !call->request.id) {
-        call_refuse(d, call, CONTROL_USAGE, "a change needs an id, so that it is done once", NULL);
-    } else if (call->kind == API_CHANGE) {
-        date(d, call);
+    const uint8_t *frame = (const uint8_t *)data + CALL_REPLY_HEAD;
+    AUTO_ARENA(arena, 1 << 16);
+    struct control_reply reply;
+    len -= CALL_REPLY_HEAD;
+    bool is_read = (len <= 4096 || call->kind == API_EVENTS) && !control_reply_decode_frame(&arena, frame, len, &reply);
+    if (call->kind == API_EVENTS) { /* it has asked how far the leader is */
+        call->confirmed = is_read && reply.code == CONTROL_DONE && !reply.local;
+        call->needed = call->confirmed ? reply.index : 0;
+        call_again(call, call->confirmed ? 0 : CALL_AGAIN_MS);
+    } else if (is_read && reply.code == CONTROL_NO_QUORUM) { /* that node leads no more, and has done nothing */
+        call_again(call, CALL_AGAIN_MS);
+    } else {
+        call_send(d, call, frame, len);
     }
-}
-
-void call_begin(struct daemon *d, struct call *call)
-{
-    struct requests *r = d->requests;
-    call->token = ++r->tokens;
-    call->begun_ms = daemon_now_ms();
-    call->next = r->calls;
-    r->calls = call;
-    r->n++;
-    call->until_ms = call->begun_ms + TIMEOUT_MS;
-    judge(d, call);
     requests_poll(d);
 }
 
-static void on_request(void *ud, struct control_call *local, const void *bytes, size_t len, uid_t uid)
+/* The leader that has it leads no more, or is gone, and what it did with it is not known. */
+static void unanswered(struct daemon *d, struct call *call)
 {
-    struct daemon *d = ud;
-    struct call *call = call_new(d, true, bytes, len);
-    if (!call) {
-        control_drop(local);
-        return;
+    uint64_t leader = leader_by_raft(d);
+    const char *to = call_open(d, call, NULL) ? value_get_string(call->request.args, "node", NULL) : NULL;
+
+    if (call->kind == API_DAEMON && leader != call->leader && (!to || (leader && text_is(members_name(d, leader), to)))) {
+        handed_over(d, call); /* asking the new leader would hand the leadership over once more */
+    } else if (call->kind == API_CHANGE && !call->request.dry_run) {
+        call_no_quorum(d, call);
+    } else {
+        call_again(call, 0);
     }
-    call->local = local;
-    call->uid = uid;
-    call_begin(d, call);
+}
+
+void requests_disconnected(struct daemon *d, uint64_t id)
+{
+    FOR_CALLS(call, d) {
+        call->from = call->from == id ? 0 : call->from;
+        if (call->state == CALL_FORWARDED && call->leader == id) {
+            unanswered(d, call);
+        }
+    }
+    requests_poll(d);
+}
+
+void requests_role(struct daemon *d)
+{
+    uint64_t leader = leader_by_raft(d);
+    bool leads = d->consensus && consensus_is_leader(d->consensus);
+
+    FOR_CALLS(call, d) {
+        bool elects = !leader && call->kind == API_DAEMON; /* then it is known soon whom the leadership went to */
+        bool is_for_leader = call->kind != API_NODE && call->kind != API_HOLDER;
+        if (call->state == CALL_CONFIRMING) {
+            call->index = 0;
+            call_again(call, 0); /* another term: the round that it waits for is of this one */
+        } else if (call->state == CALL_WAITS && call->kind == API_DAEMON && call->index && !leads) {
+            handed_over(d, call);
+        } else if (call->state == CALL_PROPOSED ? !leads : call->state == CALL_FORWARDED && is_for_leader && leader != call->leader && !elects) {
+            unanswered(d, call);
+        }
+    }
+}
+
+void requests_proposed(struct daemon *d, uint64_t token, uint64_t index)
+{
+    struct call *call = call_find(d, token);
+
+    if (call && index) {
+        call->state = CALL_PROPOSED;
+        call->index = index;
+        call->latest_ms = call->until_ms;
+    }
+}
+
+void requests_outcome(struct daemon *d, uint64_t token, const struct outcome *outcome)
+{
+    struct call *call = call_find(d, token);
+
+    if (call && outcome->code == OUTCOME_NO_QUORUM && !call_is_patient(call)) {
+        call_no_quorum(d, call);
+    } else if (call && outcome->code != OUTCOME_STALE && outcome->code != OUTCOME_NO_QUORUM && call_confirm(call)) {
+        call_outcome(d, call, outcome->code == OUTCOME_DONE && call->request.dry_run ? &call->trial : outcome);
+    }
+}
+
+void requests_applied(struct daemon *d, uint64_t index, uint64_t request, const struct outcome *outcome)
+{
+    FOR_CALLS(call, d) {
+        if (call->state != CALL_PROPOSED || call->index != index) {
+            continue;
+        }
+        if (call->request.id != request || outcome->code == OUTCOME_STALE) {
+            call_again(call, 0); /* another leader's entry took the place, or the decision went stale: nothing was done */
+        } else {
+            call_outcome(d, call, outcome);
+        }
+    }
+}
+
+void requests_confirmed(void *d, uint64_t round)
+{
+    ((struct daemon *)d)->requests->confirmed = round;
+    requests_poll(d);
+}
+
+/* Whoever waits here for this very node's removal: the leader would say that it is done, but speaks to this node no more. */
+void requests_gone(struct daemon *d)
+{
+    FOR_CALLS(call, d) {
+        if (call->state < CALL_WORKING && call_open(d, call, NULL) && api_awaits_removal(d->table, &call->request, d->self)) {
+            call_finish(d, call, &(struct control_reply){.result = value_row(&call->arena, "settled %d?", true)});
+        }
+    }
 }
 
 /* ---------------------------------------------------------------- begin and end */
 
-int requests_open(struct daemon *d)
+void requests_open(struct daemon *d)
+{
+    d->requests = parts_memory(d, sizeof *d->requests);
+    d->requests->look_ms = UINT64_MAX;
+}
+
+int requests_listen(struct daemon *d, const struct control_ops *ops)
 {
     static const struct control_ops OPS = {.request = on_request};
-    d->requests = parts_memory(d, sizeof *d->requests);
-    timer_open(d, &d->requests->timer, d);
-    timer_open(d, &d->requests->rest, d);
-    idle_open(d, &d->requests->turn);
-    d->requests->access.control = access_group(d->config->control_group);
-    d->requests->access.admin = access_group(d->config->admin_group);
-    reports_open(d);
-    int rv = control_open(&d->control, &d->loop, d->config->control, d->requests->access.control, &OPS, d);
+    struct access *access = &d->requests->access;
+
+    *access = (struct access){.control = access_group(d->config->control_group), .admin = access_group(d->config->admin_group)};
+    int rv = control_open(&d->control, &d->loop, d->config->control, access->control, ops ? ops : &OPS, d);
     if (!rv) {
-        control_favour(d->control, d->requests->access.admin);
+        control_favour(d->control, access->admin);
     } else {
         log_write(LOG_FATAL, "what=\"control socket %s\" error=\"%s\"", d->config->control,
                   rv == -ENOTSOCK ? "there is something else of that name: remove it, or change control: in the node's file" : strerror(-rv));
@@ -417,21 +456,21 @@ int requests_open(struct daemon *d)
 void requests_close(struct daemon *d)
 {
     struct requests *r = d->requests;
+
     control_close(d->control);
-    d->control = NULL;
-    if (!r) {
-        return;
+    FOR_ALL(answering, r->answering) {
+        aside_abandon(answering->aside);
     }
-    for (struct call *call = r->calls; call; call = call->next) {
-        if (call->local) {
-            control_drop(call->local);
-            call->local = NULL;
-        }
-        call->state = CALL_DONE;
+    FOR_CALLS(call, d) {
+        call_send(d, call, NULL, 0);
     }
-    sweep(d);
-    reports_close(r->reports);
-    aside_abandon(r->answering[0].aside);
-    aside_abandon(r->answering[1].aside);
-    r->answering[0].aside = r->answering[1].aside = NULL;
+    (void)sweep(d);
+    FOR_ALL(report, r->reports) {
+        value_arena_close(&report->arena);
+        report->args = NULL;
+    }
+    if (d->reader) {
+        (void)worker_await(d->reader, -1);
+        worker_stop(d->reader);
+    }
 }

@@ -5,12 +5,6 @@
  * be listed (reported all the same, told); the core waits no longer (the sweep goes on, and is of no harm: the addresses are
  * gone, or the VIPs have come back and their clients connect anew). */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
 #include "daemon/daemon.h"
 #include "io/net/connections.h"
 
@@ -26,23 +20,17 @@ struct resets
     struct daemon *d;
     struct worker *worker; /* NULL: they cannot be reset here */
     struct connections_result result;
-    char trouble[160];
-    struct asked *waiting, *at_work; /* one of the lists each */
-    struct asked lists[2][VIPS_MAX];
+    struct asked waiting[VIPS_MAX], at_work[VIPS_MAX];
     struct addr addrs[VIPS_MAX];
     uint32_t n_waiting, n_at_work;
     time_ns begun;
-    uint64_t count;
 };
 
 /* All of them, as one decision: the core looks once. What that leads to waits until they are told. */
 static void report(struct resets *r)
 {
-    for (uint32_t i = 0; i < r->n_at_work; i++) {
-        const struct asked *asked = &r->at_work[i];
-        struct event event = {
-            .type = EV_RESET, .reset = {.vip = asked->vip, .moved = asked->moved, .more = i + 1 < r->n_at_work}};
-        daemon_event(r->d, &event);
+    FOR_FIRST(asked, r->at_work, r->n_at_work) {
+        TELL_CORE(r->d, EV_RESET, .reset = {.vip = asked->vip, .moved = asked->moved, .more = asked + 1 < r->at_work + r->n_at_work});
     }
     r->n_at_work = 0;
 }
@@ -59,10 +47,9 @@ static void on_done(void *ud)
     struct resets *r = ud;
     const struct connections_result *result = &r->result;
     uint32_t n = r->n_at_work;
-    r->count += result->reset;
+    r->d->n_reset += result->reset;
     if (result->reset > 0) {
-        log_write(LOG_RESET, "connections=%u vips=%u us=%llu", result->reset, n,
-                  (unsigned long long)((daemon_now() - r->begun) / 1000));
+        log_write(LOG_RESET, "connections=%u vips=%u us=%ju", result->reset, n, (daemon_now() - r->begun) / 1000);
     }
     if (result->err || result->failed || result->left) {
         log_write(LOG_RESET_FAILED, "vips=%u failed=%u left=%u error=\"%s\"", n, result->failed, result->left,
@@ -85,45 +72,30 @@ void resets_ask(struct daemon *d, const struct action *action)
 void resets_poll(struct daemon *d)
 {
     struct resets *r = d->resets;
+
     while (r && r->n_waiting > 0 && r->n_at_work == 0) {
-        struct asked *list = r->waiting;
-        r->waiting = r->at_work;
-        r->at_work = list;
-        r->n_at_work = r->n_waiting;
+        for (; r->n_at_work < r->n_waiting; r->n_at_work++) {
+            r->at_work[r->n_at_work] = r->waiting[r->n_at_work];
+            r->addrs[r->n_at_work] = r->waiting[r->n_at_work].addr;
+        }
         r->n_waiting = 0;
-        if (!r->worker) {
-            report(r);
-            continue;
-        }
-        for (uint32_t i = 0; i < r->n_at_work; i++) {
-            r->addrs[i] = list[i].addr;
-        }
         r->begun = daemon_now();
-        worker_run(r->worker, reset, on_done, r);
+        if (r->worker) {
+            worker_run(r->worker, reset, on_done, r);
+        } else {
+            report(r);
+        }
     }
-}
-
-uint64_t resets_count(const struct daemon *d)
-{
-    return d->resets ? d->resets->count : 0;
-}
-
-const char *resets_trouble(const struct daemon *d)
-{
-    return d->resets && d->resets->trouble[0] ? d->resets->trouble : NULL;
 }
 
 void resets_open(struct daemon *d)
 {
     struct resets *r = d->resets = parts_memory(d, sizeof *r);
     r->d = d;
-    r->waiting = r->lists[0];
-    r->at_work = r->lists[1];
     int rv = connections_can_reset();
     rv = rv ? rv : worker_start(&r->worker, &d->loop);
     if (rv) {
-        snprintf(r->trouble, sizeof r->trouble, "%s",
-                 rv == -EOPNOTSUPP ? "this kernel has no CONFIG_INET_DIAG_DESTROY, or could not load the module tcp_diag when vipd started" : strerror(-rv));
+        d->no_reset = rv == -EOPNOTSUPP ? "this kernel has no CONFIG_INET_DIAG_DESTROY, or could not load the module tcp_diag when vipd started" : strerrordesc_np(-rv);
     }
 }
 

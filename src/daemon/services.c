@@ -7,19 +7,10 @@
  * Failure modes: the kernel has no such programs, or the node has no fence: told, VIPs work without their services; the tables of the
  * kernel cannot be written: told, and tried again with the next round. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
+#include "daemon/services.h"
 
-#include "base/log.h"
-#include "base/loop.h"
-#include "daemon/attachment.h"
-#include "daemon/backends.h"
-#include "daemon/direct.h"
-#include "daemon/notify.h"
-#include "daemon/services_private.h"
+#include "daemon/kernel.h"
+#include "io/process/manager.h"
 #include "table/bgp.h"
 #include "table/service_pool.h"
 
@@ -28,21 +19,52 @@ _Static_assert(BALANCE_SERVICES_MAX == SERVICES_MAX && BALANCE_BACKENDS_MAX == B
 #define AGAIN_MS 60000 /* after the programs could not be loaded */
 #define ROUND_MS 1000 /* between two looks at routes and flows; longer where there are many backends */
 
+/* What does not work, told when it is news; "": nothing. */
+static void tell(struct services *s, const char *what)
+{
+    if (what[0] && !text_is(s->trouble, what)) {
+        log_write(LOG_SERVICES, "why=\"%s\"", what);
+    }
+    TEXT_COPY(s->trouble, what);
+}
+
+void services_check(struct services *s, int result)
+{
+    if (result < 0) {
+        tell(s, fence_error());
+    }
+}
+
+const struct addr *services_own_beside(const struct daemon *d, const struct addr *addr)
+{
+    const struct node *self = member_of(d, d->self);
+
+    if (!self) {
+        return NULL;
+    }
+    FOR_FIRST(link, self->links, self->n_links) {
+        FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+            if (prefix_contains(own, addr)) {
+                return &own->addr;
+            }
+        }
+    }
+    return NULL;
+}
+
 /* ---------------------------------------------------------------- where VIPs are */
 
 static enum balance_state state_of(const struct daemon *d, int slot, const struct addr *addr)
 {
     const struct vip *vip = &d->table->vips[slot];
-    int self = own_slot(d);
     bool same = vip->used && addr_equal(&vip->address.addr, addr);
-    if (same && !d->stopping && (core_may_hold(d->core, slot, daemon_now()) || core_still_has(d->core, slot, daemon_now()))) {
+    if (same && !d->stopping && (may_hold(d, slot) || core_still_has(d->core, slot, daemon_now()))) {
         return BALANCE_HERE;
     }
     if (same && !d->stopping && vip_is_everywhere(vip) && vip->settings.enabled) {
         return BALANCE_ALONG; /* as long as the kernel's program sees a lease */
     }
-    bool own = same && self != SLOT_NONE && vip->owner == self;
-    return own || netlink_has(d->netlink, addr) ? BALANCE_BETWEEN : BALANCE_ELSEWHERE;
+    return (same && is_own_vip(d, vip)) || netlink_has(d->netlink, addr) ? BALANCE_BETWEEN : BALANCE_ELSEWHERE;
 }
 
 /* A disabled VIP: until when its connections are ended; 0: they are not. */
@@ -52,30 +74,21 @@ static uint32_t ends_s(const struct daemon *d, int slot)
     return !d->table->vips[slot].settings.enabled && daemon_now_ms() / 1000 < until_s ? until_s : 0;
 }
 
-static void hold(struct services *s, const struct addr *addr, enum balance_state state)
-{
-    if (balance_hold(s->balance, addr, state)) {
-        services_tell(s, balance_error()); /* the next round writes all of it again */
-    }
-}
-
 void services_look(struct daemon *d)
 {
     struct services *s = d->services;
-    if (!s || !s->balance || d->handing) {
+
+    if (!s->balance || d->handing) {
         return; /* what is handed over goes on as it is, until the lease's end */
     }
-    for (int i = 0; i < s->n_vips; i++) {
-        struct served_vip *vip = &s->vips[i];
+    FOR_FIRST(vip, s->vips, s->n_vips) {
         enum balance_state state = state_of(d, vip->slot, &vip->addr);
-        if (state != vip->state) {
-            vip->state = state;
-            if (ends_s(d, vip->slot)) {
-                s->table = UINT64_MAX; /* all of it is written with the next turn */
-            } else {
-                hold(s, &vip->addr, state);
-            }
+        if (state != vip->state && ends_s(d, vip->slot)) {
+            s->table = UINT64_MAX; /* all of it is written with the next turn */
+        } else if (state != vip->state) {
+            services_check(s, balance_hold(s->balance, &vip->addr, state));
         }
+        vip->state = state;
     }
     transit_look(d);
 }
@@ -83,13 +96,12 @@ void services_look(struct daemon *d)
 void services_leave(struct daemon *d, const struct addr *addr)
 {
     struct services *s = d->services;
-    for (int i = 0; s && s->balance && i < s->n_vips; i++) {
-        if (addr_equal(&s->vips[i].addr, addr) && s->vips[i].state == BALANCE_HERE && !ends_s(d, s->vips[i].slot)) {
-            if (balance_leave(s->balance, addr)) {
-                services_tell(s, balance_error());
-            }
+
+    FOR_FIRST(vip, s->vips, s->n_vips) {
+        if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE && !ends_s(d, vip->slot)) {
+            services_check(s, balance_leave(s->balance, addr));
             (void)flows_tell(d, FLOWS_LEAVE_US); /* those of this moment: who takes it has them before it has the VIP */
-            s->vips[i].state = BALANCE_BETWEEN;
+            vip->state = BALANCE_BETWEEN;
         }
     }
 }
@@ -105,48 +117,35 @@ struct offer
     struct balance_node nodes[NODES_MAX];
     struct addr addrs[NODES_MAX][LINKS_MAX * LINK_PREFIXES_MAX + 1];
     uint8_t macs[NODES_MAX][LINKS_MAX][MAC_SIZE];
+    struct subnet subnets[BALANCE_SUBNETS_MAX];
     size_t n;
 };
 
 static void offer_nodes(const struct daemon *d, struct offer *offer)
 {
-    for (int i = 0; i < NODES_MAX; i++) {
-        const struct node *node = &d->table->nodes[i];
-        struct balance_node *to = &offer->nodes[i];
-        if (!node->used) {
-            continue;
-        }
-        offer->addrs[i][to->n_addrs++] = node->at.addr;
-        for (int k = 0; k < node->n_links; k++) {
-            memcpy(offer->macs[i][to->n_macs++], node->links[k].mac, MAC_SIZE);
-            for (int j = 0; j < node->links[k].n_prefixes; j++) {
-                offer->addrs[i][to->n_addrs++] = node->links[k].prefixes[j].addr;
+    FOR_EACH_NODE(slot, node, d->table) {
+        struct balance_node *to = &offer->nodes[slot];
+        to->addrs = offer->addrs[slot];
+        to->macs = (const uint8_t(*)[MAC_SIZE])offer->macs[slot];
+        offer->addrs[slot][to->n_addrs++] = node->at.addr;
+        FOR_FIRST(link, node->links, node->n_links) {
+            memcpy(offer->macs[slot][to->n_macs++], link->mac, MAC_SIZE);
+            FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+                offer->addrs[slot][to->n_addrs++] = own->addr;
             }
         }
-        to->addrs = offer->addrs[i];
-        to->macs = (const uint8_t(*)[MAC_SIZE])offer->macs[i];
     }
-}
-
-/* Who may hold it, this node and witnesses aside. */
-static uint64_t heirs_of(const struct daemon *d, const struct vip *vip)
-{
-    uint64_t heirs = 0;
-    for (int i = 0; i < NODES_MAX; i++) {
-        const struct node *node = &d->table->nodes[i];
-        bool may = node->used && node->id != d->self && !node->witness && (!vip->settings.nodes || vip->settings.nodes >> i & 1);
-        heirs |= (uint64_t)may << i;
-    }
-    return heirs;
 }
 
 static struct balance_vip offer_vip(struct daemon *d, int slot)
 {
     struct services *s = d->services;
     const struct vip *vip = &d->table->vips[slot];
-    s->heirs |= heirs_of(d, vip);
+    FOR_OTHERS(other, node, d) {
+        s->heirs |= (uint64_t)(!node->witness && (!vip->settings.nodes || has_bit(vip->settings.nodes, other))) << other;
+    }
     const struct link *link = core_link_for(d->core, slot);
-    const struct addr *own = direct_own(d, &vip->address.addr);
+    const struct addr *own = services_own_beside(d, &vip->address.addr);
     int self = own_slot(d);
     if (!own && self != SLOT_NONE && d->table->nodes[self].at.addr.family == vip->address.addr.family) {
         own = &d->table->nodes[self].at.addr;
@@ -186,7 +185,7 @@ static void offer_backends(const struct daemon *d, const struct service *service
     uint32_t used = service_used(service, health, NULL), kept = service_kept(service, health);
     for (int i = 0; i < service_n_known(service); i++) {
         const struct backend *backend = &service->backends[i];
-        const struct addr *own = direct_own(d, &backend->at.addr);
+        const struct addr *own = services_own_beside(d, &backend->at.addr);
         ret[i] = (struct balance_backend){
             .at = backend->at,
             .weight = backend->weight ? backend->weight : 1,
@@ -228,36 +227,35 @@ static void offer_service(struct daemon *d, int slot, struct offer *offer)
     };
 }
 
-static int offer_subnets(const struct daemon *d)
-{
-    struct subnet subnets[BALANCE_SUBNETS_MAX];
-    int n = netlink_subnets(d->netlink, subnets, BALANCE_SUBNETS_MAX);
-    return balance_subnets(d->services->balance, subnets, (size_t)n);
-}
-
 static void write_all(struct daemon *d)
 {
     struct services *s = d->services;
-    struct offer *offer = calloc(1, sizeof *offer);
-    int rv = offer ? 0 : -ENOMEM;
+    AUTO_FREE struct offer *offer = HEAP_NEW(struct offer, 1);
+
+    if (!offer) {
+        return; /* the next round */
+    }
     s->n_vips = 0;
     s->n_backends = 0;
     s->heirs = 0;
-    if (offer) {
-        for (int i = 0; i < d->table->services_end; i++) {
-            if (d->table->services[i].name[0]) {
-                offer_service(d, i, offer);
-            }
+    for (int i = 0; i < d->table->services_end; i++) {
+        if (d->table->services[i].name[0]) {
+            offer_service(d, i, offer);
         }
-        offer_nodes(d, offer);
-        rv = balance_nodes(s->balance, offer->nodes, NODES_MAX);
-        rv = rv ? rv : offer_subnets(d);
-        rv = rv ? rv : balance_set(s->balance, offer->services, offer->n);
     }
-    free(offer);
+    offer_nodes(d, offer);
+    int rv = balance_nodes(s->balance, offer->nodes, NODES_MAX);
+    size_t n_subnets = 0;
+    FOR_ADDRESSES(at, netlink_mirror(d->netlink)) {
+        if (!at->marked && n_subnets < BALANCE_SUBNETS_MAX) {
+            offer->subnets[n_subnets++] = (struct subnet){.address = {.addr = at->addr, .len = at->len}, .ifindex = (unsigned)at->ifindex};
+        }
+    }
+    rv = rv ? rv : balance_subnets(s->balance, offer->subnets, n_subnets);
+    rv = rv ? rv : balance_set(s->balance, offer->services, offer->n);
     s->table = d->table->changed;
-    s->health = backends_changed(d);
-    services_tell(s, rv ? balance_error() : "");
+    s->is_stale = false;
+    tell(s, rv ? fence_error() : "");
     if (balance_ends(s->balance) && !s->ends) {
         flows_end(d);
     }
@@ -267,18 +265,17 @@ static void write_all(struct daemon *d)
 
 /* ---------------------------------------------------------------- begin and end */
 
-static void on_round(uv_timer_t *timer)
+static void on_round(struct daemon *d)
 {
-    struct daemon *d = timer->data;
     write_all(d); /* routes may have changed */
     flows_count(d);
-    uv_timer_start(timer, on_round, ROUND_MS + d->services->n_backends * 2, 0);
+    timer_start(d, &d->services->timer, on_round, ROUND_MS + d->services->n_backends * 2);
 }
 
 static bool has_services(const struct daemon *d)
 {
-    for (int i = 0; i < d->table->services_end; i++) {
-        if (d->table->services[i].name[0]) {
+    FOR_FIRST(service, d->table->services, d->table->services_end) {
+        if (service->name[0]) {
             return true;
         }
     }
@@ -293,12 +290,8 @@ void services_inherit(void)
 {
     balance_inherit(&earlier);
     for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
-        int kept = notify_kept(TABLES[i]);
-        if (earlier.fds[i] < 0) {
-            earlier.fds[i] = kept;
-        } else if (kept >= 0) {
-            (void)close(kept);
-        }
+        AUTO_CLOSE int kept = manager_kept(TABLES[i]);
+        earlier.fds[i] = earlier.fds[i] < 0 ? fd_take(&kept) : earlier.fds[i];
     }
 }
 
@@ -306,14 +299,14 @@ void services_inherit(void)
 static void stop(struct daemon *d, bool remove)
 {
     struct services *s = d->services;
-    uv_timer_stop(&s->timer);
-    uv_timer_stop(&s->news_timer);
+    timer_stop(&s->timer);
+    timer_stop(&s->news_timer);
     worker_stop(s->counter);
     copies_stop(s);
-    transit_stop(s);
-    s->counter = NULL;
+    worker_stop(s->adopter);
+    s->counter = s->adopter = NULL;
     if (remove && balance_remove_all()) { /* an earlier run's as well */
-        log_write(LOG_SERVICES, "why=\"%s\"", balance_error());
+        log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
     }
     (void)balance_close(s->balance ? s->balance : s->opened, false);
     s->balance = s->opened = NULL;
@@ -323,29 +316,18 @@ static void stop(struct daemon *d, bool remove)
     balance_forget(&earlier);
 }
 
-static void keep_tables(const struct balance *balance)
-{
-    struct balance_tables tables;
-    balance_tables(balance, &tables);
-    for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
-        notify_forget(TABLES[i]);
-        notify_keep(TABLES[i], tables.fds[i]);
-    }
-}
-
 static void open_balance(void *ud)
 {
     struct services *s = ((struct daemon *)ud)->services;
     s->refused = balance_open(&s->opened, ((struct daemon *)ud)->fence, &earlier) != 0;
-    snprintf(s->why, sizeof s->why, "%s", s->refused ? balance_error() : "");
+    TEXT_COPY(s->why, s->refused ? fence_error() : "");
 }
 
-static void follow(struct daemon *d);
+static daemon_fn follow;
 
 /* There was no memory, or whatever it was. */
-static void on_again(uv_timer_t *timer)
+static void on_again(struct daemon *d)
 {
-    struct daemon *d = timer->data;
     d->services->refused = false;
     follow(d);
 }
@@ -356,8 +338,8 @@ static void take_into_use(struct daemon *d)
     s->opening = false;
     balance_forget(&earlier);
     if (s->refused) {
-        services_tell(s, s->why);
-        uv_timer_start(&s->timer, on_again, AGAIN_MS, 0);
+        tell(s, s->why);
+        timer_start(d, &s->timer, on_again, AGAIN_MS);
         return;
     }
     s->balance = s->opened;
@@ -365,10 +347,15 @@ static void take_into_use(struct daemon *d)
     if (!balance_serves_host(s->balance)) {
         log_write(LOG_SERVICES_LOCAL, "needed=\"Linux 5.14, and cgroup2\"");
     }
-    keep_tables(s->balance);
+    struct balance_tables tables;
+    balance_tables(s->balance, &tables);
+    for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
+        manager_forget(TABLES[i]);
+        manager_keep(TABLES[i], tables.fds[i]);
+    }
     write_all(d);
-    uv_timer_start(&s->timer, on_round, ROUND_MS, 0);
-    uv_timer_start(&s->news_timer, copies_on_timer, 0, 0);
+    timer_start(d, &s->timer, on_round, ROUND_MS);
+    copies_soon(d);
 }
 
 static void on_opened(void *ud)
@@ -386,11 +373,10 @@ static void start(struct daemon *d)
     struct services *s = d->services;
     if (!d->fence) {
         s->refused = true;
-        services_tell(s, "services need the kernel fence ('fence: addresses' does without it)");
+        tell(s, "services need the kernel fence ('fence: addresses' does without it)");
         return;
     }
     if (!s->counter && worker_start(&s->counter, &d->loop)) {
-        s->counter = NULL;
         return; /* the next turn */
     }
     s->opening = true;
@@ -399,51 +385,32 @@ static void start(struct daemon *d)
 
 #define REMEMBERED "services" /* in the data directory: whether there are some */
 
-/* So that the next start makes room for them while it looks for the other nodes. */
-static void remember(struct daemon *d, bool wanted)
-{
-    uint64_t before = 0;
-    if (store_get_u64(d->store, REMEMBERED, &before) != 0 || before != wanted) {
-        (void)!store_set_u64(d->store, REMEMBERED, wanted); /* else the next start takes a little longer */
-    }
-}
-
-/* After the last service is gone, the programs stay while its connections are ended. */
-static bool has_said_so(struct daemon *d)
-{
-    struct services *s = d->services;
-    uint64_t now_ms = daemon_now_ms();
-    if (!s->ends_ms) {
-        s->ends_ms = now_ms + BALANCE_ENDS_S * 1000;
-    }
-    return now_ms >= s->ends_ms;
-}
-
 /* The programs come with the first service, and go with the last one. */
 static void follow(struct daemon *d)
 {
     struct services *s = d->services;
     bool wanted = has_services(d);
+
     if (s->opening) {
         return;
     }
-    s->ends_ms = wanted ? 0 : s->ends_ms;
+    /* After the last service is gone, the programs stay while its connections are ended. */
+    s->ends_ms = wanted ? 0 : s->ends_ms || !s->balance ? s->ends_ms : daemon_now_ms() + BALANCE_ENDS_S * 1000;
     if (wanted && !s->balance && !s->refused) {
         start(d);
     } else if (!wanted && (s->balance || !s->looked) && d->fence) {
-        if (!worker_is_free(d->watchman) || (s->balance && !has_said_so(d))) {
+        if (!worker_is_free(d->watchman) || daemon_now_ms() < s->ends_ms) {
             return; /* the next turn */
         }
         stop(d, true);
-        services_tell(s, "");
     }
-    if (!s->looked || wanted != s->wanted) {
-        remember(d, wanted);
-        s->wanted = wanted;
-    }
-    if (s->refused && !wanted) {
-        services_tell(s, ""); /* nobody misses them any more */
+    if (!wanted) {
+        tell(s, ""); /* nobody misses them any more */
         s->refused = false;
+    }
+    if (wanted != s->wanted) { /* so that the next start makes room for them while it looks for the other nodes; else it takes a little longer */
+        (void)!store_set_u64(d->store, REMEMBERED, wanted);
+        s->wanted = wanted;
     }
     s->looked = true;
     s->table = d->table->changed;
@@ -471,7 +438,7 @@ void services_caught_up(struct daemon *d)
 void services_poll(struct daemon *d)
 {
     struct services *s = d->services;
-    if (!s || !d->netlink || d->stopping) {
+    if (!d->netlink || d->stopping) {
         return;
     }
     if (!d->replica.caught_up) {
@@ -485,9 +452,9 @@ void services_poll(struct daemon *d)
     if (changed || !s->looked || s->ends_ms) { /* not by a timer, which might always come while the programs are being looked at */
         follow(d);
     }
-    if (s->balance && (changed || s->health != backends_changed(d))) {
+    if (s->balance && (changed || s->is_stale)) {
         write_all(d);
-        uv_timer_start(&s->news_timer, copies_on_timer, 0, 0); /* other nodes cannot compute the flows of the pool as it was */
+        copies_soon(d); /* other nodes cannot compute the flows of the pool as it was */
     } else {
         services_look(d);
     }
@@ -496,39 +463,21 @@ void services_poll(struct daemon *d)
 void services_open(struct daemon *d)
 {
     d->services = parts_memory(d, sizeof *d->services);
-    timer_open(d, &d->services->timer, d);
-    timer_open(d, &d->services->news_timer, d);
+    backends_open(d);
+}
+
+void services_begin(struct daemon *d)
+{
     uint64_t before = 0;
-    if (d->fence && store_get_u64(d->store, REMEMBERED, &before) == 0 && before) {
+
+    d->services->wanted = store_get_u64(d->store, REMEMBERED, &before) == 0 && before;
+    if (d->fence && d->services->wanted) {
         start(d);
     }
 }
 
 void services_close(struct daemon *d)
 {
-    if (d->services) {
-        stop(d, d->services->balance && !d->left_behind);
-    }
+    stop(d, d->services->balance && !d->left_behind);
 }
 
-/* ---------------------------------------------------------------- whether they work here */
-
-struct balance *services_balance(const struct daemon *d)
-{
-    return d->services ? d->services->balance : NULL;
-}
-
-const char *services_trouble(const struct daemon *d)
-{
-    return d->services ? d->services->trouble : "";
-}
-
-void services_tell(struct services *s, const char *what)
-{
-    if (strcmp(s->trouble, what) != 0) {
-        snprintf(s->trouble, sizeof s->trouble, "%s", what);
-        if (what[0]) {
-            log_write(LOG_SERVICES, "why=\"%s\"", what);
-        }
-    }
-}

@@ -1,48 +1,53 @@
 /* The data directory in the daemon's terms. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "base/log.h"
 #include "daemon/daemon.h"
+
+void storage_check(struct daemon *d, int result)
+{
+    if (result) {
+        daemon_fatal(d, store_error(d->store)); /* not half alive: the VIPs go first */
+    }
+}
 
 static void on_written(void *ud, struct consensus_job *job, int status)
 {
     struct daemon *d = ud;
-    if (consensus_persisted(d->consensus, job, status, daemon_now_ms())) {
-        daemon_fatal(d, store_error(d->store)); /* not half alive: the VIPs go first */
-    }
+    storage_check(d, consensus_persisted(d->consensus, job, status, daemon_now_ms()));
+}
+
+static bool is_read(uint32_t format)
+{
+    return format >= FORMAT_FIRST && format <= FORMAT_LAST;
 }
 
 /* More than most clusters ever need. All nodes write the same, so where a program fills the disks of all, they would end in the same moment. */
 #define ROOM ((size_t)4 << 20)
 
-int storage_open(struct daemon *d, const struct consensus_state **ret, char error[STORE_TEXT_SIZE])
+int storage_open(struct daemon *d)
 {
-    struct store_options options = {
-        .path = d->config->data, .cluster = d->config->cluster, .node = d->config->node, .room = ROOM};
+    const struct store_options options = {.path = d->config->data, .cluster = d->config->cluster, .node = d->name, .room = ROOM};
+    char error[STORE_TEXT_SIZE] = "";
+    uint64_t format = 0;
     int rv = store_open(&options, &d->store, error);
-    if (!rv) {
-        rv = store_load(d->store, ret, error);
+
+    rv = rv ? rv : store_load(d->store, &d->loaded, error);
+    if (!rv && (rv = credentials_open(d))) {
+        TEXT_PRINT(error, "this node's credential in the data directory: %s", store_error(d->store)[0] ? store_error(d->store) : strerror(-rv));
     }
-    if (!rv) {
-        rv = credentials_open(d);
-        if (rv) {
-            snprintf(error, STORE_TEXT_SIZE, "this node's credential in the data directory: %s", store_error(d->store)[0] ? store_error(d->store) : strerror(-rv));
-        }
-    }
-    if (!rv) {
-        rv = store_thread_start(&d->loop, d->store, on_written, d, &d->writer);
-    }
-    if (rv) {
+    if ((rv = rv ? rv : store_thread_start(&d->loop, d->store, on_written, d, &d->writer))) {
+        log_write(LOG_FATAL, "what=\"%s\"", error);
+        d->exit_status = rv == -EPERM ? 2 : d->exit_status; /* its file names another node or cluster than the directory */
         return rv;
     }
     d->identity = store_identity(d->store);
     if (store_get_u64(d->store, "node-id", &d->self) == 0) {
-        bool belongs = store_get_u64(d->store, "cluster-id", &d->cluster_id) == 0;
-        d->founded = belongs || (*ret)->term > 0;
+        d->founded = store_get_u64(d->store, "cluster-id", &d->cluster_id) == 0 || d->loaded->term > 0;
     }
+    if (store_get_u64(d->store, "format", &format) == 0 && !is_read((uint32_t)format)) {
+        format_stop(d, (uint32_t)format);
+        return -EPROTONOSUPPORT;
+    }
+    d->format = (uint32_t)format;
     return 0;
 }
 
@@ -51,26 +56,11 @@ void storage_look(struct daemon *d)
     store_thread_look(d->writer, core_has_quorum(d->core, daemon_now()), &d->disk);
 }
 
-static void on_stopped(void *ud)
-{
-    struct daemon *d = ud;
-    store_close(d->store);
-    d->store = NULL;
-}
-
 void storage_close(struct daemon *d)
 {
-    if (d->writer) {
-        store_thread_stop(d->writer, on_stopped, d);
-    } else {
-        on_stopped(d);
-    }
-}
-
-uint64_t storage_pinned(const struct daemon *d, uint64_t id)
-{
-    uint64_t identity = 0;
-    return store_pinned(d->store, id, &identity) ? 0 : identity;
+    store_thread_stop(d->writer);
+    store_close(d->store);
+    d->store = NULL;
 }
 
 /* ----------------------------------------------------------------
@@ -80,30 +70,14 @@ uint64_t storage_pinned(const struct daemon *d, uint64_t id)
  * the node, the VIPs first, with a sentence that says what to install. What it has on disk stays as it is, and the version that
  * wrote it goes on with it. */
 
-static bool is_read(uint32_t format)
-{
-    return format >= FORMAT_FIRST && format <= FORMAT_LAST;
-}
-
 void format_stop(struct daemon *d, uint32_t format)
 {
     if (!d->stopping) {
-        log_write(LOG_FORMAT, "node=%s version=%s format=%u reads=%u..%u", d->config->node, VIPD_VERSION, format, FORMAT_FIRST,
+        log_write(LOG_FORMAT, "node=%s version=%s format=%u reads=%u..%u", d->name, VIPD_VERSION, format, FORMAT_FIRST,
                   FORMAT_LAST);
     }
     d->halted = true;
     daemon_stop(d, DAEMON_UNWANTED);
-}
-
-bool format_on_disk(struct daemon *d)
-{
-    uint64_t format = 0;
-    if (store_get_u64(d->store, "format", &format) || is_read((uint32_t)format)) {
-        d->format = (uint32_t)format;
-        return true;
-    }
-    format_stop(d, (uint32_t)format);
-    return false;
 }
 
 void format_table_changed(struct daemon *d)
@@ -112,9 +86,7 @@ void format_table_changed(struct daemon *d)
         return;
     }
     d->format = d->table->format;
-    if (store_set_u64(d->store, "format", d->format)) {
-        daemon_fatal(d, store_error(d->store));
-    }
+    storage_check(d, store_set_u64(d->store, "format", d->format));
     if (!is_read(d->format)) {
         format_stop(d, d->format);
     }
@@ -130,7 +102,7 @@ bool format_fits(struct daemon *d, const struct hello *hello, char reason[HELLO_
     }
     if (format_outgrown(d, hello)) {
         snprintf(reason, HELLO_REASON_SIZE, "the cluster uses format %u, vipd %.20s on node %.30s reads %u to %u", hello->format,
-                 VIPD_VERSION, d->config->node, FORMAT_FIRST, FORMAT_LAST);
+                 VIPD_VERSION, d->name, FORMAT_FIRST, FORMAT_LAST);
         return false;
     }
     return true;

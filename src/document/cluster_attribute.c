@@ -4,7 +4,7 @@
 #include "document/cluster_read_private.h"
 
 #include "base/addr_trouble.h"
-#include "base/loop.h"
+#include "base/buffer.h"
 #include "base/near.h"
 #include "table/route.h"
 #include "table/service_text.h"
@@ -73,12 +73,10 @@ static int parse_time(struct config_reader *reader, const struct document_node *
 static int parse_word(struct config_reader *reader, const struct document_node *value, void *of)
 {
     const struct attribute *row = row_of(reader);
-    bool yes = strcmp(value->text, row->words[1]) == 0;
-    char what[48];
+    bool yes = text_is(value->text, row->words[1]);
 
-    if (!yes && strcmp(value->text, row->words[0]) != 0) {
-        snprintf(what, sizeof what, "a value of %s", row->name);
-        return config_refuse_word(reader, value, what, row->words, 2);
+    if (!yes && !text_is(value->text, row->words[0])) {
+        return config_refuse_word(reader, value, PHRASE("a value of %s", row->name), row->words, 2);
     }
     attribute_put(row, of, yes);
     return 0;
@@ -103,11 +101,11 @@ static int parse_failback(struct config_reader *reader, const struct document_no
     struct document_node time = *value;
     uint32_t ms = 0;
 
-    if (row->type == ATTRIBUTE_FAILBACK && strcmp(value->text, "default") == 0) {
+    if (row->type == ATTRIBUTE_FAILBACK && text_is(value->text, "default")) {
         attribute_put(row, of, 0); /* as `vipctl vip set --failback` calls it */
         return 0;
     }
-    if (strcmp(value->text, words[0]) != 0 && strcmp(value->text, words[1]) != 0) {
+    if (!text_is(value->text, words[0]) && !text_is(value->text, words[1])) {
         time.text += strncmp(value->text, "after ", 6) == 0 ? 6 + strspn(value->text + 6, " ") : 0;
         if (time.text[0] < '0' || time.text[0] > '9') {
             char hint[NEAR_HINT_SIZE];
@@ -193,8 +191,8 @@ static int parse_prefers(struct config_reader *reader, const struct document_nod
         if (rv != 0) {
             return rv;
         }
-        for (int i = 0; i < n; i++) {
-            if (prefers[i].node == node) {
+        FOR_FIRST(prefer, prefers, n) {
+            if (prefer->node == node) {
                 return config_refuse(reader, item->key, "node '%s' is listed twice", item->key->text);
             }
         }
@@ -223,7 +221,7 @@ static int parse_checks(struct config_reader *reader, const struct document_node
     FOR_LISTED(item, value) {
         int i = 0, rv = cluster_read_scalar(reader, item, "a check's name");
 
-        while (rv == 0 && i < n && strcmp(names[i], item->text) != 0) {
+        while (rv == 0 && i < n && !text_is(names[i], item->text)) {
             i++;
         }
         if (rv == 0 && i == n) {
@@ -244,7 +242,6 @@ static int parse_checks(struct config_reader *reader, const struct document_node
 static int parse_apart(struct config_reader *reader, const struct document_node *value, void *of)
 {
     int rv = 0;
-    (void)of;
 
     if (value->n > APART_MAX) {
         return config_refuse(reader, value, "%d VIPs to be apart from: expected at most %d", value->n, APART_MAX);
@@ -305,8 +302,7 @@ static int read_dev(struct config_reader *reader, const struct document_node *va
             "'%.40s' is not an interface's name: expected 1 to %d printable ASCII characters without '/' and blanks",
             value->text, DEV_SIZE - 1);
     }
-    memset(ret, 0, DEV_SIZE);
-    memcpy(ret, value->text, len);
+    text_fill(ret, DEV_SIZE, value->text, len);
     return 0;
 }
 
@@ -343,7 +339,7 @@ static int parse_link(struct config_reader *reader, const struct document_node *
         return config_refuse(reader, item, "'%s' %s", name, none ? "means that there is none: expected it alone" : "has a comma, and cannot be tracked");
     }
     for (const char *at = list; track_next(&at, name);) {
-        if (strcmp(name, item->text) == 0) {
+        if (text_is(name, item->text)) {
             return config_refuse(reader, item, "'%s' is listed twice", name);
         }
     }
@@ -401,8 +397,7 @@ static int parse_program(struct config_reader *reader, const struct document_nod
             "hooks-dir; no path and no arguments",
             value->text, HOOK_PROGRAM_MAX_LEN);
     }
-    memset(field, 0, HOOK_PROGRAM_SIZE);
-    memcpy(field, value->text, len);
+    text_fill(field, HOOK_PROGRAM_SIZE, value->text, len);
     return 0;
 }
 
@@ -422,10 +417,9 @@ static int parse_hook(struct config_reader *reader, const struct document_node *
         {"timeout", CONFIG_SCALAR, false, parse_time, 0, NULL, "then it is killed", &timeout},
     };
     struct hook *hook = field;
-    int rv;
 
     hook->timeout_ms = HOOK_TIMEOUT_DEFAULT_MS;
-    rv = value->kind == DOCUMENT_SCALAR ? parse_program(reader, value, hook->program)
+    int rv = value->kind == DOCUMENT_SCALAR ? parse_program(reader, value, hook->program)
                                         : config_read_map(reader, value, keys, LENGTH(keys), hook, NULL);
     hook->timeout_ms = hook->program[0] != '\0' ? hook->timeout_ms : 0;
     return rv;
@@ -458,8 +452,7 @@ static int parse_target(struct config_reader *reader, const struct document_node
         return config_refuse(reader, value, "'%.60s' is nothing that %s can look at: expected %s", value->text, row_of(reader)->name, wrong);
     }
     spec->kind = kind;
-    memset(spec->target, 0, sizeof spec->target);
-    memcpy(spec->target, text, strlen(text));
+    text_fill(spec->target, sizeof spec->target, text, strlen(text));
     return 0;
 }
 
@@ -516,7 +509,7 @@ static int read_backend(struct config_reader *reader, const struct document_node
     const struct document_node *weight = item->kind == DOCUMENT_MAP ? item->first : NULL;
 
     if (!config_is_nothing(item) && (item->kind != DOCUMENT_MAP || item->n > 1 ||
-                                     (weight != NULL && (strcmp(weight->key->text, "weight") != 0 || weight->kind != DOCUMENT_SCALAR)))) {
+                                     (weight != NULL && (!text_is(weight->key->text, "weight") || weight->kind != DOCUMENT_SCALAR)))) {
         return config_refuse(reader, item, "backend '%.60s': expected {} or {weight: 50}", item->key->text);
     }
     snprintf(ret, size, "%.60s%s%.16s", item->key->text, weight != NULL ? "=" : "", weight != NULL ? weight->text : "");
@@ -542,7 +535,7 @@ static int read_text(struct config_reader *reader, const struct document_node *a
     int len = (int)strcspn(item, row->type == ATTRIBUTE_SERVICE_LIST || row->type == ATTRIBUTE_SERVICE_BACKENDS ? "," : "");
     return rv != 0 || wrong == NULL ? rv
            : wrong == row->expected ? config_refuse(reader, at, "expected %s, found '%.60s'", wrong, text)
-                                    : config_refuse(reader, at, "'%.*s' %s", len < 60 ? len : 60, item, wrong);
+                                    : config_refuse(reader, at, "'%.*s' %s", MIN(len, 60), item, wrong);
 }
 
 /* One text, or each of a list: they take the place of what there was. */
@@ -645,8 +638,8 @@ int cluster_refuse_both(struct config_reader *reader, const struct document_node
     for (const struct document_node *value = map->kind == DOCUMENT_MAP ? map->first : NULL; value != NULL; value = value->next) {
         bool is_one = false;
 
-        for (int i = 0; i < n; i++) {
-            is_one |= config_key_is(rows[i].name, value->key->text) && !config_is_none(value);
+        FOR_FIRST(row, rows, n) {
+            is_one |= config_key_is(row->name, value->key->text) && !config_is_none(value);
         }
         if (is_one && first != NULL) {
             return config_refuse(reader, value->key, "'%s' and '%s': expected one of them, as %s", first->key->text, value->key->text, why);

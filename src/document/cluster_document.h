@@ -9,10 +9,6 @@
  * services. */
 
 #include "base/buffer.h"
-#include "base/loop.h"
-#include "table/attribute.h"
-#include "table/command.h"
-#include "table/table.h"
 #include "document/config_schema.h"
 #include "wire/control.h"
 

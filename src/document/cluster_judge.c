@@ -6,9 +6,6 @@
 
 #include "document/cluster_read_private.h"
 
-#include <errno.h>
-
-#include "base/loop.h"
 #include "table/vip_texts.h"
 #include "table/upgrade.h"
 #include "table/vmac.h"
@@ -113,7 +110,7 @@ static int check_group(struct cluster_reader *reader, const struct wanted_vip *v
     }
     for (int i = 0; i < into->n_groups; i++) {
         names[i] = into->groups[i].group.name;
-        if (strcmp(names[i], vip->item.spec.group) == 0) {
+        if (text_is(names[i], vip->item.spec.group)) {
             return 0;
         }
     }
@@ -166,7 +163,7 @@ static int refuse_required(struct cluster_reader *reader, int check)
     int rv = config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "checks"),
                            "check '%s' is not in checks, so it would be deleted, but %s '%s' requires it: expected it to be listed here",
                            table->checks[check].spec.name, what, name);
-    return cluster_hint(reader, CONTROL_CONFLICT, rv, strcmp(what, "VIP") == 0 ? "vipctl vip set %s --require changes that; 'vips' of a document does, too"
+    return cluster_hint(reader, CONTROL_CONFLICT, rv, text_is(what, "VIP") ? "vipctl vip set %s --require changes that; 'vips' of a document does, too"
                                                                                : "'groups' of a document changes what %s requires", name);
 }
 
@@ -197,19 +194,19 @@ static void changed_groups(struct cluster_reader *reader)
     struct cluster_document *into = reader->into;
     const struct table *table = reader->table;
 
-    for (int i = 0; i < into->n_groups; i++) {
+    FOR_FIRST(group, into->groups, into->n_groups) {
         static const struct group none;
-        int slot = table_group_by_name(table, into->groups[i].group.name);
+        int slot = table_group_by_name(table, group->group.name);
 
-        if (!same_group(slot == SLOT_NONE ? &none : &table->groups[slot], &into->groups[i].group)) {
-            into->changed_groups[into->changes.n_groups++] = into->groups[i].group;
+        if (!same_group(slot == SLOT_NONE ? &none : &table->groups[slot], &group->group)) {
+            into->changed_groups[into->changes.n_groups++] = group->group;
         }
     }
     for (int slot = 0; into->has_groups && slot < GROUPS_MAX; slot++) {
         bool listed = !group_says(&table->groups[slot]);
 
         for (int i = 0; i < into->n_groups && !listed; i++) {
-            listed = strcmp(into->groups[i].group.name, table->groups[slot].name) == 0;
+            listed = text_is(into->groups[i].group.name, table->groups[slot].name);
         }
         if (!listed && into->changes.n_groups < GROUPS_MAX) {
             struct group *gone = &into->changed_groups[into->changes.n_groups++];
@@ -222,8 +219,8 @@ static void changed_groups(struct cluster_reader *reader)
 
 static bool group_changes(const struct cluster_document *into, const char *name)
 {
-    for (uint32_t i = 0; i < into->changes.n_groups; i++) {
-        if (strcmp(into->changed_groups[i].name, name) == 0) {
+    FOR_FIRST(changed_group, into->changed_groups, into->changes.n_groups) {
+        if (text_is(changed_group->name, name)) {
             return true;
         }
     }
@@ -276,11 +273,11 @@ static int deleted_vips(struct cluster_reader *reader)
     uint64_t stays[VIPS_MAX / 64] = {0};
     uint32_t all = 0;
 
-    for (uint32_t i = 0; i < into->n_vips; i++) {
-        bits_put(stays, into->vips[i].item.slot, true);
+    FOR_FIRST(vip, into->vips, into->n_vips) {
+        bits_put(stays, vip->item.slot, true);
     }
     for (int slot = 0; slot < table->vips_end; slot++) {
-        if (!table->vips[slot].used || table->vips[slot].deleted) {
+        if (!vip_is_there(&table->vips[slot])) {
             continue;
         }
         all++;
@@ -310,7 +307,7 @@ static int settle_url(struct cluster_reader *reader, int i)
     if (!receiver_is_hidden(receiver)) {
         return 0;
     }
-    if (slot != SLOT_NONE && strcmp(receiver_public(&reader->table->receivers[slot], shown), receiver->target) == 0) {
+    if (slot != SLOT_NONE && text_is(receiver_public(&reader->table->receivers[slot], shown), receiver->target)) {
         memcpy(receiver->target, reader->table->receivers[slot].target, sizeof receiver->target);
         return 0;
     }
@@ -343,7 +340,7 @@ static int judge_notifications(struct cluster_reader *reader)
         bool listed = table->receivers[slot].name[0] == '\0';
 
         for (int i = 0; i < into->n_receivers && !listed; i++) {
-            listed = strcmp(into->receivers[i].receiver.name, table->receivers[slot].name) == 0;
+            listed = text_is(into->receivers[i].receiver.name, table->receivers[slot].name);
         }
         if (!listed) {
             into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.gone = true, .spec = table->receivers[slot]};
@@ -414,10 +411,10 @@ void cluster_spec(const struct table *table, int slot, struct vip_spec *ret)
     hooks_set(ret->hooks, table_vip_hooks(table, slot));
     ret->texts = table_vip_texts(table, slot);
     vip_settings_assign(to, settings, ~(uint32_t)(VIP_SET_PREFERS | VIP_SET_APART));
-    for (int i = 0; i < settings->n_prefers; i++) { /* what is preferred and may not hold it says nothing, and is refused in a document */
-        if (settings->nodes == 0 || has_bit(settings->nodes, settings->prefers[i].node)) {
-            to->prefers[to->n_prefers].node = settings->prefers[i].node;
-            to->prefers[to->n_prefers++].weight = settings->prefers[i].weight;
+    FOR_FIRST(prefer, settings->prefers, settings->n_prefers) { /* what is preferred and may not hold it says nothing, and is refused in a document */
+        if (settings->nodes == 0 || has_bit(settings->nodes, prefer->node)) {
+            to->prefers[to->n_prefers].node = prefer->node;
+            to->prefers[to->n_prefers++].weight = prefer->weight;
         }
     }
     for (int i = 0; i < settings->n_apart; i++) { /* of one that is deleted nobody has to be apart */
@@ -443,8 +440,8 @@ uint32_t cluster_differ(const struct vip_spec *a, const struct vip_spec *b)
 
     return (vip_settings_differ(&x, &y) & ~(uint32_t)VIP_SET_PINNED) | /* that is no configuration */
            vip_texts_differ(&a->texts, &b->texts) |
-           (strcmp(a->name, b->name) != 0 ? (uint32_t)VIP_SET_NAME : 0) |
-           (strcmp(a->group, b->group) != 0 ? (uint32_t)VIP_SET_GROUP : 0) |
+           (!text_is(a->name, b->name) ? (uint32_t)VIP_SET_NAME : 0) |
+           (!text_is(a->group, b->group) ? (uint32_t)VIP_SET_GROUP : 0) |
            (!hooks_equal(a->hooks, b->hooks) ? (uint32_t)VIP_SET_HOOKS : 0) |
            (a->address.len != b->address.len ? (uint32_t)VIP_SET_LEN : 0);
 }

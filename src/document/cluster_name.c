@@ -2,8 +2,6 @@
 
 #include "document/cluster_read_private.h"
 
-#include <stdarg.h>
-
 #include "table/upgrade.h"
 
 const struct document_node *cluster_place(const struct document_node *map, const char *key)
@@ -37,8 +35,7 @@ int cluster_read_name(struct config_reader *reader, const struct document_node *
     if (strcasecmp(at->text, "none") == 0 && !is_in_use(cluster_of(reader)->table, at->text)) {
         return config_refuse(reader, at, "'%s' is no name of %s: it means that there is none", at->text, what);
     }
-    memset(ret, 0, NAME_SIZE);
-    memcpy(ret, at->text, len);
+    text_fill(ret, NAME_SIZE, at->text, len);
     return 0;
 }
 
@@ -49,7 +46,7 @@ int cluster_read_item(struct config_reader *reader, const struct document_node *
     char with_article[32];
     int rv = 0;
 
-    snprintf(with_article, sizeof with_article, "a %s", what);
+    TEXT_PRINT(with_article, "a %s", what);
     if (name != NULL) {
         rv = cluster_read_name(reader, item->key, with_article, name);
     }
@@ -182,7 +179,7 @@ int cluster_settle_apart(struct cluster_reader *reader, const struct document_no
                 return config_refuse(&reader->config, item, "VIP '%s' is listed twice", item->text);
             }
         }
-        if (!config_is_request(&reader->config) && spec->group[0] != '\0' && strcmp(spec->group, reader->into->vips[reader->into->by_slot[slot]].item.spec.group) == 0) {
+        if (!config_is_request(&reader->config) && spec->group[0] != '\0' && text_is(spec->group, reader->into->vips[reader->into->by_slot[slot]].item.spec.group)) {
             return config_refuse(&reader->config, item,
                 "VIPs '%s' and '%s' are in the same group, which moves together: expected one of another group, or of none",
                 map->key->text, item->text);

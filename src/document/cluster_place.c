@@ -1,8 +1,8 @@
 /* Checks whether the nodes that a document permits for a VIP have an interface for it. */
 
+#include "base/buffer.h"
 #include "document/cluster_read_private.h"
 
-#include "base/loop.h"
 #include "base/near.h"
 
 uint64_t cluster_may_hold(const struct table *table, const struct vip_spec *spec)
@@ -33,13 +33,12 @@ const char *cluster_say_dev(const struct table *table, uint64_t nodes, const str
             names[n++] = table->nodes[node].links[i].name;
         }
     }
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(dev, "@"), dev); /* ip shows "eth0@if12" */
+    TEXT_PRINT(name, "%.*s", (int)strcspn(dev, "@"), dev); /* ip shows "eth0@if12" */
     const char *near = near_name(name, names, n);
-    bool there = near != NULL && strcmp(near, dev) == 0;
-    snprintf(ret, CLUSTER_DEV_SIZE, "interface %c%s%c%s for %s%s", quote, dev, quote,
+    bool there = near != NULL && text_is(near, dev);
+    return text_format(ret, CLUSTER_DEV_SIZE, "interface %c%s%c%s for %s%s", quote, dev, quote,
              there && spec->address.addr.family == 6 ? " with IPv6" : "", PREFIX_TEXT(&spec->address),
              near_hint(there ? NULL : near, quote, hint));
-    return ret;
 }
 
 /* That the nodes (a set; `who` in words) have no interface for the VIP. */
@@ -71,7 +70,6 @@ static bool has_place(const struct table *table, int node, const struct vip_spec
 static int check_node(struct cluster_reader *reader, const struct wanted_vip *vip, const struct document_node *at, int node)
 {
     const struct vip_spec *spec = &vip->item.spec;
-    char who[NAME_SIZE + 16];
 
     if ((cluster_may_hold(reader->table, spec) >> node & 1) == 0) {
         return config_refuse(&reader->config, at, "node '%s' is preferred, but is not among the nodes of VIP '%s'",
@@ -80,15 +78,14 @@ static int check_node(struct cluster_reader *reader, const struct wanted_vip *vi
     if (reader->force || has_place(reader->table, node, spec)) {
         return 0;
     }
-    snprintf(who, sizeof who, "node '%s' has", reader->table->nodes[node].name);
-    return refuse_place(reader, vip, at, 1ull << node, who);
+    return refuse_place(reader, vip, at, 1ull << node, PHRASE("node '%s' has", reader->table->nodes[node].name));
 }
 
 static const struct wanted_group *group_of(const struct cluster_document *into, const struct wanted_vip *vip)
 {
-    for (int i = 0; i < into->n_groups; i++) {
-        if (strcmp(into->groups[i].group.name, vip->item.spec.group) == 0) {
-            return &into->groups[i];
+    FOR_FIRST(group, into->groups, into->n_groups) {
+        if (text_is(group->group.name, vip->item.spec.group)) {
+            return group;
         }
     }
     return NULL;
@@ -117,8 +114,8 @@ int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *
     uint64_t all = cluster_may_hold(reader->table, spec);
     int rv = 0;
 
-    for (uint64_t left = spec->settings.nodes != 0 ? all : 0; left != 0 && rv == 0; left &= left - 1) {
-        rv = check_node(reader, vip, cluster_place(vip->at, spec->settings.dev[0] != '\0' ? "dev" : "nodes"), __builtin_ctzll(left));
+    FOR_BITS(node, spec->settings.nodes != 0 ? all : 0) {
+        rv = rv != 0 ? rv : check_node(reader, vip, cluster_place(vip->at, spec->settings.dev[0] != '\0' ? "dev" : "nodes"), node);
     }
     for (int i = 0; i < spec->settings.n_prefers && rv == 0; i++) {
         rv = check_node(reader, vip, cluster_place(vip->at, "prefer"), spec->settings.prefers[i].node);
@@ -126,8 +123,8 @@ int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *
     for (int i = 0; group != NULL && i < group->group.n_prefers && rv == 0; i++) {
         rv = check_node(reader, vip, cluster_place(group->at, "prefer"), group->group.prefers[i].node);
     }
-    for (uint64_t left = all; left != 0 && rv == 0; left &= left - 1) {
-        if (reader->force || has_place(reader->table, __builtin_ctzll(left), spec)) {
+    FOR_BITS(node, rv == 0 ? all : 0) {
+        if (reader->force || has_place(reader->table, node, spec)) {
             return 0;
         }
     }

@@ -3,11 +3,9 @@
 
 #include "document/cluster_read_private.h"
 
-#include "base/loop.h"
 #include "table/route.h"
 #include "table/service_text.h"
 #include "table/target.h"
-#include <errno.h>
 
 /* The attributes of a map into the struct that the rows are of. */
 static int read_rows(struct config_reader *reader, const struct document_node *map, const struct attribute rows[], int n, void *into)
@@ -211,8 +209,7 @@ static int settle_vip(struct config_reader *reader, const struct document_node *
         return config_refuse(reader, named, "the name '%s' is another address than the VIP's own: expected %s or a word",
             spec->name, ADDR_TEXT(&spec->address.addr));
     }
-    memset(spec->name, 0, sizeof spec->name);
-    memcpy(spec->name, ADDR_TEXT(&addr), strlen(ADDR_TEXT(&addr)));
+    strncpy(spec->name, ADDR_TEXT(&addr), sizeof spec->name - 1);
     return 0;
 }
 

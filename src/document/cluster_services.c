@@ -123,14 +123,14 @@ static int check_kept(struct cluster_reader *reader)
 {
     const struct cluster_document *into = reader->into;
 
-    for (uint32_t i = 0; i < into->changes.n_deletes; i++) {
-        const struct service *service = table_service_of_vip(reader->table, into->deletes[i].vip);
+    FOR_FIRST(delete, into->deletes, into->changes.n_deletes) {
+        const struct service *service = table_service_of_vip(reader->table, delete->vip);
 
         if (service != NULL && !into->has_services) {
             return cluster_hint(reader, CONTROL_CONFLICT,
                 config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "vips"),
                     "VIP '%s' is not in vips, so it would be deleted, but service '%s' uses it: expected it to be listed here",
-                    reader->table->vips[into->deletes[i].vip].name, service->name), "'services' of a document says what services there are");
+                    reader->table->vips[delete->vip].name, service->name), "'services' of a document says what services there are");
         }
     }
     return 0;
@@ -155,7 +155,7 @@ int cluster_judge_services(struct cluster_reader *reader)
         bool listed = table->services[slot].name[0] == '\0';
 
         for (int i = 0; i < into->n_services && !listed; i++) {
-            listed = strcmp(into->services[i].service.name, table->services[slot].name) == 0;
+            listed = text_is(into->services[i].service.name, table->services[slot].name);
         }
         if (!listed) {
             into->changed_services[into->changes.n_services++] = (struct service_item){.gone = true, .spec = table->services[slot]};

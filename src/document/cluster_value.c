@@ -1,16 +1,11 @@
 /* Values as they stand in a document: words, lists, and those of attributes, by their rows. What they write, cluster_attribute.c reads as the same. */
 
-#include "base/loop.h"
 #include "document/cluster_document.h"
 #include "table/service_text.h"
 #include "table/timing.h"
 #include "table/vmac.h"
 
 #include <ctype.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <strings.h>
 
 /* Whether every YAML library takes it for a text: version 1.1, which most of them read, has more words for true and false, octal
  * numbers, dates and more. */
@@ -20,8 +15,8 @@ static bool is_plain(const char *word)
     size_t letters = strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._/-");
     const char *dot = strchr(word, '.');
 
-    for (size_t i = 0; i < LENGTH(others); i++) {
-        if (strcasecmp(word, others[i]) == 0) {
+    FOR_ALL(other, others) {
+        if (strcasecmp(word, *other) == 0) {
             return false;
         }
     }
@@ -70,7 +65,7 @@ static void put_list(struct buffer *to, const char *list)
     buffer_put(to, "[");
     for (const char *at = list; *at != '\0';) {
         int n = (int)strcspn(at, ",");
-        snprintf(item, sizeof item, "%.*s", n, at);
+        TEXT_PRINT(item, "%.*s", n, at);
         buffer_put(to, at > list ? ", " : "");
         cluster_put_word(to, item);
         at += n + (at[n] == ',');

@@ -2,14 +2,9 @@
 
 #include "document/cluster_document.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/loop.h"
 #include "table/service_text.h"
 
-#define NAMES_MAX (SERVICES_MAX > CHECKS_MAX ? SERVICES_MAX : CHECKS_MAX)
+#define NAMES_MAX MAX(SERVICES_MAX, CHECKS_MAX)
 _Static_assert(RECEIVERS_MAX <= NAMES_MAX, "put_all() has room for all names");
 
 /* A line for each setting; those of a section are a map. */
@@ -60,8 +55,8 @@ static void put_section(struct cluster_text *text, const char *section, const ch
 {
     cluster_sort_names(names, n);
     put_head(text, section, n > 0);
-    for (size_t i = 0; i < n; i++) {
-        put_object(text, names[i], rows, n_rows, names[i]);
+    FOR_FIRST(name, names, n) {
+        put_object(text, *name, rows, n_rows, *name);
     }
 }
 

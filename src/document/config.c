@@ -2,9 +2,6 @@
 
 #include "document/config_schema.h"
 
-#include <errno.h>
-#include <stdarg.h>
-
 #include "base/near.h"
 #include "table/timing.h"
 
@@ -87,9 +84,9 @@ const struct config_key CONFIG_KEYS[CONFIG_KEYS_N] = {
 
 static const struct config_peer *find_peer(const struct config *config, const char *name)
 {
-    for (int i = 0; i < config->n_peers; i++) {
-        if (strcmp(config->peers[i].name, name) == 0) {
-            return &config->peers[i];
+    FOR_FIRST(peer, config->peers, config->n_peers) {
+        if (text_is(peer->name, name)) {
+            return peer;
         }
     }
     return NULL;
@@ -132,9 +129,8 @@ static int read_config(struct config_reader *reader, struct config *config)
 {
     const struct document_node *root = document_root(reader->document);
     const struct document_node *values[CONFIG_KEYS_N];
-    int rv;
 
-    rv = config_check_root(reader, "cluster: prod");
+    int rv = config_check_root(reader, "cluster: prod");
     rv = rv != 0 ? rv : config_read_map(reader, root, CONFIG_KEYS, CONFIG_KEYS_N, config, values);
     return rv != 0 ? rv : check_self(reader, config, root, values);
 }
@@ -208,15 +204,13 @@ uint64_t config_founding_digest(const struct config *config)
     char text[ENDPOINT_TEXT_MAX];
 
     hash = fnv(hash, config->cluster, strlen(config->cluster) + 1);
-    for (int i = 0; i < config->n_peers; i++) {
-        const struct config_peer *peer = &config->peers[i];
-
+    FOR_FIRST(peer, config->peers, config->n_peers) {
         hash = fnv(hash, peer->name, strlen(peer->name) + 1);
         endpoint_format(&peer->at, text);
         hash = fnv(hash, text, strlen(text) + 1);
     }
-    for (int i = 0; i < TIMING_ATTRIBUTES_N; i++) {
-        hash = fnv_number(hash, (uint32_t)attribute_number(&TIMING_ATTRIBUTES[i], &config->timing));
+    FOR_ALL(row, TIMING_ATTRIBUTES) {
+        hash = fnv_number(hash, (uint32_t)attribute_number(row, &config->timing));
     }
     return config->range.slowest_ms == 0 ? hash : fnv_number(fnv_number(hash, config->range.fastest_ms), config->range.slowest_ms);
 }

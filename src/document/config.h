@@ -3,15 +3,7 @@
 
 /* The node's file, /etc/vipd/vipd.yaml: docs/configuration.md describes it for users. */
 
-#include <limits.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/addr.h"
-#include "base/err.h"
 #include "base/log.h"
-#include "table/limits.h"
 #include "table/table.h"
 
 #define CONFIG_ERROR_SIZE 512

@@ -3,10 +3,8 @@
 
 #include "document/config_schema.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
-#include <stdarg.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -98,9 +96,7 @@ int config_load_keys(const char *path, struct config_keys *ret, char error[CONFI
         return complain(error, -errno, "cannot open key file %.200s: %s", path, strerror(errno));
     }
     int rv = check_file("key", path, fd, error);
-    if (rv == 0) {
-        rv = read_keys(path, fd, &keys, error);
-    }
+    rv = rv ? rv : read_keys(path, fd, &keys, error);
     close(fd);
     if (rv == 0) {
         *ret = keys;
@@ -147,8 +143,7 @@ int config_parse_password(struct config_reader *reader, const struct document_no
     if (n <= 0 || len == 0 || len >= CONFIG_PASSWORD_SIZE) {
         return config_refuse(reader, value, "password file %.200s: expected one line of 1 to %d printable ASCII characters without '\"'", path, CONFIG_PASSWORD_SIZE - 1);
     }
-    memset(field, 0, CONFIG_PASSWORD_SIZE);
-    memcpy(field, text, len);
+    text_fill(field, CONFIG_PASSWORD_SIZE, text, len);
     explicit_bzero(text, sizeof text);
     return 0;
 }

@@ -1,8 +1,5 @@
 /* `notify` and `bgp` of the node's file: how it sends notifications, and announces routed VIPs. */
 
-#include "document/config_schema.h"
-
-#include "base/loop.h"
 #include "base/url.h"
 #include "document/cluster_read_private.h"
 

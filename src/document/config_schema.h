@@ -3,12 +3,8 @@
 
 /* The keys of the node's file as a table of data, and the parsers that it names. Private to config*.c and its tests. */
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <strings.h>
 
-#include "base/loop.h"
 #include "document/config.h"
 #include "document/document.h"
 #include "table/attribute.h"

@@ -5,7 +5,6 @@
 #include <ctype.h>
 
 #include "base/duration.h"
-#include "base/loop.h"
 
 int config_take_text(int rv, const struct document_node *value, void *field)
 {
@@ -131,7 +130,7 @@ int config_read_time(struct config_reader *reader, const struct document_node *v
     if (digits > 0 && value->text[digits] == '\0') {
         number -= *number == '\0';
         return config_refuse(reader, value, "'%.40s' lacks a unit: did you mean %.40s%s?", value->text, number,
-            strlen(number) > 2 || strcmp(key, "interval") == 0 || strcmp(key, "margin") == 0 ? "ms" : "s");
+            strlen(number) > 2 || text_is(key, "interval") || text_is(key, "margin") ? "ms" : "s");
     } else if (!duration_read(value->text, &ms)) {
         return config_refuse(reader, value, "'%.40s' is not a duration: expected a number and a unit (ms, s, m, h, d), like 200ms or 60s", value->text);
     }
@@ -143,7 +142,7 @@ int config_read_time(struct config_reader *reader, const struct document_node *v
 static int read_word(struct config_reader *reader, const struct document_node *value, const char *what, const char *const words[], int n)
 {
     for (int i = 0; i < n; i++) {
-        if (strcmp(words[i], value->text) == 0) {
+        if (text_is(words[i], value->text)) {
             return i;
         }
     }
@@ -159,7 +158,7 @@ int config_parse_fence(struct config_reader *reader, const struct document_node 
     int found = read_word(reader, value, "a fence", words, LENGTH(words));
 
     *(enum config_fence *)field = (enum config_fence)found;
-    return found < 0 ? found : 0;
+    return MIN(found, 0);
 }
 
 int config_parse_log(struct config_reader *reader, const struct document_node *value, void *field)
@@ -168,7 +167,7 @@ int config_parse_log(struct config_reader *reader, const struct document_node *v
     int found = read_word(reader, value, "a log level", words, LENGTH(words));
 
     *(enum log_level *)field = (enum log_level)(LOG_ERROR + found);
-    return found < 0 ? found : 0;
+    return MIN(found, 0);
 }
 
 int config_parse_join(struct config_reader *reader, const struct document_node *value, void *field)
@@ -196,7 +195,7 @@ static bool is_interface(const char *text)
 {
     size_t len = strlen(text);
 
-    if (len == 0 || len >= DEV_SIZE || strcmp(text, ".") == 0 || strcmp(text, "..") == 0) {
+    if (len == 0 || len >= DEV_SIZE || text_is(text, ".") || text_is(text, "..")) {
         return false;
     }
     for (; *text != '\0'; text++) {
@@ -227,8 +226,8 @@ int config_parse_interfaces(struct config_reader *reader, const struct document_
                 "'%.40s' is not an interface's name: expected 1 to %d bytes without '/', ':' and blanks", item->text,
                 DEV_SIZE - 1);
         }
-        for (int i = 0; i < config->n_interfaces; i++) {
-            if (strcmp(config->interfaces[i], item->text) == 0) {
+        FOR_FIRST(interface, config->interfaces, config->n_interfaces) {
+            if (text_is(*interface, item->text)) {
                 return config_refuse(reader, item, "interface '%s' is listed twice", item->text);
             }
         }

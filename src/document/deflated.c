@@ -1,9 +1,5 @@
 #include "document/deflated.h"
 
-#include <errno.h>
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
 #include <zlib.h>
 
 #include "base/big_endian.h"

@@ -4,10 +4,7 @@
 /* Documents of earlier revisions take a tenth of their room: a zero, their length (4 bytes, big endian), and zlib's bytes. A text never begins
  * with a zero, so what was kept before this is told apart. */
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 /* Into `size` bytes. -ENOBUFS: it does not fit; -ENOMEM. */
 NODISCARD int deflated_write(const char *text, size_t len, void *ret, size_t size, uint32_t *ret_len);

@@ -6,16 +6,10 @@
 
 #include "document/document_text.h"
 
-#include <errno.h>
 #include <search.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <yaml.h>
 
 #include "base/file.h"
-#include "base/loop.h"
 #include "base/utf16.h"
 #include "base/utf8.h"
 #include "wire/value.h"
@@ -71,7 +65,7 @@ static void set_name(struct document *document, const char *name)
     if (len <= NAME_SHOWN_MAX) {
         memcpy(document->name, name, len + 1);
     } else {
-        snprintf(document->name, sizeof(document->name), "...%s", name + len - (NAME_SHOWN_MAX - 3));
+        TEXT_PRINT(document->name, "...%s", name + len - (NAME_SHOWN_MAX - 3));
     }
 }
 
@@ -185,7 +179,7 @@ static int check_tag(struct reader *reader, const yaml_mark_t *mark, const yaml_
     static const char *const CORE[] = {YAML_STR_TAG, YAML_INT_TAG, YAML_BOOL_TAG, YAML_FLOAT_TAG, YAML_NULL_TAG, YAML_MAP_TAG, YAML_SEQ_TAG};
 
     for (size_t i = 0; tag != NULL && i < LENGTH(CORE); i++) { /* they say what is there anyway */
-        tag = strcmp((const char *)tag, CORE[i]) == 0 ? NULL : tag;
+        tag = text_is((const char *)tag, CORE[i]) ? NULL : tag;
     }
     if (tag != NULL) {
         return fault_at(reader, -EINVAL, mark, "tags (%.32s) are not supported: leave it out", (const char *)tag);
@@ -298,7 +292,7 @@ static bool is_text(const yaml_event_t *event)
 {
     const char *tag = (const char *)event->data.scalar.tag;
 
-    return tag != NULL ? strcmp(tag, YAML_STR_TAG) == 0 : event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
+    return tag != NULL ? text_is(tag, YAML_STR_TAG) : event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
 }
 
 static int add_scalar(struct reader *reader, const yaml_event_t *event)
@@ -402,9 +396,9 @@ static int not_yaml(struct reader *reader, const yaml_parser_t *parser, const ch
         return no_memory(reader);
     }
     if (parser->context == NULL) {
-        snprintf(words, sizeof(words), "%s", problem);
+        TEXT_COPY(words, problem);
     } else {
-        snprintf(words, sizeof(words), "%s %s that begins at %d:%d", problem, parser->context,
+        TEXT_PRINT(words, "%s %s that begins at %d:%d", problem, parser->context,
             (int)parser->context_mark.line + 1, (int)parser->context_mark.column + 1);
     }
     document_complaint(words, bytes, size, mark.line, mark.column, text);

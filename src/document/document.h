@@ -6,10 +6,7 @@
  * The subset is the one that a person can read without knowing YAML: maps, lists, scalars, comments; and anchors with their aliases, which
  * libraries write by themselves. Merge keys, tags, several documents in a file, duplicate keys and control characters are refused. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 #define DOCUMENT_SIZE_MAX (8 * 1024 * 1024) /* bytes of a file */
 #define DOCUMENT_DEPTH_MAX 8            /* maps and lists within each other */

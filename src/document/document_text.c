@@ -1,13 +1,8 @@
 #include "document/document_text.h"
 
-#include "base/loop.h"
 #include "base/utf8.h"
 
 #include <ctype.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 /* Where the line (from 0) begins. */
 static const char *line_at(const char *bytes, const char *end, size_t line)
@@ -48,9 +43,9 @@ static bool has_odd_blank(const char *bytes, size_t size, size_t line)
     const char *end = line_at(bytes, bytes + size, line + 1);
 
     for (const char *c = line_at(bytes, bytes + size, line > 0 ? line - 1 : 0); c < end; c++) {
-        for (size_t i = 0; i < LENGTH(blanks); i++) {
-            size_t len = strlen(blanks[i]);
-            if (len <= (size_t)(end - c) && memcmp(c, blanks[i], len) == 0) {
+        FOR_ALL(blank, blanks) {
+            size_t len = strlen(*blank);
+            if (len <= (size_t)(end - c) && memcmp(c, *blank, len) == 0) {
                 return true;
             }
         }

@@ -1,11 +1,5 @@
 #include "document/key_text.h"
 
-#include <errno.h>
-#include <stdarg.h>
-#include <stdbool.h>
-#include <stdio.h>
-#include <string.h>
-
 #define DIGITS ((size_t)2 * CONFIG_KEY_SIZE)
 
 #define refuse(ret_why, ...) (snprintf(ret_why, KEY_TEXT_WHY_SIZE, __VA_ARGS__), -EINVAL)

@@ -3,8 +3,6 @@
 
 /* The text of a key file: one or two keys of 64 hexadecimal digits each, as people's editors and shells save them. */
 
-#include <stddef.h>
-
 #include "document/config.h"
 
 #define KEY_TEXT_MAX 1024 /* bytes of a key file; two lines with everything that is passed over are far shorter */

@@ -1,11 +1,5 @@
 #include "import/arena.h"
 
-#include <stdbool.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #define BLOCK_SIZE 65536
 #define FIRST_ROOM 4 /* elements of an array; then it doubles */
 

@@ -4,10 +4,7 @@
 /* Memory that lives as long as one import and is given back at once. There is no failure to handle: a program that reads files
  * of a few hundred kilobytes and finds no memory for them ends. */
 
-#include <stdarg.h>
-#include <stddef.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 struct arena_block;
 

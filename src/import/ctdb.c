@@ -1,8 +1,6 @@
 /* CTDB's files: `nodes`, an address a line, and `public_addresses`, "ADDRESS/LENGTH [INTERFACE[,INTERFACE]]" a line. Each node has a
  * file of public addresses of its own, usually all the same; CTDB spreads them, as vipd does with VIPs that prefer no node. */
 
-#include <string.h>
-
 #include "import/import_private.h"
 
 #define BLANKS " \t"
@@ -21,9 +19,9 @@ static bool next_line(struct import *import, const char **text, struct line *ret
         size_t len = strcspn(at, BLANKS "\n");
 
         ret->at.line++;
-        ret->first = arena_copy(&import->arena, at, len);
+        ret->first = IMPORT_COPY(import, at, len);
         at += len + strspn(at + len, BLANKS);
-        ret->second = arena_copy(&import->arena, at, strcspn(at, BLANKS "\n"));
+        ret->second = IMPORT_COPY(import, at, strcspn(at, BLANKS "\n"));
         *text = at + strcspn(at, "\n");
         *text += **text == '\n';
         if (len > 0 && ret->first[0] != '#') {
@@ -72,8 +70,7 @@ static void read_address(struct import *import, const struct line *line, int nod
     if (strchr(line->second, ',') != NULL) {
         note(import, IMPORT_NOTE, line->at, line->second, "several interfaces: the document names none, and each node takes the one whose subnet contains the address");
     }
-    char text[ADDR_TEXT_MAX];
-    draft_add_vip(import, &(struct draft_vip){.name = NEW_NAME(import, vips, arena_print(&import->arena, "ip-%s", addr_format(&prefix.addr, text))), .address = prefix,
+    draft_add_vip(import, &(struct draft_vip){.name = NEW_NAME(import, vips, IMPORT_PRINT(import, "ip-%s", ADDR_TEXT(&prefix.addr))), .address = prefix,
                            .dev = line->second[0] != '\0' && strpbrk(line->second, ",:/") == NULL && strlen(line->second) < DEV_SIZE ? line->second : NULL,
                            .group = -1, .nodes = nodes, .wish.failback_ms = DRAFT_FAILBACK_UNSAID, .at = line->at});
 }

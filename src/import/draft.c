@@ -1,7 +1,5 @@
 /* Names, nodes and programs of a draft. */
 
-#include <string.h>
-
 #include "import/import_private.h"
 
 #define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -38,13 +36,13 @@ const char *draft_unlike(struct import *import, const char *text, const void *ro
     for (int number = 2;; number++) {
         size_t i = 0;
 
-        while (i < n && strcmp(*(const char *const *)((const char *)rows + i * size), other) != 0) { /* the name comes first */
+        while (i < n && !text_is(*(const char *const *)((const char *)rows + i * size), other)) { /* the name comes first */
             i++;
         }
         if (i == n) {
             return other;
         }
-        other = arena_print(&import->arena, "%.*s-%d", NAME_MAX_LEN - 8, name, number);
+        other = IMPORT_PRINT(import, "%.*s-%d", NAME_MAX_LEN - 8, name, number);
     }
 }
 
@@ -53,7 +51,7 @@ int draft_node(struct import *import, const char *name, bool is_named, struct pl
     struct draft *draft = &import->draft;
 
     for (int i = 0; i < draft->n_nodes; i++) {
-        if (strcmp(draft->nodes[i].name, name) == 0) {
+        if (text_is(draft->nodes[i].name, name)) {
             return i;
         }
     }
@@ -79,9 +77,9 @@ struct draft_vip *draft_add_vip(struct import *import, const struct draft_vip *v
 
 struct draft_vip *draft_vip_of(const struct draft *draft, const struct addr *addr)
 {
-    for (size_t i = 0; i < draft->n_vips; i++) {
-        if (addr_equal(&draft->vips[i].address.addr, addr)) {
-            return &draft->vips[i];
+    FOR_FIRST(vip, draft->vips, draft->n_vips) {
+        if (addr_equal(&vip->address.addr, addr)) {
+            return vip;
         }
     }
     return NULL;
@@ -110,8 +108,8 @@ static bool needs_bash(const char *text)
     static const char *const SIGNS[] = {"[[ ", "((", "&>", "|&", "<(", "<<<", "/dev/tcp/", "/dev/udp/", "source "};
     bool needs = false;
 
-    for (size_t i = 0; i < sizeof SIGNS / sizeof SIGNS[0]; i++) {
-        needs |= strstr(text, SIGNS[i]) != NULL;
+    FOR_ALL(sign, SIGNS) {
+        needs |= strstr(text, *sign) != NULL;
     }
     return needs;
 }
@@ -122,22 +120,22 @@ const char *draft_program(struct import *import, const char *folder, const char 
     const char *plain = draft_name(import, name);
 
     if (strncmp(text, SH, strlen(SH)) == 0 && needs_bash(text)) {
-        text = arena_print(&import->arena, "#!/bin/bash\n%s", text + strlen(SH));
+        text = IMPORT_PRINT(import, "#!/bin/bash\n%s", text + strlen(SH));
     }
 
     for (int i = 1;; i++) {
-        const char *own = i == 1 ? arena_print(&import->arena, "%.*s", HOOK_PROGRAM_MAX_LEN, plain)
-                                 : arena_print(&import->arena, "%.*s-%d", HOOK_PROGRAM_MAX_LEN - 6, plain, i);
-        const char *path = arena_print(&import->arena, "%s/%s", folder, own);
+        const char *own = i == 1 ? IMPORT_PRINT(import, "%.*s", HOOK_PROGRAM_MAX_LEN, plain)
+                                 : IMPORT_PRINT(import, "%.*s-%d", HOOK_PROGRAM_MAX_LEN - 6, plain, i);
+        const char *path = IMPORT_PRINT(import, "%s/%s", folder, own);
         const struct import_product *same = NULL;
 
         for (size_t j = 0; j < import->n_products && same == NULL; j++) {
-            same = strcmp(import->products[j].path, path) == 0 ? &import->products[j] : NULL;
+            same = text_is(import->products[j].path, path) ? &import->products[j] : NULL;
         }
         if (same == NULL) {
             draft_product(import, path, true, text);
         }
-        if (same == NULL || strcmp(same->text, text) == 0) {
+        if (same == NULL || text_is(same->text, text)) {
             return own;
         }
     }

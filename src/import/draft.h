@@ -4,12 +4,6 @@
 /* The content of a document, before it is written as text. Nodes are represented by their index, and sets of nodes by the bits of one word. All
  * texts are in the import's arena; lists of names are arrays of arena_room(). */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/addr.h"
-#include "table/limits.h"
 #include "table/target.h"
 
 struct import;

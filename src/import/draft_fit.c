@@ -1,7 +1,5 @@
 /* Removes from the draft, or changes, what a cluster would refuse, each with a note, so that the document can be applied without changes. */
 
-#include <string.h>
-
 #include "import/import_private.h"
 
 #define TIME_MAX_MS 3600000
@@ -9,20 +7,10 @@
 
 /* ------------------------------------------------------------------ backends */
 
-static const char *own_vip(const struct draft *draft, const struct addr *addr)
-{
-    for (size_t i = 0; i < draft->n_vips; i++) {
-        if (addr_equal(&draft->vips[i].address.addr, addr)) {
-            return draft->vips[i].name;
-        }
-    }
-    return NULL;
-}
-
 static uint8_t family_of(const struct draft *draft, const char *vip)
 {
     for (size_t i = 0; i < draft->n_vips; i++) {
-        if (strcmp(draft->vips[i].name, vip) == 0) {
+        if (text_is(draft->vips[i].name, vip)) {
             return draft->vips[i].address.addr.family;
         }
     }
@@ -44,7 +32,7 @@ static bool has_vip(const struct draft_service *service, const char *vip)
     bool has = false;
 
     for (size_t i = 0; i < service->n_vips; i++) {
-        has |= strcmp(service->vips[i], vip) == 0;
+        has |= text_is(service->vips[i], vip);
     }
     return has;
 }
@@ -57,8 +45,8 @@ static bool leads_to_service(const struct draft *draft, const struct draft_servi
     for (size_t i = 0; i < draft->n_services && !leads; i++) {
         const struct draft_service *other = &draft->services[i];
 
-        for (size_t k = 0; k < service->n_ports; k++) {
-            leads |= other->is_udp == service->is_udp && has_vip(other, vip) && has_port(other, backend->port != 0 ? backend->port : service->ports[k]);
+        FOR_FIRST(port, service->ports, service->n_ports) {
+            leads |= other->is_udp == service->is_udp && has_vip(other, vip) && has_port(other, backend->port != 0 ? backend->port : *port);
         }
     }
     return leads;
@@ -72,8 +60,8 @@ static const char *why_not(const struct draft *draft, const struct draft_service
             return "is there twice: the first one counts";
         }
     }
-    const char *vip = own_vip(draft, &backend->addr);
-    if (vip != NULL && leads_to_service(draft, service, backend, vip)) {
+    const struct draft_vip *vip = draft_vip_of(draft, &backend->addr);
+    if (vip != NULL && leads_to_service(draft, service, backend, vip->name)) {
         return "is a VIP itself, and no server: what listens there on its node needs no service";
     }
     if (!addr_is_unicast(&backend->addr)) {
@@ -89,14 +77,13 @@ static void fit_backends(struct import *import, struct draft_service *service)
 {
     size_t n = 0;
 
-    for (size_t i = 0; i < service->n_backends; i++) {
-        const char *why = why_not(&import->draft, service, &service->backends[i], n);
-        char text[ADDR_TEXT_MAX];
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        const char *why = why_not(&import->draft, service, backend, n);
 
         if (why == NULL) {
-            service->backends[n++] = service->backends[i];
+            service->backends[n++] = *backend;
         } else {
-            note(import, IMPORT_LOST, service->at, arena_print(&import->arena, "%s", addr_format(&service->backends[i].addr, text)), "this real_server %s", why);
+            note(import, IMPORT_LOST, service->at, IMPORT_PRINT(import, "%s", ADDR_TEXT(&backend->addr)), "this real_server %s", why);
         }
     }
     service->n_backends = n;
@@ -109,13 +96,13 @@ static void fit_vips(struct import *import, struct draft_service *service)
     uint8_t family = family_of(&import->draft, service->vips[0]);
     size_t n = 0;
 
-    for (size_t i = 0; i < service->n_vips; i++) {
-        bool same = family_of(&import->draft, service->vips[i]) == family;
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        bool same = family_of(&import->draft, *vip) == family;
 
         if (same && n < SERVICE_VIPS_MAX) {
-            service->vips[n++] = service->vips[i];
+            service->vips[n++] = *vip;
         } else {
-            note(import, IMPORT_LOST, service->at, service->vips[i], same ? "a service has at most 16 VIPs: make another one for this" : "a service is for VIPs of one family: make another one for this");
+            note(import, IMPORT_LOST, service->at, *vip, same ? "a service has at most 16 VIPs: make another one for this" : "a service is for VIPs of one family: make another one for this");
         }
     }
     service->n_vips = n;
@@ -125,8 +112,8 @@ static bool shares_vip(const struct draft_service *a, const struct draft_service
 {
     bool shares = false;
 
-    for (size_t i = 0; i < a->n_vips * b->n_vips; i++) {
-        shares |= strcmp(a->vips[i / b->n_vips], b->vips[i % b->n_vips]) == 0;
+    FOR_FIRST(vip, a->vips, a->n_vips) {
+        shares |= has_vip(b, *vip);
     }
     return shares;
 }
@@ -135,18 +122,18 @@ static void fit_ports(struct import *import, struct draft_service *service, size
 {
     size_t n = 0;
 
-    for (size_t i = 0; i < service->n_ports; i++) {
+    FOR_FIRST(port, service->ports, service->n_ports) {
         const struct draft_service *other = NULL;
 
         for (size_t j = 0; j < before && other == NULL; j++) {
             const struct draft_service *earlier = &import->draft.services[j];
 
-            other = earlier->is_udp == service->is_udp && has_port(earlier, service->ports[i]) && shares_vip(earlier, service) ? earlier : NULL;
+            other = earlier->is_udp == service->is_udp && has_port(earlier, *port) && shares_vip(earlier, service) ? earlier : NULL;
         }
         if (other == NULL && n < SERVICE_PORTS_MAX) {
-            service->ports[n++] = service->ports[i];
+            service->ports[n++] = *port;
         } else {
-            note(import, IMPORT_LOST, service->at, arena_print(&import->arena, "%u", service->ports[i]),
+            note(import, IMPORT_LOST, service->at, IMPORT_PRINT(import, "%u", *port),
                  other != NULL ? "this port belongs to the service %s, which stands before" : "a service has at most 16 ports: make another one for this%s",
                  other != NULL ? other->name : "");
         }
@@ -156,13 +143,13 @@ static void fit_ports(struct import *import, struct draft_service *service, size
 
 static void fit_check(struct import *import, struct draft_service *service)
 {
-    if (service->check != NULL && strcmp(service->check, "http") == 0 &&
+    if (service->check != NULL && text_is(service->check, "http") &&
         (service->check_target[0] != '/' || strlen(service->check_target) > PATH_MAX_LEN || strpbrk(service->check_target, " \t\"") != NULL)) {
         note(import, IMPORT_LOST, service->at, "path", "the check asks for /: a path has at most %d bytes, and no blanks", PATH_MAX_LEN);
         service->check_target = "/";
     }
-    service->every_ms = service->every_ms > TIME_MAX_MS ? TIME_MAX_MS : service->every_ms;
-    service->timeout_ms = service->timeout_ms > TIME_MAX_MS ? TIME_MAX_MS : service->timeout_ms;
+    service->every_ms = MIN(service->every_ms, TIME_MAX_MS);
+    service->timeout_ms = MIN(service->timeout_ms, TIME_MAX_MS);
 }
 
 static void fit_services(struct import *import)
@@ -170,9 +157,7 @@ static void fit_services(struct import *import)
     struct draft *draft = &import->draft;
     size_t n = 0;
 
-    for (size_t i = 0; i < draft->n_services; i++) {
-        struct draft_service *service = &draft->services[i];
-
+    FOR_FIRST(service, draft->services, draft->n_services) {
         fit_vips(import, service);
         fit_ports(import, service, n);
         fit_backends(import, service);
@@ -207,8 +192,8 @@ static void fit_track(struct import *import, struct draft_vip *vip)
 
 void draft_fit(struct import *import)
 {
-    for (size_t i = 0; i < import->draft.n_vips; i++) {
-        fit_track(import, &import->draft.vips[i]);
+    FOR_FIRST(vip, import->draft.vips, import->draft.n_vips) {
+        fit_track(import, vip);
     }
     fit_services(import);
 }

@@ -1,7 +1,6 @@
 /* A draft as a document of the cluster, as docs/cluster-document.md describes it. */
 
-#include <string.h>
-
+#include "base/buffer.h"
 #include "import/import_private.h"
 
 #define WEIGHT_MAX 1000 /* of a backend */
@@ -27,9 +26,9 @@ const char *draft_word(struct import *import, const char *text)
 
 static const char *duration(struct import *import, uint32_t ms)
 {
-    return ms % 60000 == 0 && ms > 0 ? arena_print(&import->arena, "%um", ms / 60000)
-           : ms % 1000 == 0          ? arena_print(&import->arena, "%us", ms / 1000)
-                                     : arena_print(&import->arena, "%ums", ms);
+    return ms % 60000 == 0 && ms > 0 ? IMPORT_PRINT(import, "%um", ms / 60000)
+           : ms % 1000 == 0          ? IMPORT_PRINT(import, "%us", ms / 1000)
+                                     : IMPORT_PRINT(import, "%ums", ms);
 }
 
 /* ------------------------------------------------------------------ rows */
@@ -46,6 +45,17 @@ static void attribute(struct text *row, const char *key, const char *value)
     if (value != NULL) {
         text_print(row, "%s%s: %s", row->bytes[row->len - 1] == '{' ? "" : ", ", key, value);
     }
+}
+
+/* 0 is not said. */
+static void number(struct text *row, const char *key, unsigned n)
+{
+    attribute(row, key, n != 0 ? PHRASE("%u", n) : NULL);
+}
+
+static void time_of(struct import *import, struct text *row, const char *key, uint32_t ms)
+{
+    attribute(row, key, ms != 0 ? duration(import, ms) : NULL);
 }
 
 static void end(struct import *import, struct text *row, struct place at)
@@ -68,7 +78,7 @@ static const char *prefers(struct import *import, const struct draft_wish *wish)
             text_print(&list, "%s%s: %u", list.len == 0 ? "{" : ", ", draft_word(import, import->draft.nodes[i].name), wish->prefer[i]);
         }
     }
-    return list.len == 0 ? NULL : arena_print(&import->arena, "%s}", text_get(&list));
+    return list.len == 0 ? NULL : IMPORT_PRINT(import, "%s}", text_get(&list));
 }
 
 /* "[a, b]", or NULL */
@@ -79,12 +89,12 @@ static const char *names(struct import *import, const char *const *of, size_t n)
     for (size_t i = 0; i < n; i++) {
         text_print(&list, "%s%s", i == 0 ? "[" : ", ", draft_word(import, of[i]));
     }
-    return list.len == 0 ? NULL : arena_print(&import->arena, "%s]", text_get(&list));
+    return list.len == 0 ? NULL : IMPORT_PRINT(import, "%s]", text_get(&list));
 }
 
 static void add_wish(struct import *import, struct text *row, const struct draft_wish *wish)
 {
-    const char *after = wish->failback_ms > 1 ? arena_print(&import->arena, "after %s", duration(import, (uint32_t)wish->failback_ms)) : "auto";
+    const char *after = wish->failback_ms > 1 ? IMPORT_PRINT(import, "after %s", duration(import, (uint32_t)wish->failback_ms)) : "auto";
 
     attribute(row, "prefer", prefers(import, wish));
     attribute(row, "require", names(import, wish->require, wish->n_require));
@@ -105,9 +115,9 @@ static void write_settings(struct import *import)
     }
     struct text map = {.arena = &import->arena};
     text_print(&map, "settings: {announce: {");
-    attribute(&map, "count", draft->announce_count != 0 ? arena_print(&import->arena, "%u", draft->announce_count) : NULL);
-    attribute(&map, "interval", draft->announce_interval_ms != 0 ? duration(import, draft->announce_interval_ms) : NULL);
-    attribute(&map, "refresh", draft->announce_refresh_s != 0 ? arena_print(&import->arena, "%us", draft->announce_refresh_s) : NULL);
+    number(&map, "count", draft->announce_count);
+    time_of(import, &map, "interval", draft->announce_interval_ms);
+    attribute(&map, "refresh", draft->announce_refresh_s != 0 ? IMPORT_PRINT(import, "%us", draft->announce_refresh_s) : NULL);
     text_print(&import->document, "%s", text_get(&map));
     text_print(&import->document, "}}\n");
 }
@@ -121,11 +131,11 @@ static void write_checks(struct import *import)
         text_print(&import->document, i == 0 ? "checks:\n" : "");
         begin(import, &row, check->name);
         attribute(&row, check_kind_text(check->kind), draft_word(import, check->target));
-        attribute(&row, "every", check->every_ms != 0 ? duration(import, check->every_ms) : NULL);
-        attribute(&row, "timeout", check->timeout_ms != 0 ? duration(import, check->timeout_ms) : NULL);
-        attribute(&row, "fall", check->fall != 0 ? arena_print(&import->arena, "%u", check->fall) : NULL);
-        attribute(&row, "rise", check->rise != 0 ? arena_print(&import->arena, "%u", check->rise) : NULL);
-        attribute(&row, "weight", check->weight != 0 ? arena_print(&import->arena, "%u", check->weight) : NULL);
+        time_of(import, &row, "every", check->every_ms);
+        time_of(import, &row, "timeout", check->timeout_ms);
+        number(&row, "fall", check->fall);
+        number(&row, "rise", check->rise);
+        number(&row, "weight", check->weight);
         end(import, &row, check->at);
     }
 }
@@ -145,14 +155,13 @@ static void write_groups(struct import *import)
 
 static const char *node_list(struct import *import, uint64_t nodes)
 {
-    struct text list = {.arena = &import->arena};
+    const char *of[NODES_MAX];
+    size_t n = 0;
 
-    for (int i = 0; i < import->draft.n_nodes; i++) {
-        if ((nodes >> i & 1) != 0) {
-            text_print(&list, "%s%s", list.len == 0 ? "[" : ", ", draft_word(import, import->draft.nodes[i].name));
-        }
+    FOR_BITS(node, nodes) {
+        of[n++] = import->draft.nodes[node].name;
     }
-    return list.len == 0 ? NULL : arena_print(&import->arena, "%s]", text_get(&list));
+    return names(import, of, n);
 }
 
 static const char *hooks(struct import *import, const struct draft_vip *vip)
@@ -170,12 +179,11 @@ static void write_vips(struct import *import)
 {
     for (size_t i = 0; i < import->draft.n_vips; i++) {
         const struct draft_vip *vip = &import->draft.vips[i];
-        char address[PREFIX_TEXT_MAX];
         struct text row;
 
         text_print(&import->document, i == 0 ? "vips:\n" : "");
         begin(import, &row, vip->name);
-        attribute(&row, "address", draft_word(import, prefix_format(&vip->address, address)));
+        attribute(&row, "address", draft_word(import, PREFIX_TEXT(&vip->address)));
         attribute(&row, "dev", vip->dev != NULL ? draft_word(import, vip->dev) : NULL);
         attribute(&row, "group", vip->group >= 0 ? draft_word(import, import->draft.groups[vip->group].name) : NULL);
         attribute(&row, "nodes", node_list(import, vip->nodes));
@@ -185,7 +193,7 @@ static void write_vips(struct import *import)
         attribute(&row, "track", names(import, vip->track, vip->n_track));
         attribute(&row, "route", names(import, vip->routes.of, vip->routes.n));
         attribute(&row, "rule", names(import, vip->rules.of, vip->rules.n));
-        attribute(&row, "vmac", vip->vmac != 0 ? arena_print(&import->arena, "%u", vip->vmac) : NULL);
+        number(&row, "vmac", vip->vmac);
         attribute(&row, "source", vip->is_source ? "true" : NULL);
         attribute(&row, "bgp", vip->is_bgp ? "true" : NULL);
         attribute(&row, "apart-from", names(import, vip->apart, vip->n_apart));
@@ -202,9 +210,9 @@ static const char *backends(struct import *import, const struct draft_service *s
     struct text map = {.arena = &import->arena};
     unsigned most = 0, least = UINT32_MAX;
 
-    for (size_t i = 0; i < service->n_backends; i++) {
-        most = service->backends[i].weight > most ? service->backends[i].weight : most;
-        least = service->backends[i].weight < least ? service->backends[i].weight : least;
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        most = MAX(backend->weight, most);
+        least = MIN(backend->weight, least);
     }
     for (size_t i = 0; i < service->n_backends; i++) {
         const struct draft_backend *backend = &service->backends[i];
@@ -215,7 +223,7 @@ static const char *backends(struct import *import, const struct draft_service *s
         text_print(&map, "%s\"%s\": {", i == 0 ? "{" : ", ", backend->port != 0 ? endpoint_format(&at, text) : addr_format(&backend->addr, text));
         text_print(&map, most != least ? "weight: %u}" : "}", weight);
     }
-    return arena_print(&import->arena, "%s}", text_get(&map));
+    return IMPORT_PRINT(import, "%s}", text_get(&map));
 }
 
 static const char *service_check(struct import *import, const struct draft_service *service)
@@ -224,12 +232,12 @@ static const char *service_check(struct import *import, const struct draft_servi
 
     text_print(&map, "{");
     attribute(&map, service->check != NULL ? service->check : "", service->check == NULL ? NULL : service->check_target != NULL ? draft_word(import, service->check_target) : "true");
-    attribute(&map, "port", service->check_port != 0 ? arena_print(&import->arena, "%u", service->check_port) : NULL);
-    attribute(&map, "every", service->every_ms != 0 ? duration(import, service->every_ms) : NULL);
-    attribute(&map, "timeout", service->timeout_ms != 0 ? duration(import, service->timeout_ms) : NULL);
-    attribute(&map, "fall", service->fall != 0 ? arena_print(&import->arena, "%u", service->fall) : NULL);
+    number(&map, "port", service->check_port);
+    time_of(import, &map, "every", service->every_ms);
+    time_of(import, &map, "timeout", service->timeout_ms);
+    number(&map, "fall", service->fall);
     attribute(&map, "rise", service->fall != 0 ? "1" : NULL);
-    return map.len > 1 ? arena_print(&import->arena, "%s}", text_get(&map)) : NULL;
+    return map.len > 1 ? IMPORT_PRINT(import, "%s}", text_get(&map)) : NULL;
 }
 
 static void write_service(struct import *import, const struct draft_service *service)
@@ -241,7 +249,7 @@ static void write_service(struct import *import, const struct draft_service *ser
     }
     begin(import, &row, service->name);
     attribute(&row, "vips", names(import, service->vips, service->n_vips));
-    attribute(&row, "ports", arena_print(&import->arena, "[%s]", text_get(&ports)));
+    attribute(&row, "ports", IMPORT_PRINT(import, "[%s]", text_get(&ports)));
     attribute(&row, "to", backends(import, service));
     attribute(&row, "mode", service->is_direct ? "direct" : NULL);
     attribute(&row, "sticky", service->is_sticky ? "client" : NULL);

@@ -1,7 +1,5 @@
 /* The nodes' own files (docs/configuration.md). What a configuration does not say stands there in capitals, which vipd refuses. */
 
-#include <string.h>
-
 #include "import/import_private.h"
 
 #define PORT 7400
@@ -9,11 +7,10 @@
 static const char *endpoint(struct import *import, const struct addr *addr)
 {
     struct endpoint at = {.addr = *addr, .port = PORT};
-    char text[ENDPOINT_TEXT_MAX];
 
-    return addr->family == 0   ? arena_print(&import->arena, "ADDRESS:%d", PORT)
-           : addr->family == 6 ? arena_print(&import->arena, "\"%s\"", endpoint_format(&at, text))
-                               : arena_print(&import->arena, "%s", endpoint_format(&at, text));
+    return addr->family == 0   ? IMPORT_PRINT(import, "ADDRESS:%d", PORT)
+           : addr->family == 6 ? IMPORT_PRINT(import, "\"%s\"", ENDPOINT_TEXT(&at))
+                               : IMPORT_PRINT(import, "%s", ENDPOINT_TEXT(&at));
 }
 
 /* The peers that all nodes have: those with a file, and those that files speak of. */
@@ -22,8 +19,8 @@ static const char *peers(struct import *import)
     const struct draft *draft = &import->draft;
     struct text text = {.arena = &import->arena};
 
-    for (int i = 0; i < draft->n_nodes; i++) {
-        text_print(&text, "  %s: %s\n", draft_word(import, draft->nodes[i].name), endpoint(import, &draft->nodes[i].addr));
+    FOR_FIRST(node, draft->nodes, draft->n_nodes) {
+        text_print(&text, "  %s: %s\n", draft_word(import, node->name), endpoint(import, &node->addr));
     }
     for (size_t i = 0, n = 0; i < draft->n_peers; i++) {
         bool has_file = false;
@@ -63,12 +60,10 @@ void draft_write_nodes(struct import *import)
     const struct draft *draft = &import->draft;
     bool lacks = false;
 
-    for (int i = 0; i < draft->n_nodes; i++) {
-        const struct draft_node *node = &draft->nodes[i];
-
+    FOR_FIRST(node, draft->nodes, draft->n_nodes) {
         lacks |= node->addr.family == 0;
-        draft_product(import, arena_print(&import->arena, "%s.yaml", node->name), false,
-                      arena_print(&import->arena,
+        draft_product(import, IMPORT_PRINT(import, "%s.yaml", node->name), false,
+                      IMPORT_PRINT(import,
                                   "# /etc/vipd/vipd.yaml of node %s\n"
                                   "cluster: %s\n"
                                   "node: %s\n"

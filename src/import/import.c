@@ -1,8 +1,5 @@
 #include "import/import.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "import/import_private.h"
 
 struct import *import_new(const struct import_access *access, const char *cluster)
@@ -40,8 +37,7 @@ void import_file(struct import *import, const char *node, const char *path, cons
     if (source.bytes == NULL || !source_kind(import, &source)) {
         return;
     }
-    import->sources = arena_room(&import->arena, import->sources, import->n_sources, sizeof *import->sources);
-    import->sources[import->n_sources++] = source;
+    APPEND(import, import->sources, import->n_sources, source);
 }
 
 bool import_finish(struct import *import)

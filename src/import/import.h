@@ -9,10 +9,7 @@
  * What a file is, is told by its content: keepalived.conf(5), CTDB's nodes and public_addresses, Pacemaker's CIB, or
  * kube-vip's manifest. Each kind is read by files of its own into a draft (draft.h), from which draft_write.c makes the document. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 #define IMPORT_FILE_MAX (4u << 20) /* bytes of one file */
 #define IMPORT_FILES_MAX 256       /* files, included ones too */

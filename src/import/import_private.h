@@ -3,15 +3,16 @@
 
 /* Shared by the readers of this folder. */
 
-#include <stdint.h>
-
-#include "import/arena.h"
 #include "import/draft.h"
 #include "import/import.h"
 #include "import/text.h"
 
 /* Adds an element to an array in the arena, which begins as NULL with n 0. */
 #define APPEND(import, array, n, ...) ((array) = arena_room(&(import)->arena, (array), (n), sizeof *(array)), (array)[n] = __VA_ARGS__, (n)++)
+
+/* Texts in the arena. */
+#define IMPORT_PRINT(import, ...) arena_print(&(import)->arena, __VA_ARGS__)
+#define IMPORT_COPY(import, text, len) arena_copy(&(import)->arena, text, len)
 
 struct source /* a file that the user named */
 {

@@ -42,6 +42,9 @@ const struct statement *global_last(const struct statement *root, const char *wo
 #define FOR_STATEMENTS(at, block, word) for (const struct statement *at = statement_find(block, word, NULL); at != NULL; at = statement_find(block, word, at))
 #define FOR_LINES(line, block) for (const struct statement *line = (block)->first; line != NULL; line = line->next)
 
+/* A note at a statement, about its keyword. */
+#define NOTE_STATEMENT(import, weight, statement, ...) note(import, weight, (statement)->at, (statement)->words[0], __VA_ARGS__)
+
 /* A number of that range in word i, or fallback after a warning. */
 unsigned value_number(struct import *import, const struct statement *statement, int i, unsigned min, unsigned max, unsigned fallback);
 /* Seconds, with a fraction, as milliseconds; fallback where there is no statement. */

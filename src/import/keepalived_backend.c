@@ -1,9 +1,6 @@
 /* keepalived checks each real server in ways of its own; a service has one check for all its backends. Where vipd has none that asks the same, a program
  * does, and tells the backends apart by $VIPD_BACKEND. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "import/keepalived_service.h"
 
 #define DELAY_LOOP_MS 60000     /* keepalived's default between two checks */
@@ -28,7 +25,7 @@ static const char *page_lines(struct import *import, const struct statement *che
 {
     struct arena *arena = &import->arena;
     struct text lines = {.arena = arena};
-    const char *port = statement_value(checker, "connect_port"), *scheme = strcmp(checker->words[0], "SSL_GET") == 0 ? "https" : "http";
+    const char *port = statement_value(checker, "connect_port"), *scheme = text_is(checker->words[0], "SSL_GET") ? "https" : "http";
     const char *at = port[0] == '\0' ? "$VIPD_BACKEND" : arena_print(arena, "${VIPD_BACKEND%%:*}:%u", (unsigned)strtoul(port, NULL, 10));
 
     FOR_STATEMENTS(url, checker, "url")
@@ -45,7 +42,7 @@ static const char *page_lines(struct import *import, const struct statement *che
 static void read_times(struct import *import, const struct statement *checker, struct look *look)
 {
     const char *kind = checker->words[0];
-    bool is_program = strcmp(kind, "MISC_CHECK") == 0;
+    bool is_program = text_is(kind, "MISC_CHECK");
     const struct statement *retry = inherited(checker, "retry") != NULL ? inherited(checker, "retry") : inherited(checker, "nb_get_retry");
     uint32_t loop_ms = value_seconds(import, inherited(checker, "delay_loop"), DELAY_LOOP_MS);
     uint32_t again_ms = value_seconds(import, inherited(checker, "delay_before_retry"), strstr(kind, "_GET") != NULL ? 3000 : 1000);
@@ -56,7 +53,7 @@ static void read_times(struct import *import, const struct statement *checker, s
     /* keepalived looks again sooner after a failure. Evenly spaced, as many looks take as long. */
     look->every_ms = (uint32_t)((loop_ms + (uint64_t)retries * again_ms) / (1 + retries));
     look->every_ms = look->every_ms > 1000 ? look->every_ms - look->every_ms % 50 : look->every_ms;
-    look->every_ms = look->every_ms > look->timeout_ms ? look->every_ms : look->timeout_ms;
+    look->every_ms = MAX(look->every_ms, look->timeout_ms);
     look->fall = 1 + retries;
 }
 
@@ -70,7 +67,7 @@ struct look look_read(struct import *import, const struct statement *real, bool 
             continue;
         }
         if (look.checker != NULL) {
-            note(import, IMPORT_LOST, at->at, at->words[0], "a backend has one check, that of line %d: a program (`exec`) can test several things", look.checker->at.line);
+            NOTE_STATEMENT(import, IMPORT_LOST, at, "a backend has one check, that of line %d: a program (`exec`) can test several things", look.checker->at.line);
             break;
         }
         look.checker = at;
@@ -83,15 +80,15 @@ struct look look_read(struct import *import, const struct statement *real, bool 
     const char *port = statement_value(look.checker, "connect_port");
 
     read_times(import, look.checker, &look);
-    look.port = strcmp(port, statement_word(real, 2)) != 0 ? (unsigned)strtoul(port, NULL, 10) & 0xffff : 0;
+    look.port = !text_is(port, statement_word(real, 2)) ? (unsigned)strtoul(port, NULL, 10) & 0xffff : 0;
     look.kind = is_udp ? "tcp" : NULL;
     if (url != NULL) {
-        look.kind = is_simple && strcmp(look.checker->words[0], "HTTP_GET") == 0 ? "http" : "exec";
+        look.kind = is_simple && text_is(look.checker->words[0], "HTTP_GET") ? "http" : "exec";
         look.target = statement_value(url, "path");
         look.lines = page_lines(import, look.checker);
     } else if (misc != NULL) {
         look.kind = "exec";
-        look.lines = arena_print(&import->arena, "%s%s\n", value_command(import, misc), statement_last(look.checker, "misc_dynamic") != NULL ? "; [ $? -ne 1 ]" : ""); /* others are weights */
+        look.lines = IMPORT_PRINT(import, "%s%s\n", value_command(import, misc), statement_last(look.checker, "misc_dynamic") != NULL ? "; [ $? -ne 1 ]" : ""); /* others are weights */
     }
     return look;
 }
@@ -110,7 +107,7 @@ void look_judge(struct import *import, const struct look *look)
 
 static bool same_text(const char *a, const char *b)
 {
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+    return a == NULL || b == NULL ? a == b : text_is(a, b);
 }
 
 /* The lines of the backends' programs, by $VIPD_BACKEND where they differ. */
@@ -126,7 +123,7 @@ static const char *program(struct import *import, const struct look *looks, cons
         endpoint_format(&at, text);
         text_print(&cases, "'%.*s'*) %s;;\n", (int)(strrchr(text, ':') - text) + 1, text, looks[i].lines != NULL ? looks[i].lines : "true\n");
     }
-    return differ ? arena_print(&import->arena, "%sesac\n", text_get(&cases)) : looks[0].lines;
+    return differ ? IMPORT_PRINT(import, "%sesac\n", text_get(&cases)) : looks[0].lines;
 }
 
 void service_check(struct import *import, const struct statement *const *reals, struct draft_service *service)
@@ -148,7 +145,7 @@ void service_check(struct import *import, const struct statement *const *reals, 
         differ |= !same_text(look->kind, first->kind) || !same_text(look->target, first->target) || !same_text(look->lines, first->lines) || look->port != first->port;
         has_lines &= look->lines != NULL;
         if (look->every_ms != first->every_ms || look->timeout_ms != first->timeout_ms || look->fall != first->fall) {
-            note(import, IMPORT_LOST, look->checker->at, look->checker->words[0], "a service has the same times for all its backends: those of line %d", first->checker->at.line);
+            NOTE_STATEMENT(import, IMPORT_LOST, look->checker, "a service has the same times for all its backends: those of line %d", first->checker->at.line);
         }
     }
     if (first == NULL) {
@@ -162,15 +159,15 @@ void service_check(struct import *import, const struct statement *const *reals, 
     service->timeout_ms = first->timeout_ms;
     service->fall = first->fall;
     if (differ && !has_lines) {
-        note(import, IMPORT_LOST, first->checker->at, first->checker->words[0], "a service has one check for all its backends, which is this one: a program (`exec`) can tell them apart by $VIPD_BACKEND");
+        NOTE_STATEMENT(import, IMPORT_LOST, first->checker, "a service has one check for all its backends, which is this one: a program (`exec`) can tell them apart by $VIPD_BACKEND");
     }
     if (same_text(service->check, "exec")) {
         service->check_port = 0;
         service->every_ms = service->every_ms > target_least_ms(CHECK_EXEC) ? service->every_ms : target_least_ms(CHECK_EXEC);
         service->check_target = draft_program(import, "checks.d", service->name,
-                                              arena_print(&import->arena, "#!/bin/sh\n# %s:%d: VIPD_BACKEND is the server that is asked for\n%s", first->checker->at.file, first->checker->at.line,
+                                              IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d: VIPD_BACKEND is the server that is asked for\n%s", first->checker->at.file, first->checker->at.line,
                                                           program(import, looks, service, differ)));
-        note(import, IMPORT_NOTE, first->checker->at, first->checker->words[0],
+        NOTE_STATEMENT(import, IMPORT_NOTE, first->checker,
              "runs as the program %s of each node's checks-dir, as the user vipd, once for each backend, which is in $VIPD_BACKEND; it may need curl there. --nodes DIR writes it", service->check_target);
     }
 }

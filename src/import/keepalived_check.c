@@ -1,7 +1,5 @@
 /* What keepalived tracks, as health checks of the cluster. One that is tracked with several weights becomes several checks. */
 
-#include <string.h>
-
 #include "import/keepalived_unit.h"
 
 #define EVERY_DEFAULT_MS 1000 /* for a process, too: keepalived is told by the kernel, and a look a second is as good for one that died */
@@ -11,7 +9,7 @@ static unsigned count(struct import *import, const struct statement *block, cons
     const struct statement *at = statement_last(block, keyword);
     unsigned value = at != NULL ? value_number(import, at, 1, 1, INT32_MAX, 1) : 1;
 
-    return value <= TARGET_COUNT_MAX ? value : TARGET_COUNT_MAX;
+    return MIN(value, TARGET_COUNT_MAX);
 }
 
 /* What another node tracks under that name, or NULL. */
@@ -19,7 +17,7 @@ static const struct statement *same_definition(const struct ka_config *config, c
 {
     FOR_STATEMENTS(at, config->root, tracked->definition->words[0])
     {
-        if (strcmp(statement_word(at, 1), tracked->name) == 0) {
+        if (text_is(statement_word(at, 1), tracked->name)) {
             return at;
         }
     }
@@ -34,8 +32,8 @@ static const char *command_of(const struct unit *unit, const struct ka_config *o
     const struct ka_config *last = NULL;
     bool differ = false;
 
-    for (size_t i = 0; i < unit->n_members; i++) {
-        const struct ka_config *config = unit->members[i].config;
+    FOR_FIRST(member, unit->members, unit->n_members) {
+        const struct ka_config *config = member->config;
         const struct statement *other = config != last ? same_definition(config, tracked) : NULL;
 
         last = config;
@@ -46,17 +44,17 @@ static const char *command_of(const struct unit *unit, const struct ka_config *o
         {
             const char *word = line->words[0];
 
-            if (strcmp(word, "script") == 0) {
+            if (text_is(word, "script")) {
                 const char *there = value_command(import, line);
 
-                differ |= strcmp(command, there) != 0;
+                differ |= !text_is(command, there);
                 text_print(&cases, "%s) %s\n;;\n", import->draft.nodes[config->node].name, there);
-            } else if (strcmp(word, "weight") != 0 && strcmp(statement_value(tracked->definition, word), statement_word(line, 1)) != 0) {
+            } else if (!text_is(word, "weight") && !text_is(statement_value(tracked->definition, word), statement_word(line, 1))) {
                 note(import, IMPORT_LOST, line->at, word, "node %s has another one, which counts: a check is the same on all nodes", import->draft.nodes[own->node].name);
             }
         }
     }
-    return differ ? arena_print(&import->arena, "case $VIPD_NODE in\n%sesac", text_get(&cases)) : command;
+    return differ ? IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac", text_get(&cases)) : command;
 }
 
 static void read_script(const struct unit *unit, const struct ka_config *config, const struct tracked *tracked, const struct statement *script, struct draft_check *check)
@@ -69,7 +67,7 @@ static void read_script(const struct unit *unit, const struct ka_config *config,
     check->rise = count(import, tracked->definition, "rise");
     script_check(import, command, user, script->at, check);
     uint32_t least_ms = target_least_ms(check->kind), every_ms = value_seconds(import, statement_last(tracked->definition, "interval"), EVERY_DEFAULT_MS);
-    check->every_ms = every_ms < least_ms ? least_ms : every_ms > TARGET_EVERY_MAX_MS ? TARGET_EVERY_MAX_MS : every_ms;
+    check->every_ms = every_ms < least_ms ? least_ms : MIN(every_ms, TARGET_EVERY_MAX_MS);
     check->timeout_ms = timeout != NULL ? value_seconds(import, timeout, check->every_ms) : check->kind == CHECK_EXEC ? check->every_ms : 0;
     if (check->timeout_ms > check->every_ms || (timeout != NULL && check->timeout_ms < TARGET_TIMEOUT_MIN_MS)) {
         check->timeout_ms = check->every_ms;
@@ -88,8 +86,8 @@ static bool read_process(struct import *import, const struct statement *block, c
 
     check->kind = CHECK_PROCESS;
     check->every_ms = EVERY_DEFAULT_MS;
-    check->fall = 1 + delay_ms / EVERY_DEFAULT_MS <= TARGET_COUNT_MAX ? 1 + delay_ms / EVERY_DEFAULT_MS : TARGET_COUNT_MAX;
-    check->target = arena_print(&import->arena, "%.*s", TARGET_PROCESS_MAX, name);
+    check->fall = MIN(1 + delay_ms / EVERY_DEFAULT_MS, TARGET_COUNT_MAX);
+    check->target = IMPORT_PRINT(import, "%.*s", TARGET_PROCESS_MAX, name);
     if (process->n_words > 2) {
         note(import, IMPORT_LOST, process->at, "process", "the arguments are not looked at: any process '%s' will do", check->target);
     }
@@ -100,19 +98,19 @@ const char *tracked_check(const struct unit *unit, const struct ka_config *confi
 {
     struct import *import = unit->import;
     const struct statement *block = tracked->definition;
-    const char *keyword = strcmp(block->words[0], "vrrp_script") == 0 ? "script" : "process";
+    const char *keyword = text_is(block->words[0], "vrrp_script") ? "script" : "process";
     const struct statement *what = statement_last(block, keyword);
     struct draft_check check = {.name = NEW_NAME(import, checks, tracked->name), .fall = 1, .rise = 1, .at = block->at, .weight = weight, .origin = tracked->name, .origin_kind = keyword[0]};
 
     for (size_t i = 0; i < import->draft.n_checks; i++) {
         const struct draft_check *same = &import->draft.checks[i]; /* perhaps of another node's file */
 
-        if (same->weight == weight && same->origin_kind == check.origin_kind && strcmp(same->origin, tracked->name) == 0) {
+        if (same->weight == weight && same->origin_kind == check.origin_kind && text_is(same->origin, tracked->name)) {
             return same->name;
         }
     }
     if (what == NULL || what->n_words < 2 || (keyword[0] == 'p' && !read_process(import, block, what, &check))) {
-        note(import, IMPORT_WARNING, block->at, block->words[0], "%s has no %s that can be asked for", tracked->name, keyword);
+        NOTE_STATEMENT(import, IMPORT_WARNING, block, "%s has no %s that can be asked for", tracked->name, keyword);
         return NULL;
     }
     if (keyword[0] == 's') {

@@ -2,15 +2,12 @@
 
 #include "import/keepalived_config.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 /* ------------------------------------------------------------------ addresses */
 
 /* The interface that keepalived makes for the virtual MAC address, which has another name here: "vrrp.51", or what stands behind use_vmac. */
 static bool is_vmac_dev(const struct ka_instance *instance, const char *dev)
 {
-    return instance->has_vmac && (strncmp(dev, "vrrp.", 5) == 0 || strcmp(dev, statement_value(instance->block, "use_vmac")) == 0);
+    return instance->has_vmac && (strncmp(dev, "vrrp.", 5) == 0 || text_is(dev, statement_value(instance->block, "use_vmac")));
 }
 
 /* "10.0.0.50/24 dev eth0 label eth0:1" */
@@ -26,7 +23,7 @@ static void read_address(struct import *import, const struct statement *line, st
         return;
     }
     if (prefix_parse(line->words[0], &address.prefix, NULL) < 0) {
-        note(import, IMPORT_WARNING, line->at, line->words[0], "this is no address, and left out");
+        NOTE_STATEMENT(import, IMPORT_WARNING, line, "this is no address, and left out");
         return;
     }
     for (int i = 1; i < line->n_words; i++) {
@@ -36,17 +33,17 @@ static void read_address(struct import *import, const struct statement *line, st
         if (row == NULL || row->use == KEYWORD_LOST) {
             note(import, row == NULL ? IMPORT_WARNING : IMPORT_LOST, line->at, word, "%s", row == NULL ? "nothing that belongs to an address" : row->instead);
         }
-        instance->has_vmac |= strcmp(word, "use_vmac") == 0;
+        instance->has_vmac |= text_is(word, "use_vmac");
         i += text_lists("dev brd broadcast scope label peer preferred_lft", word);
-        address.dev = strcmp(word, "dev") == 0 && !is_vmac_dev(instance, statement_word(line, i)) ? statement_word(line, i) : address.dev;
+        address.dev = text_is(word, "dev") && !is_vmac_dev(instance, statement_word(line, i)) ? statement_word(line, i) : address.dev;
     }
-    if (address.dev != NULL && strcmp(address.dev, "lo") == 0) {
+    if (address.dev != NULL && text_is(address.dev, "lo")) {
         note(import, IMPORT_LOST, line->at, "dev", "a VIP cannot be on lo, where nobody would learn of it: it is on the interface of its instance");
         address.dev = NULL;
     }
     for (size_t i = 0; i < instance->n_addresses; i++) {
         if (addr_equal(&instance->addresses[i].prefix.addr, &address.prefix.addr)) {
-            note(import, IMPORT_WARNING, line->at, line->words[0], "this address is there twice: the first one counts");
+            NOTE_STATEMENT(import, IMPORT_WARNING, line, "this address is there twice: the first one counts");
             return;
         }
     }
@@ -62,7 +59,7 @@ static void read_addresses(struct import *import, const struct statement *block,
         {
             read_address(import, line, instance);
             if (instance->n_addresses > 1 && instance->addresses[instance->n_addresses - 1].prefix.addr.family != instance->addresses[0].prefix.addr.family) {
-                note(import, IMPORT_WARNING, line->at, line->words[0], "is of another family than the first address, and left out by keepalived: virtual_ipaddress_excluded takes both");
+                NOTE_STATEMENT(import, IMPORT_WARNING, line, "is of another family than the first address, and left out by keepalived: virtual_ipaddress_excluded takes both");
                 instance->n_addresses--;
             }
         }
@@ -87,11 +84,11 @@ static void read_tracked(struct import *import, const struct statement *root, co
 {
     const struct statement *definition = statement_find(root, kind, NULL), *said = line->n_words > 1 ? line : NULL;
 
-    while (definition != NULL && strcmp(statement_word(definition, 1), line->words[0]) != 0) {
+    while (definition != NULL && !text_is(statement_word(definition, 1), line->words[0])) {
         definition = statement_find(root, kind, definition);
     }
-    if (definition == NULL || (definition->at.line > line->at.line && strcmp(definition->at.file, line->at.file) == 0)) {
-        note(import, IMPORT_WARNING, line->at, line->words[0], definition == NULL ? "there is no %s of that name" : "its %s stands below, and is unknown to keepalived here: it is left out, and can be added with `require`",
+    if (definition == NULL || (definition->at.line > line->at.line && text_is(definition->at.file, line->at.file))) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, line, definition == NULL ? "there is no %s of that name" : "its %s stands below, and is unknown to keepalived here: it is left out, and can be added with `require`",
              kind);
         return;
     }
@@ -131,15 +128,15 @@ static void read_tracks(struct import *import, const struct statement *root, con
         }
         FOR_LINES(line, at)
         {
-            if (strcmp(at->words[0], "track_script") == 0) {
+            if (text_is(at->words[0], "track_script")) {
                 read_tracked(import, root, line, "vrrp_script", ret);
-            } else if (strcmp(at->words[0], "track_process") == 0) {
+            } else if (text_is(at->words[0], "track_process")) {
                 read_tracked(import, root, line, "vrrp_track_process", ret);
-            } else if (strcmp(at->words[0], "track_interface") != 0) {
+            } else if (!text_is(at->words[0], "track_interface")) {
                 break;
             } else if (line->n_words > 1 || strlen(line->words[0]) >= DEV_SIZE) {
                 note(import, IMPORT_LOST, line->at, "track_interface", "an interface has no weight here: `track: [%.40s]` takes the VIP from a node where that is down", line->words[0]);
-            } else if (interface == NULL || strcmp(line->words[0], interface) != 0) { /* that one is always watched */
+            } else if (interface == NULL || !text_is(line->words[0], interface)) { /* that one is always watched */
                 APPEND(import, ret->interfaces, ret->n_interfaces, line->words[0]);
             }
         }
@@ -152,11 +149,11 @@ static void read_tracks(struct import *import, const struct statement *root, con
 static void read_state(struct import *import, const struct statement *block, struct ka_instance *instance)
 {
     const struct statement *priority = statement_last(block, "priority"), *no = NULL;
-    bool is_master = strcmp(statement_value(block, "state"), "MASTER") == 0;
+    bool is_master = text_is(statement_value(block, "state"), "MASTER");
 
     FOR_LINES(at, block)
     {
-        no = strcmp(at->words[0], "nopreempt") == 0 ? at : strcmp(at->words[0], "preempt") == 0 ? NULL : no; /* the last one counts */
+        no = text_is(at->words[0], "nopreempt") ? at : text_is(at->words[0], "preempt") ? NULL : no; /* the last one counts */
     }
     instance->priority = is_master ? PRIORITY_OWNER : PRIORITY_DEFAULT;
     instance->priority = priority != NULL ? value_number(import, priority, 1, 1, PRIORITY_OWNER, PRIORITY_DEFAULT) : instance->priority;
@@ -178,8 +175,8 @@ static const struct ka_sync *read_sync(struct import *import, const struct state
         const struct statement *group = statement_last(at, "group");
 
         for (const struct statement *line = group != NULL ? group->first : NULL; line != NULL; line = line->next) {
-            for (int i = 0; i < line->n_words; i++) {
-                if (strcmp(line->words[i], instance) != 0) {
+            FOR_FIRST(word, line->words, line->n_words) {
+                if (!text_is(*word, instance)) {
                     continue;
                 }
                 struct ka_sync *sync = arena_take(&import->arena, sizeof *sync);

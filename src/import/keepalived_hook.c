@@ -1,8 +1,6 @@
 /* keepalived's notify scripts as hooks: a program for each unit calls those of the node, with the
  * arguments that keepalived gives. */
 
-#include <string.h>
-
 #include "import/keepalived_unit.h"
 
 #define HOOK_LIMIT_S 300 /* after which a script that runs as a user of its own is ended */
@@ -29,9 +27,9 @@ static void add_calls(struct calls *calls, const struct ka_tracks *tracks, const
     for (size_t i = 0; i < 4 * tracks->n_notifies; i++) {
         const struct notify *notify = &tracks->notifies[i / 4];
 
-        if (strcmp(notify->event, "notify") == 0) {
+        if (text_is(notify->event, "notify")) {
             text_print(states[i % 4].to, "%s %s %s %s %u\n", notify->command, type, shell_word(calls->take.arena, name), states[i % 4].state, priority);
-        } else if (strcmp(notify->event, states[i % 4].event) == 0) {
+        } else if (text_is(notify->event, states[i % 4].event)) {
             text_print(states[i % 4].to, "%s\n", notify->command);
         }
     }
@@ -67,14 +65,14 @@ static const char *program(const struct unit *unit, const struct calls *calls, s
     struct text cases = {.arena = &import->arena};
     bool differ = false;
 
-    for (size_t i = 0; i < n; i++) {
-        const char *text = !is_take ? release(&import->arena, &calls[i]) : calls[i].take.len > 0 ? text_get(&calls[i].take) : "";
+    FOR_FIRST(call, calls, n) {
+        const char *text = !is_take ? release(&import->arena, call) : call->take.len > 0 ? text_get(&call->take) : "";
 
         first = first != NULL ? first : text;
-        differ |= strcmp(first, text) != 0;
-        text_print(&cases, "%s)\n%s;;\n", import->draft.nodes[calls[i].node].name, text);
+        differ |= !text_is(first, text);
+        text_print(&cases, "%s)\n%s;;\n", import->draft.nodes[call->node].name, text);
     }
-    return differ ? arena_print(&import->arena, "case $VIPD_NODE in\n%sesac\n", text_get(&cases)) : first != NULL && first[0] != '\0' ? first : NULL;
+    return differ ? IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac\n", text_get(&cases)) : first != NULL && first[0] != '\0' ? first : NULL;
 }
 
 /* The first notify script of the unit, or NULL; all have the user that it says. */
@@ -87,11 +85,9 @@ static const struct notify *first_notify(const struct unit *unit)
         const struct ka_tracks *both[] = {&member->instance->tracks, member->instance->sync != NULL ? &member->instance->sync->tracks : NULL};
 
         for (size_t i = 0; i < 2 && both[i] != NULL; i++) {
-            for (size_t j = 0; j < both[i]->n_notifies; j++) {
-                const struct notify *notify = &both[i]->notifies[j];
-
+            FOR_FIRST(notify, both[i]->notifies, both[i]->n_notifies) {
                 first = first != NULL ? first : notify;
-                if (notify->user != NULL && (first->user == NULL || strcmp(first->user, notify->user) != 0)) {
+                if (notify->user != NULL && (first->user == NULL || !text_is(first->user, notify->user))) {
                     note(unit->import, IMPORT_LOST, notify->at, "user", "all notify scripts of a VIP run as the same user, %s", first->user != NULL ? first->user : "vipd");
                 }
             }

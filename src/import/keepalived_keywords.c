@@ -1,8 +1,6 @@
 /* The table of keepalived's keywords. It says which block each opens, and what takes its place: that is told to who imports a file that has it, and
  * in vipctl(1). */
 
-#include <string.h>
-
 #include "base/near.h"
 #include "import/keepalived.h"
 
@@ -190,13 +188,13 @@ static const struct keyword_row ROWS[] = {
      NO_IPVS},
 };
 
-static const size_t ROWS_N = sizeof ROWS / sizeof ROWS[0];
+static const size_t ROWS_N = LENGTH(ROWS);
 
 const struct keyword_row *keyword_find(enum block in, const char *name)
 {
-    for (size_t i = 0; i < ROWS_N; i++) {
-        if ((ROWS[i].in & in) != 0 && text_lists(ROWS[i].names, name)) {
-            return &ROWS[i];
+    FOR_FIRST(row, ROWS, ROWS_N) {
+        if ((row->in & in) != 0 && text_lists(row->names, name)) {
+            return row;
         }
     }
     return NULL;
@@ -217,11 +215,11 @@ static const char *near_keyword(struct import *import, enum block in, const char
     const char *names[NAMES_MAX];
     size_t n = 0;
 
-    for (size_t i = 0; i < ROWS_N; i++) {
-        for (const char *at = (ROWS[i].in & in) != 0 ? ROWS[i].names : ""; *at != '\0' && n < NAMES_MAX; at += strspn(at, " ")) {
+    FOR_FIRST(row, ROWS, ROWS_N) {
+        for (const char *at = (row->in & in) != 0 ? row->names : ""; *at != '\0' && n < NAMES_MAX; at += strspn(at, " ")) {
             size_t len = strcspn(at, " ");
 
-            names[n++] = arena_copy(&import->arena, at, len);
+            names[n++] = IMPORT_COPY(import, at, len);
             at += len;
         }
     }
@@ -241,7 +239,7 @@ void keywords_judge(struct import *import, const struct statement *block, enum b
         if (row == NULL) {
             const char *near = near_keyword(import, in, at->words[0]);
 
-            note(import, IMPORT_WARNING, at->at, at->words[0], "no keyword of this block, and left out%s%s%s", near != NULL ? ": '" : "", near != NULL ? near : "", near != NULL ? "' was probably meant" : "");
+            NOTE_STATEMENT(import, IMPORT_WARNING, at, "no keyword of this block, and left out%s%s%s", near != NULL ? ": '" : "", near != NULL ? near : "", near != NULL ? "' was probably meant" : "");
             continue;
         }
         for (int i = 2; i < at->n_words && row->opens == BLOCK_NONE; i++) {
@@ -254,7 +252,7 @@ void keywords_judge(struct import *import, const struct statement *block, enum b
                  at->has_block ? "has no block: what stands in braces behind it is left out" : "a '{' is missing behind it");
         }
         if (row->use == KEYWORD_LOST) {
-            note(import, IMPORT_LOST, at->at, at->words[0], "%s", row->instead);
+            NOTE_STATEMENT(import, IMPORT_LOST, at, "%s", row->instead);
         } else if (row->use == KEYWORD_TAKEN && (row->opens & (BLOCK_NONE | BLOCK_ADDRESS | BLOCK_LOST)) == 0) {
             keywords_judge(import, at, row->opens);
         }

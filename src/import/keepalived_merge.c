@@ -1,9 +1,6 @@
 /* The instances of all nodes as VIPs and groups. Instances belong together when they have an address in common, whatever they are
  * called, and when a sync group says so. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "import/keepalived_unit.h"
 #include "table/route.h"
 
@@ -31,8 +28,8 @@ static void join(struct merge *merge, size_t a, size_t b)
     size_t from = merge->members[a].unit, to = merge->members[b].unit;
 
     for (size_t i = 0; i < merge->n_members && from != to; i++) {
-        if (merge->members[i].unit == (from > to ? from : to)) {
-            merge->members[i].unit = from > to ? to : from;
+        if (merge->members[i].unit == MAX(from, to)) {
+            merge->members[i].unit = MIN(from, to);
         }
     }
 }
@@ -47,14 +44,12 @@ static int compare_holdings(const void *a, const void *b)
 
 static void collect(struct merge *merge)
 {
-    for (size_t i = 0; i < merge->n_configs; i++) {
-        const struct ka_config *config = &merge->configs[i];
-
-        for (size_t j = 0; j < config->n_instances; j++) {
-            for (size_t k = 0; k < config->instances[j].n_addresses; k++) {
-                APPEND(merge->import, merge->holdings, merge->n_holdings, (struct holding){&config->instances[j].addresses[k], merge->n_members});
+    FOR_FIRST(config, merge->configs, merge->n_configs) {
+        FOR_FIRST(instance, config->instances, config->n_instances) {
+            FOR_FIRST(address, instance->addresses, instance->n_addresses) {
+                APPEND(merge->import, merge->holdings, merge->n_holdings, (struct holding){address, merge->n_members});
             }
-            APPEND(merge->import, merge->members, merge->n_members, (struct unit_member){config, &config->instances[j], merge->n_members});
+            APPEND(merge->import, merge->members, merge->n_members, (struct unit_member){config, instance, merge->n_members});
         }
     }
 }
@@ -90,7 +85,7 @@ static void join_by_name(struct merge *merge)
             bool same_node = merge->members[i].config == merge->members[j].config;
 
             if (same_node ? one->sync != NULL && other->sync != NULL && one->sync->block == other->sync->block
-                          : one->virtual_router_id != 0 && one->virtual_router_id == other->virtual_router_id && strcmp(one->name, other->name) == 0) {
+                          : one->virtual_router_id != 0 && one->virtual_router_id == other->virtual_router_id && text_is(one->name, other->name)) {
                 join(merge, i, j);
             }
         }
@@ -108,7 +103,7 @@ static const char *dev_of(const struct merge *merge, const struct holding *holdi
         const struct ka_instance *instance = merge->members[holding[i].member].instance;
         const char *own = holding[i].address->dev != NULL ? holding[i].address->dev : instance->interface;
 
-        if (own == NULL || strlen(own) >= DEV_SIZE || own[0] == '\0' || strpbrk(own, "/:,;=$") != NULL || (dev != NULL && strcmp(own, dev) != 0)) {
+        if (own == NULL || strlen(own) >= DEV_SIZE || own[0] == '\0' || strpbrk(own, "/:,;=$") != NULL || (dev != NULL && !text_is(own, dev))) {
             if (own != NULL) {
                 note(merge->import, IMPORT_NOTE, holding[i].address->at, own, "%s: the document names none, and each node takes the interface whose subnet contains the address",
                      dev != NULL ? "the nodes have different interfaces for this address" : "this is no interface's name");
@@ -125,14 +120,14 @@ static bool has_word(const char *const *words, size_t n, const char *word)
     bool has = false;
 
     for (size_t i = 0; i < n; i++) {
-        has |= strcmp(words[i], word) == 0;
+        has |= text_is(words[i], word);
     }
     return has;
 }
 
 static bool tracks(const struct ka_instance *instance, const char *interface)
 {
-    return (instance->interface != NULL && strcmp(instance->interface, interface) == 0) || has_word(instance->tracks.interfaces, instance->tracks.n_interfaces, interface) ||
+    return (instance->interface != NULL && text_is(instance->interface, interface)) || has_word(instance->tracks.interfaces, instance->tracks.n_interfaces, interface) ||
            (instance->sync != NULL && has_word(instance->sync->tracks.interfaces, instance->sync->tracks.n_interfaces, interface));
 }
 
@@ -148,7 +143,7 @@ static void add_track(const struct merge *merge, const struct holding *holding, 
         }
         if (!by_all) {
             note(merge->import, IMPORT_LOST, holding->address->at, interface, "not every node tracks this interface, and `track` is for all of them: it is left out");
-        } else if ((vip->dev == NULL || strcmp(vip->dev, interface) != 0) && !has_word(vip->track, vip->n_track, interface)) {
+        } else if ((vip->dev == NULL || !text_is(vip->dev, interface)) && !has_word(vip->track, vip->n_track, interface)) {
             APPEND(merge->import, vip->track, vip->n_track, interface);
         }
     }
@@ -160,9 +155,8 @@ static unsigned vmac_of(struct merge *merge, const struct draft_vip *vip, unsign
     const struct draft *draft = &merge->import->draft;
     bool taken[256] = {true};
 
-    for (size_t i = 0; i < draft->n_vips; i++) {
-        const struct draft_vip *other = &draft->vips[i];
-        bool is_apart = vip->dev != NULL && other->dev != NULL && strcmp(vip->dev, other->dev) != 0;
+    FOR_FIRST(other, draft->vips, draft->n_vips) {
+        bool is_apart = vip->dev != NULL && other->dev != NULL && !text_is(vip->dev, other->dev);
 
         taken[other->vmac] |= !is_apart && other->address.addr.family == vip->address.addr.family;
     }
@@ -190,9 +184,9 @@ static void add_vip(struct merge *merge, const struct holding *holding, size_t n
         return;
     }
     vip.dev = dev_of(merge, holding, n);
-    bool is_elsewhere = address->dev != NULL && instance->interface != NULL && strcmp(address->dev, instance->interface) != 0; /* not on the instance's vrrp.NN */
+    bool is_elsewhere = address->dev != NULL && instance->interface != NULL && !text_is(address->dev, instance->interface); /* not on the instance's vrrp.NN */
     vip.vmac = instance->has_vmac && !is_elsewhere ? vmac_of(merge, &vip, instance->virtual_router_id) : 0;
-    vip.name = NEW_NAME(import, vips, instance->n_addresses > 1 ? arena_print(&import->arena, "%s-%zu", name, (size_t)(address - instance->addresses) + 1) : name);
+    vip.name = NEW_NAME(import, vips, instance->n_addresses > 1 ? IMPORT_PRINT(import, "%s-%zu", name, (size_t)(address - instance->addresses) + 1) : name);
     for (size_t i = 0; i < n; i++) {
         const struct unit_member *member = &merge->members[holding[i].member];
 
@@ -255,7 +249,7 @@ static struct range *unit_ranges(struct merge *merge, size_t unit, size_t *ret_n
 static bool has_room(struct import *import, const struct draft_vip *vip, const struct draft_paths *paths, const char *text, bool is_rule)
 {
     for (size_t i = 0; i < paths->n; i++) {
-        text = arena_print(&import->arena, "%s,%s", paths->of[i], text);
+        text = IMPORT_PRINT(import, "%s,%s", paths->of[i], text);
     }
     return strlen(text) < (is_rule ? RULES_SIZE : ROUTES_SIZE) && (is_rule ? vip_rules_are : vip_routes_are)(text, vip->address.addr.family);
 }
@@ -274,7 +268,7 @@ static void add_routes(struct import *import, const struct ka_instance *instance
             if (text_lists("protocol proto no_track", line->words[i])) {
                 i += line->words[i][0] == 'p';
             } else {
-                text_print(&text, "%s%s", i == 0 ? "" : " ", strcmp(line->words[i], "gw") == 0 ? "via" : line->words[i]);
+                text_print(&text, "%s%s", i == 0 ? "" : " ", text_is(line->words[i], "gw") ? "via" : line->words[i]);
             }
         }
         for (size_t i = 0; i < n && !is_done; i++) {
@@ -363,10 +357,10 @@ void keepalived_read(struct import *import)
 {
     struct merge merge = {.import = import};
 
-    for (size_t i = 0; i < import->n_sources; i++) {
-        if (import->sources[i].kind == SOURCE_KEEPALIVED) {
+    FOR_FIRST(source, import->sources, import->n_sources) {
+        if (source->kind == SOURCE_KEEPALIVED) {
             import->draft.origin = "keepalived";
-            read_source(&merge, &import->sources[i]);
+            read_source(&merge, source);
         }
     }
     if (import->failed) {

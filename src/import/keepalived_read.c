@@ -1,8 +1,5 @@
 /* keepalived's files as statements: a line is one, and braces make a block of those between them. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "import/keepalived.h"
 
 #define DEPTH_MAX 16 /* blocks within each other */
@@ -22,7 +19,7 @@ const struct statement *statement_find(const struct statement *block, const char
 {
     const struct statement *at = after != NULL ? after->next : block->first;
 
-    while (at != NULL && strcmp(at->words[0], word) != 0) {
+    while (at != NULL && !text_is(at->words[0], word)) {
         at = at->next;
     }
     return at;
@@ -69,7 +66,7 @@ unsigned value_number(struct import *import, const struct statement *statement, 
     unsigned long value = strtoul(word, &end, 10);
 
     if (word[0] < '0' || word[0] > '9' || *end != '\0' || value < min || value > max) {
-        note(import, IMPORT_WARNING, statement->at, statement->words[0], "'%.40s' is no number from %u to %u: %u is taken", word, min, max, fallback);
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement, "'%.40s' is no number from %u to %u: %u is taken", word, min, max, fallback);
         return fallback;
     }
     return (unsigned)value;
@@ -88,7 +85,7 @@ uint32_t value_seconds(struct import *import, const struct statement *statement,
         ms += unit * (unsigned long)(*end - '0');
     }
     if (word[0] < '0' || word[0] > '9' || *end != '\0' || whole > 1000000) {
-        note(import, IMPORT_WARNING, statement->at, statement->words[0], "'%.40s' is no number of seconds", word);
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement, "'%.40s' is no number of seconds", word);
         return fallback_ms;
     }
     return (uint32_t)(whole * 1000 + ms);
@@ -103,7 +100,7 @@ const char *value_command(struct import *import, const struct statement *stateme
         return raw;
     }
     const char *end = strchr(raw + 1, *raw);
-    return arena_copy(&import->arena, raw + 1, end == NULL ? strlen(raw + 1) : (size_t)(end - raw - 1));
+    return IMPORT_COPY(import, raw + 1, end == NULL ? strlen(raw + 1) : (size_t)(end - raw - 1));
 }
 
 /* ------------------------------------------------------------------ includes */
@@ -142,9 +139,9 @@ static void include(struct reader *reader, const char *pattern, struct place at)
     size_t n = 0;
 
     if (strncmp(pattern, HOME, strlen(HOME)) == 0) {
-        path = arena_print(&import->arena, "%s%s", reader->top, pattern + strlen(HOME));
+        path = IMPORT_PRINT(import, "%s%s", reader->top, pattern + strlen(HOME));
     } else if (pattern[0] != '/' && slash != NULL) {
-        path = arena_print(&import->arena, "%.*s%s", (int)(slash - at.file) + 1, at.file, pattern);
+        path = IMPORT_PRINT(import, "%.*s%s", (int)(slash - at.file) + 1, at.file, pattern);
     }
     int r = import->access.match(import->access.user, path, &paths, &n);
     if (r < 0 || n == 0) {
@@ -184,8 +181,8 @@ static bool has_gaps(const char *line)
         if (quote != '\0' ? *line == quote : *line == '"' || *line == '\'') {
             quote = quote != '\0' ? '\0' : *line;
         }
-        for (size_t i = 0; i < sizeof SIGNS / sizeof SIGNS[0]; i++) {
-            has |= quote == '\0' && strncmp(line, SIGNS[i], 2) == 0;
+        FOR_ALL(sign, SIGNS) {
+            has |= quote == '\0' && strncmp(line, *sign, 2) == 0;
         }
     }
     return has;
@@ -255,8 +252,8 @@ static void read_file(struct reader *reader, const char *path, const char *bytes
         const char *text = line + strspn(line, BLANKS);
 
         at.line++;
-        text = arena_copy(&reader->import->arena, text, strcspn(text, "\n"));
-        text = arena_copy(&reader->import->arena, text, length_to(text, "#!"));
+        text = IMPORT_COPY(reader->import, text, strcspn(text, "\n"));
+        text = IMPORT_COPY(reader->import, text, length_to(text, "#!"));
         if (has_gaps(text)) {
             note(reader->import, IMPORT_ERROR, at, "", "a template, or one of keepalived's variables ($), conditions (@) and sequences (~): import the file with the values written out");
         } else if (++reader->n_lines > IMPORT_LINES_MAX) {
@@ -273,7 +270,7 @@ struct statement *keepalived_source(struct import *import, const struct source *
     struct reader reader = {.import = import, .block = root};
     const char *slash = strrchr(source->path, '/');
 
-    reader.top = slash == NULL ? "" : arena_copy(&import->arena, source->path, (size_t)(slash - source->path) + 1);
+    reader.top = slash == NULL ? "" : IMPORT_COPY(import, source->path, (size_t)(slash - source->path) + 1);
     read_file(&reader, source->path, source->bytes);
     if (reader.block != root && !import->failed) {
         note(import, IMPORT_ERROR, reader.block->at, reader.block->words[0], "the block that begins here has no end: the file is cut short, or a '}' is missing");

@@ -1,9 +1,6 @@
 /* Scripts of keepalived as health checks: the daemon's own kinds for what the usual one-liners do, which need no program on the
  * nodes and no rights (`killall -0` needs some); a program that runs the script for all others. */
 
-#include <stdio.h>
-#include <string.h>
-
 #include "import/keepalived_config.h"
 
 #define SHELL "$`|&;<>()*?'\"\\" /* what only a shell understands */
@@ -88,13 +85,13 @@ static bool read_as(struct import *import, const struct reader *reader, const ch
     }
     const char *meant = command.words[0], *slash = strrchr(meant, '/');
     if (reader->kind == CHECK_PROCESS) {
-        meant = arena_print(&import->arena, "%.*s", TARGET_PROCESS_MAX, slash != NULL ? slash + 1 : meant);
+        meant = IMPORT_PRINT(import, "%.*s", TARGET_PROCESS_MAX, slash != NULL ? slash + 1 : meant);
     } else if (reader->kind == CHECK_TCP && !is_url) {
-        meant = arena_print(&import->arena, "%s:%s", meant, command.words[1]);
+        meant = IMPORT_PRINT(import, "%s:%s", meant, command.words[1]);
     } else if (reader->kind == CHECK_TCP) {
         meant += strncmp(meant, "http://", 7) == 0 ? 7 : 0;
-        meant = arena_copy(&import->arena, meant, strcspn(meant, "/?#"));
-        meant = strchr(meant, ':') != NULL ? meant : arena_print(&import->arena, "%s:80", meant);
+        meant = IMPORT_COPY(import, meant, strcspn(meant, "/?#"));
+        meant = strchr(meant, ':') != NULL ? meant : IMPORT_PRINT(import, "%s:80", meant);
     }
     return take_target(reader->kind, meant, check);
 }
@@ -107,22 +104,22 @@ static bool read_connect(struct import *import, const char *command, struct draf
     int n = 0;
 
     return at != NULL && strcspn(command, "&|;") > (size_t)(at - command) && sscanf(at, "</dev/tcp/%45[0-9a-f.:]/%5[0-9]%n", host, port, &n) == 2 && at[n + (at[n] == '\'')] == '\0' &&
-           take_target(CHECK_TCP, arena_print(&import->arena, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port), check);
+           take_target(CHECK_TCP, IMPORT_PRINT(import, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port), check);
 }
 
 void script_check(struct import *import, const char *command, const char *user, struct place at, struct draft_check *check)
 {
-    const char *path = arena_copy(&import->arena, command, strcspn(command, BLANKS)), *slash = strrchr(path, '/');
-    char *bare = arena_copy(&import->arena, command, strlen(command));
+    const char *path = IMPORT_COPY(import, command, strcspn(command, BLANKS)), *slash = strrchr(path, '/');
+    char *bare = IMPORT_COPY(import, command, strlen(command));
     bool is_plain = strpbrk(command, SHELL "\n") == NULL;
 
-    for (size_t i = 0; i < sizeof SILENT / sizeof SILENT[0]; i++) {
+    for (size_t i = 0; i < LENGTH(SILENT); i++) {
         char *found = strstr(bare, SILENT[i]);
 
         memset(found != NULL ? found : bare, ' ', found != NULL ? strlen(SILENT[i]) : 0);
     }
-    for (size_t i = 0; i < sizeof READERS / sizeof READERS[0] && strpbrk(bare, SHELL "\n") == NULL; i++) {
-        if (strcmp(slash != NULL ? slash + 1 : path, READERS[i].command) == 0 && read_as(import, &READERS[i], bare, check)) {
+    for (size_t i = 0; i < LENGTH(READERS) && strpbrk(bare, SHELL "\n") == NULL; i++) {
+        if (text_is(slash != NULL ? slash + 1 : path, READERS[i].command) && read_as(import, &READERS[i], bare, check)) {
             return;
         }
     }
@@ -131,7 +128,7 @@ void script_check(struct import *import, const char *command, const char *user, 
     }
     check->kind = CHECK_EXEC;
     check->target = draft_program(import, "checks.d", check->name,
-                                  arena_print(&import->arena, "#!/bin/sh\n# %s:%d\n%s%s%s\n", at.file, at.line,
+                                  IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s%s%s\n", at.file, at.line,
                                               user != NULL ? user_call(import, &(struct user_program){"check", check->name, user, 0}) : "", is_plain ? "exec " : "", command));
     note(import, IMPORT_NOTE, at, "script", "runs as the program %s of each node's checks-dir%s; --nodes DIR writes it", check->target, user == NULL ? ", as the user vipd" : "");
     if (!import->scripts_told) {

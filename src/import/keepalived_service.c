@@ -1,8 +1,5 @@
 /* keepalived's virtual servers as services: the traffic to some ports of some VIPs, distributed over backends. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "import/keepalived_service.h"
 
 /* ------------------------------------------------------------------ VIPs and ports */
@@ -27,14 +24,12 @@ static void add_front(struct import *import, const struct statement *line, int i
     }
     const struct draft_vip *vip = draft_vip_of(&import->draft, &prefix.addr);
     if (vip == NULL) {
-        char text[ADDR_TEXT_MAX];
-
         note(import, IMPORT_NOTE, line->at, statement_word(line, i), "is no address of a vrrp_instance; the service makes it a VIP: take it out of the hosts' own configuration before");
-        vip = draft_add_vip(import, &(struct draft_vip){.name = NEW_NAME(import, vips, arena_print(&import->arena, "vip-%s", addr_format(&prefix.addr, text))),
+        vip = draft_add_vip(import, &(struct draft_vip){.name = NEW_NAME(import, vips, IMPORT_PRINT(import, "vip-%s", ADDR_TEXT(&prefix.addr))),
                                                         .address = {.addr = prefix.addr, .len = addr_bits(&prefix.addr)}, .group = -1, .wish.failback_ms = DRAFT_FAILBACK_UNSAID, .at = line->at});
     }
     for (size_t j = 0; j < service->n_ports && vip != NULL; j++) {
-        vip = service->ports[j] == port && strcmp(service->vips[j], vip->name) == 0 ? NULL : vip; /* it is there twice */
+        vip = service->ports[j] == port && text_is(service->vips[j], vip->name) ? NULL : vip; /* it is there twice */
     }
     if (vip != NULL) {
         APPEND(import, service->vips, service->n_vips, vip->name);
@@ -44,13 +39,13 @@ static void add_front(struct import *import, const struct statement *line, int i
 
 static void read_fronts(struct import *import, const struct statement *root, const struct statement *server, struct draft_service *service)
 {
-    if (strcmp(statement_word(server, 1), "group") != 0) {
+    if (!text_is(statement_word(server, 1), "group")) {
         add_front(import, server, 1, service);
         return;
     }
     FOR_STATEMENTS(group, root, "virtual_server_group")
     {
-        if (strcmp(statement_word(group, 1), statement_word(server, 2)) == 0) {
+        if (text_is(statement_word(group, 1), statement_word(server, 2))) {
             FOR_LINES(line, group)
             {
                 add_front(import, line, 0, service);
@@ -90,7 +85,7 @@ static void add_services(struct import *import, const struct draft_service *all)
             continue;
         }
         if (same == NULL) {
-            one.name = i == 0 ? all->name : NEW_NAME(import, services, arena_print(&import->arena, "%s-%u", one.vips[0], all->ports[i]));
+            one.name = i == 0 ? all->name : NEW_NAME(import, services, IMPORT_PRINT(import, "%s-%u", one.vips[0], all->ports[i]));
             one.backends = arena_take(&import->arena, all->n_backends * sizeof *one.backends); /* draft_fit() changes those of each */
             memcpy(one.backends, all->backends, all->n_backends * sizeof *one.backends);
             APPEND(import, draft->services, draft->n_services, one);
@@ -120,7 +115,7 @@ static const struct statement **read_backends(struct import *import, const struc
     FOR_STATEMENTS(real, server, "real_server")
     {
         const struct statement *weight = statement_last(real, "weight") != NULL ? statement_last(real, "weight") : usual;
-        bool is_direct = strcmp(method_of(server, real), "DR") == 0; /* there the port stays as it is */
+        bool is_direct = text_is(method_of(server, real), "DR"); /* there the port stays as it is */
         struct draft_backend backend = {.port = is_direct ? 0 : port_of(statement_word(real, 2)), .weight = weight != NULL ? value_number(import, weight, 1, 0, 65535, 1) : 1};
 
         if (addr_parse(statement_word(real, 1), &backend.addr) != 0 || backend.weight == 0) {
@@ -149,7 +144,7 @@ static const struct statement *same_server(const struct ka_config *config, const
 {
     const struct statement *at = statement_find(config->root, "virtual_server", NULL);
 
-    while (at != NULL && (strcmp(statement_word(at, 1), statement_word(server, 1)) != 0 || strcmp(statement_word(at, 2), statement_word(server, 2)) != 0 ||
+    while (at != NULL && (!text_is(statement_word(at, 1), statement_word(server, 1)) || !text_is(statement_word(at, 2), statement_word(server, 2)) ||
                           strcasecmp(statement_value(at, "protocol"), statement_value(server, "protocol")) != 0)) {
         at = statement_find(config->root, "virtual_server", at);
     }
@@ -165,13 +160,13 @@ static bool is_own_server(const struct import *import, const struct ka_config *c
     struct addr own;
 
     if (real == NULL || statement_find(server, "real_server", real) != NULL || addr_parse(statement_word(real, 1), &own) != 0 ||
-        strcmp(statement_word(real, 2), statement_word(server, 2)) != 0) {
+        !text_is(statement_word(real, 2), statement_word(server, 2))) {
         return false;
     }
     for (size_t i = 0; i < n; i++) { /* one that two nodes name is not theirs */
         const struct statement *same = &configs[i] != config ? same_server(&configs[i], server) : NULL;
 
-        if (same != NULL && !is_loopback(&own) && strcmp(statement_word(statement_find(same, "real_server", NULL), 1), real->words[1]) == 0) {
+        if (same != NULL && !is_loopback(&own) && text_is(statement_word(statement_find(same, "real_server", NULL), 1), real->words[1])) {
             return false;
         }
     }
@@ -181,15 +176,15 @@ static bool is_own_server(const struct import *import, const struct ka_config *c
 /* There is nothing to distribute: the VIP requires a check of the server. */
 static void require_server(struct import *import, const struct statement *server, struct draft_vip *vip)
 {
-    const char *port = statement_word(server, 2), *at = arena_print(&import->arena, vip->address.addr.family == 6 ? "[::1]:%s" : "127.0.0.1:%s", port);
+    const char *port = statement_word(server, 2), *at = IMPORT_PRINT(import, vip->address.addr.family == 6 ? "[::1]:%s" : "127.0.0.1:%s", port);
     struct look look = look_read(import, statement_find(server, "real_server", NULL), false);
-    bool is_http = look.kind != NULL && strcmp(look.kind, "http") == 0;
-    struct draft_check check = {.name = NEW_NAME(import, checks, arena_print(&import->arena, "%s-%s", vip->name, port)), .kind = is_http ? CHECK_HTTP : CHECK_TCP, .at = server->at,
+    bool is_http = look.kind != NULL && text_is(look.kind, "http");
+    struct draft_check check = {.name = NEW_NAME(import, checks, IMPORT_PRINT(import, "%s-%s", vip->name, port)), .kind = is_http ? CHECK_HTTP : CHECK_TCP, .at = server->at,
                                 .every_ms = look.every_ms, .timeout_ms = look.timeout_ms, .fall = look.fall, .rise = 1, .origin = "", .origin_kind = -1};
     struct draft_wish *wish = vip->group >= 0 ? &import->draft.groups[vip->group].wish : &vip->wish;
     struct target target;
 
-    check.target = is_http ? arena_print(&import->arena, "http://%s%s", at, look.target) : at;
+    check.target = is_http ? IMPORT_PRINT(import, "http://%s%s", at, look.target) : at;
     if (look.checker == NULL || (look.lines != NULL && !is_http) || target_parse(check.kind, check.target, &target) != NULL || draft_add_check(import, &check) == NULL) {
         note(import, IMPORT_LOST, server->at, "virtual_server", "its only server is the node itself: let %s require a check of it (`vipctl check add`), so that it leaves a node where that fails", vip->name);
         return;
@@ -206,7 +201,7 @@ static void require_server(struct import *import, const struct statement *server
 static void read_server(struct import *import, const struct statement *root, const struct statement *server)
 {
     const char *protocol = statement_value(server, "protocol"), *sticky = statement_value(server, "persistence_timeout");
-    struct draft_service service = {.at = server->at, .is_udp = strcasecmp(protocol, "TCP") != 0, .is_sticky = sticky[0] != '\0' && strcmp(sticky, "0") != 0,
+    struct draft_service service = {.at = server->at, .is_udp = strcasecmp(protocol, "TCP") != 0, .is_sticky = sticky[0] != '\0' && !text_is(sticky, "0"),
                                     .keeps = statement_last(server, "inhibit_on_failure") != NULL};
 
     read_fronts(import, root, server, &service);
@@ -234,7 +229,7 @@ static void read_server(struct import *import, const struct statement *root, con
              "the hosts' packet filter has no effect on the ports of services, and with `mode: nat` the servers see the VIP in place of the client's address: if either keeps clients out, let the "
              "service do that (`allow`)");
     }
-    service.name = NEW_NAME(import, services, arena_print(&import->arena, "%s-%u", service.vips[0], service.ports[0]));
+    service.name = NEW_NAME(import, services, IMPORT_PRINT(import, "%s-%u", service.vips[0], service.ports[0]));
     service_check(import, reals, &service);
     add_services(import, &service);
 }
@@ -246,7 +241,7 @@ static bool same_block(const struct statement *a, const struct statement *b)
     int n = 0;
 
     for (int i = 0; i < a->n_words && same; i++) {
-        same = strcmp(a->words[i], b->words[i]) == 0;
+        same = text_is(a->words[i], b->words[i]);
     }
     FOR_LINES(at, b)
     {

@@ -1,7 +1,5 @@
 /* What keepalived's files say of a node's own address and its peers, of announcements, and of mails: in vipd the nodes' files, and settings of the cluster. */
 
-#include <string.h>
-
 #include "import/keepalived_unit.h"
 
 #define COUNT_MAX 100
@@ -39,21 +37,21 @@ static void read_node(struct import *import, const struct ka_config *config, con
 /* The first value that is said, of all nodes and instances: vipd has one for the cluster. */
 static uint32_t read_announce(struct import *import, const struct ka_config *configs, size_t n, const char *name, unsigned least, unsigned most)
 {
-    const char *global = arena_print(&import->arena, "vrrp_%s", name);
+    const char *global = IMPORT_PRINT(import, "vrrp_%s", name);
     uint32_t value = 0;
 
-    for (size_t i = 0; i < n; i++) {
-        FOR_LINES(block, configs[i].root)
+    FOR_FIRST(config, configs, n) {
+        FOR_LINES(block, config->root)
         {
             FOR_LINES(at, block)
             {
-                if (strcmp(at->words[0], name) != 0 && strcmp(at->words[0], global) != 0) {
+                if (!text_is(at->words[0], name) && !text_is(at->words[0], global)) {
                     continue;
                 }
                 unsigned own = value_number(import, at, 1, 0, INT32_MAX, 0);
-                own = own < least ? least : own > most ? most : own;
+                own = own < least ? least : MIN(own, most);
                 if (value != 0 && value != own) {
-                    note(import, IMPORT_LOST, at->at, at->words[0], "announcements are the same for all VIPs: %u, which is said first, counts", value);
+                    NOTE_STATEMENT(import, IMPORT_LOST, at, "announcements are the same for all VIPs: %u, which is said first, counts", value);
                 }
                 value = value != 0 ? value : own;
             }
@@ -72,7 +70,7 @@ static void read_announcements(struct import *import, const struct ka_config *co
     if (delay_ms != 0) { /* the second series, after that time: there is one, with as many announcements, that lasts as long */
         uint32_t count = 2 * (draft->announce_count != 0 ? draft->announce_count : REPEAT_DEFAULT) - 1, interval_ms = delay_ms / count / INTERVAL_MIN_MS * INTERVAL_MIN_MS;
 
-        interval_ms = interval_ms < INTERVAL_MIN_MS ? INTERVAL_MIN_MS : interval_ms > INTERVAL_MAX_MS ? INTERVAL_MAX_MS : interval_ms;
+        interval_ms = interval_ms < INTERVAL_MIN_MS ? INTERVAL_MIN_MS : MIN(interval_ms, INTERVAL_MAX_MS);
         draft->announce_interval_ms = interval_ms;
         draft->announce_count = delay_ms / interval_ms < COUNT_MAX ? delay_ms / interval_ms + 1 : COUNT_MAX;
     }
@@ -101,8 +99,8 @@ static void add_mail(struct import *import, struct place at, const char *word)
 {
     struct draft *draft = &import->draft;
 
-    for (size_t i = 0; i < draft->n_mails; i++) {
-        if (strcmp(draft->mails[i], word) == 0) {
+    FOR_FIRST(mail, draft->mails, draft->n_mails) {
+        if (text_is(*mail, word)) {
             return;
         }
     }
@@ -128,14 +126,14 @@ static void read_mails(struct import *import, const struct statement *root, bool
     }
     FOR_LINES(line, list)
     {
-        for (int i = 0; i < line->n_words; i++) {
-            add_mail(import, line->at, line->words[i]);
+        FOR_FIRST(word, line->words, line->n_words) {
+            add_mail(import, line->at, *word);
         }
     }
     draft->mails_at = draft->mails_at.line == 0 ? list->at : draft->mails_at;
     draft->mail_from = draft->mail_from == NULL && is_mail(from) ? from : draft->mail_from;
     if (draft->mail_relay == NULL && host[0] != '\0') {
-        draft->mail_relay = arena_print(&import->arena, strchr(host, ':') != NULL ? "smtp://[%s]:%s" : "smtp://%s:%s", host, server->n_words > 2 ? server->words[2] : "25");
+        draft->mail_relay = IMPORT_PRINT(import, strchr(host, ':') != NULL ? "smtp://[%s]:%s" : "smtp://%s:%s", host, server->n_words > 2 ? server->words[2] : "25");
     }
 }
 
@@ -143,11 +141,11 @@ void keepalived_settings(struct import *import, const struct ka_config *configs,
 {
     bool any = false;
 
-    for (size_t i = 0; i < n; i++) {
-        any |= alerts(configs[i].root);
-        FOR_STATEMENTS(at, configs[i].root, "vrrp_instance")
+    FOR_FIRST(config, configs, n) {
+        any |= alerts(config->root);
+        FOR_STATEMENTS(at, config->root, "vrrp_instance")
         {
-            read_node(import, &configs[i], at);
+            read_node(import, config, at);
         }
     }
     read_announcements(import, configs, n);

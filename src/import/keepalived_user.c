@@ -1,8 +1,6 @@
 /* Scripts that keepalived runs as a user of their own. vipd has no right to change its user, so that systemd does it: the program of a check or hook
  * asks a socket, behind which a unit runs the script. Without these units it runs as the daemon's user. */
 
-#include <string.h>
-
 #include "import/keepalived_config.h"
 
 const char *script_user(const struct statement *root, const struct statement *script)
@@ -16,12 +14,12 @@ const char *script_user(const struct statement *root, const struct statement *sc
 /* A hook's script is told what happened, in one line. */
 static bool is_hook(const struct user_program *program)
 {
-    return strcmp(program->kind, "hook") == 0;
+    return text_is(program->kind, "hook");
 }
 
 const char *user_call(struct import *import, const struct user_program *program)
 {
-    return arena_print(&import->arena,
+    return IMPORT_PRINT(import,
                        "# As %s, where the units of systemd.d are installed; the last line that the socket gives is the exit status.\n"
                        "socket=/run/vipd-%s-%s\n"
                        "if [ \"$1\" != run ] && [ -S \"$socket\" ]; then\n"

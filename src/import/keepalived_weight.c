@@ -8,9 +8,6 @@
  * The document: the preference is what the priority is when all passes, and a failing check takes its weight from it, whatever its
  * sign was. That moves the VIP to a node with a higher preference, and `failback: auto` moves it back. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "import/keepalived_unit.h"
 
 #define PREFER_OWNER 60000 /* more than all checks can take away */
@@ -42,7 +39,7 @@ struct sum
 
 static int clamp(int priority)
 {
-    return priority < 1 ? 1 : priority > PRIORITY_MAX ? PRIORITY_MAX : priority;
+    return priority < 1 ? 1 : MIN(priority, PRIORITY_MAX);
 }
 
 /* When all passes; less `lost`. */
@@ -59,7 +56,7 @@ static void add_object(struct sum *sum, const struct ka_config *config, const st
     int weight = abs(tracked->weight);
 
     for (size_t i = 0; i < sum->n_objects && object == NULL; i++) {
-        bool same = strcmp(sum->objects[i].tracked.definition->words[0], tracked->definition->words[0]) == 0 && strcmp(sum->objects[i].tracked.name, tracked->name) == 0;
+        bool same = text_is(sum->objects[i].tracked.definition->words[0], tracked->definition->words[0]) && text_is(sum->objects[i].tracked.name, tracked->name);
 
         object = same ? &sum->objects[i] : NULL;
     }
@@ -67,7 +64,7 @@ static void add_object(struct sum *sum, const struct ka_config *config, const st
         APPEND(sum->unit->import, sum->objects, sum->n_objects, (struct object){.config = config, .tracked = *tracked});
         object = &sum->objects[sum->n_objects - 1];
     }
-    if ((object->nodes >> config->node & 1) == 0) {
+    if (!has_bit(object->nodes, config->node)) {
         object->nodes |= 1ull << config->node;
         object->weight[config->node] = weight;
         sum->standings[config->node].bonus += tracked->weight > 0 ? weight : 0;
@@ -136,7 +133,7 @@ static bool same_order(const struct sum *sum, const struct object *object, int w
         for (int b = 0; b < NODES_MAX && sum->standings[a].takes_part; b++) {
             const struct standing *failing = &sum->standings[a], *other = &sum->standings[b];
 
-            if (a == b || !other->takes_part || failing->is_owner || (object->nodes >> a & 1) == 0) {
+            if (a == b || !other->takes_part || failing->is_owner || !has_bit(object->nodes, a)) {
                 continue;
             }
             int theirs = effective(other, 0) - effective(failing, object->weight[a]);
@@ -210,7 +207,7 @@ static void weigh(const struct sum *sum, const struct object *object, int top, s
 {
     struct import *import = sum->unit->import;
     const struct tracked *tracked = &object->tracked;
-    int node = (object->nodes >> top & 1) != 0 ? top : __builtin_ctzll(object->nodes);
+    int node = has_bit(object->nodes, top) ? top : __builtin_ctzll(object->nodes);
 
     if (object->weight[node] == 0) {
         require(sum, wish, object, 0);
@@ -252,7 +249,7 @@ unsigned member_priority(const struct unit_member *member)
     int bonus = 0;
 
     for (size_t i = 0; i < instance->tracks.n_tracked && (sync == NULL || sync->has_weights); i++) {
-        bonus += instance->tracks.tracked[i].weight > 0 ? instance->tracks.tracked[i].weight : 0;
+        bonus += MAX(instance->tracks.tracked[i].weight, 0);
     }
     return instance->priority == PRIORITY_OWNER ? PRIORITY_OWNER : (unsigned)clamp((int)instance->priority + bonus);
 }
@@ -302,8 +299,8 @@ void unit_wish(const struct unit *unit, struct draft_wish *ret)
         add_member(&sum, member);
     }
     int top = top_node(&sum);
-    for (size_t i = 0; i < sum.n_objects; i++) {
-        weigh(&sum, &sum.objects[i], top, ret);
+    FOR_FIRST(object, sum.objects, sum.n_objects) {
+        weigh(&sum, object, top, ret);
     }
     if (unit->has_preference) {
         const struct standing *first = &sum.standings[top];

@@ -5,9 +5,6 @@
  *
  * and nothing else in the manifest matters here. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "import/import_private.h"
 
 #define BLANKS " \t"
@@ -45,16 +42,16 @@ static const char *take_value(struct import *import, const char **text, const ch
     while (quote == '\0' && len > 0 && strchr(BLANKS, at[len - 1]) != NULL) {
         len--;
     }
-    return arena_copy(&import->arena, at, len);
+    return IMPORT_COPY(import, at, len);
 }
 
 static void take_pair(struct manifest *manifest, const char *key, const char *value, struct place at)
 {
-    if (strcmp(key, "name") == 0) {
+    if (text_is(key, "name")) {
         manifest->name = value;
         return;
     }
-    if (strcmp(key, "value") == 0 && manifest->name != NULL) {
+    if (text_is(key, "value") && manifest->name != NULL) {
         APPEND(manifest->import, manifest->settings, manifest->n, (struct setting){at, manifest->name, value});
     }
     manifest->name = NULL;
@@ -74,7 +71,7 @@ static void take_line(struct manifest *manifest, const char *line, struct place 
             return;
         }
         line += strspn(line, BLANKS ",\"");
-        const char *key = arena_copy(&manifest->import->arena, line, (size_t)(end - line) - (end > line && end[-1] == '"'));
+        const char *key = IMPORT_COPY(manifest->import, line, (size_t)(end - line) - (end > line && end[-1] == '"'));
         line = end + 1;
         take_pair(manifest, key, take_value(manifest->import, &line, is_flow ? ",}" : ""), at);
     } while (is_flow && *line == ',');
@@ -95,10 +92,8 @@ static const struct setting *find(const struct manifest *manifest, const char *n
 {
     const struct setting *found = NULL;
 
-    for (size_t i = 0; i < manifest->n; i++) {
-        const struct setting *at = &manifest->settings[i];
-
-        found = at->value[0] != '\0' && (strcmp(at->name, name) == 0 || (older != NULL && strcmp(at->name, older) == 0)) ? at : found;
+    FOR_FIRST(at, manifest->settings, manifest->n) {
+        found = at->value[0] != '\0' && (text_is(at->name, name) || (older != NULL && text_is(at->name, older))) ? at : found;
     }
     return found;
 }
@@ -140,7 +135,7 @@ static void judge(const struct manifest *manifest)
         {"enable_routing_table", "a router that takes routes by BGP needs `bgp: true`; else every node needs an interface in the VIP's subnet"},
     };
 
-    for (size_t i = 0; i < sizeof OTHERS / sizeof OTHERS[0]; i++) {
+    for (size_t i = 0; i < LENGTH(OTHERS); i++) {
         const struct setting *at = find(manifest, OTHERS[i][0], NULL);
 
         if (is_true(manifest, OTHERS[i][0])) {
@@ -159,7 +154,7 @@ static const char *check_of(const struct manifest *manifest, struct place at)
 
     check.target = "127.0.0.1:" API_PORT;
     if (port != NULL) {
-        const char *own = arena_print(&import->arena, "127.0.0.1:%s", port->value);
+        const char *own = IMPORT_PRINT(import, "127.0.0.1:%s", port->value);
 
         if (target_parse(check.kind, own, &target) == NULL) {
             check.target = own;
@@ -168,7 +163,7 @@ static const char *check_of(const struct manifest *manifest, struct place at)
         }
     }
     for (size_t i = 0; i < import->draft.n_checks; i++) {
-        if (strcmp(import->draft.checks[i].target, check.target) == 0) {
+        if (text_is(import->draft.checks[i].target, check.target)) {
             return import->draft.checks[i].name;
         }
     }
@@ -194,7 +189,7 @@ static void add_vip(const struct manifest *manifest, const struct setting *addre
     struct draft_vip *known = draft_vip_of(&import->draft, &prefix.addr);
     if (known != NULL) {
         known->nodes |= nodes;
-        known->dev = known->dev != NULL && dev != NULL && strcmp(known->dev, dev) == 0 ? dev : NULL;
+        known->dev = known->dev != NULL && dev != NULL && text_is(known->dev, dev) ? dev : NULL;
         return;
     }
     struct draft_vip vip = {.name = NEW_NAME(import, vips, "kube-api"), .address = prefix, .dev = dev, .is_bgp = is_bgp, .group = -1, .nodes = nodes, .wish.failback_ms = DRAFT_FAILBACK_UNSAID, .at = address->at};
@@ -219,7 +214,7 @@ static void read_source(struct import *import, const struct source *source)
     }
     const char *check = check_of(&manifest, address->at);
     for (const char *word = address->value; *word != '\0' && !import->failed; word += strcspn(word, ","), word += *word == ',') {
-        add_vip(&manifest, address, arena_copy(&import->arena, word, strcspn(word, ",")), check, node); /* one of each family */
+        add_vip(&manifest, address, IMPORT_COPY(import, word, strcspn(word, ",")), check, node); /* one of each family */
     }
 }
 

@@ -1,8 +1,5 @@
 /* Warnings and notes about the files, each with its file and line. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "import/import_private.h"
 
 #define SAME_MAX 8 /* notes that say the same of the same keyword; then one says how many more there are */
@@ -42,7 +39,7 @@ static int compare_place(const void *a, const void *b)
 
 static bool same_meaning(const struct import_note *a, const struct import_note *b)
 {
-    return strcmp(a->keyword, b->keyword) == 0 && strcmp(a->text, b->text) == 0;
+    return text_is(a->keyword, b->keyword) && text_is(a->text, b->text);
 }
 
 void notes_sort(struct import *import)
@@ -61,7 +58,7 @@ void notes_sort(struct import *import)
             const struct import_note *last = kept > 0 ? &notes[kept - 1] : NULL;
             struct import_note one = notes[i + n];
 
-            if (distinct > 0 && last->line == one.line && strcmp(last->file, one.file) == 0) {
+            if (distinct > 0 && last->line == one.line && text_is(last->file, one.file)) {
                 continue; /* a line that was read several times */
             }
             distinct++;
@@ -70,7 +67,7 @@ void notes_sort(struct import *import)
             }
         }
         if (distinct > SAME_MAX) {
-            notes[kept - 1].text = arena_print(&import->arena, "%s (and in %zu lines more)", notes[kept - 1].text, distinct - SAME_MAX);
+            notes[kept - 1].text = IMPORT_PRINT(import, "%s (and in %zu lines more)", notes[kept - 1].text, distinct - SAME_MAX);
         }
     }
     import->n_notes = kept;

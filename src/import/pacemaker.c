@@ -1,10 +1,6 @@
 /* Pacemaker's configuration as `cibadmin --query` tells it: resources that are addresses become VIPs. Those of a group, and those that are colocated
  * for good, move together; what must not be on one node is apart; scores are preferences. */
 
-#include <stdlib.h>
-#include <string.h>
-
-#include "import/import_private.h"
 #include "import/xml.h"
 
 #define SCORE_INFINITY 1000000
@@ -37,7 +33,7 @@ struct cib
 
 static bool is(const struct xml_element *element, const char *name)
 {
-    return strcmp(element->name, name) == 0;
+    return text_is(element->name, name);
 }
 
 static const char *attribute(const struct xml_element *element, const char *name)
@@ -62,7 +58,7 @@ static const char *own_setting(const struct xml_element *element, const char *se
 {
     for (const struct xml_element *at = element != NULL ? element->first : NULL; at != NULL; at = at->next) {
         for (const struct xml_element *pair = is(at, set) ? at->first : NULL; pair != NULL && !is(pair, "rule"); pair = pair->next) {
-            if (strcmp(attribute(pair, "name"), name) == 0) {
+            if (text_is(attribute(pair, "name"), name)) {
                 return attribute(pair, "value");
             }
         }
@@ -76,7 +72,7 @@ static const struct xml_element *template_of(const struct cib *cib, const struct
     const char *name = xml_attribute(element, "template");
     const struct xml_element *at = name != NULL ? cib->root : NULL;
 
-    while (at != NULL && (!is(at, "template") || strcmp(attribute(at, "id"), name) != 0)) {
+    while (at != NULL && (!is(at, "template") || !text_is(attribute(at, "id"), name))) {
         at = xml_next(cib->root, at);
     }
     return at;
@@ -109,7 +105,7 @@ static int score_of(const char *text)
     const char *size = text + (text[0] == '-' || text[0] == '+');
     long value = strcasecmp(size, "INFINITY") == 0 ? SCORE_INFINITY : strtol(size, NULL, 10);
 
-    value = value < 0 ? 0 : value > SCORE_INFINITY ? SCORE_INFINITY : value;
+    value = value < 0 ? 0 : MIN(value, SCORE_INFINITY);
     return (int)(is_negative ? -value : value);
 }
 
@@ -170,7 +166,7 @@ static void read_resource(struct cib *cib, const struct xml_element *element)
     const char *type = attribute(template != NULL ? template : element, "type"), *name = attribute(element, "id");
     bool is_address = text_lists("IPaddr2 IPaddr IPv6addr", type), is_clone = group != NULL && group->parent != NULL ? is(group->parent, "clone") : parent != NULL && is(parent, "clone");
 
-    if (!is_address && strcmp(type, "IPsrcaddr") != 0) {
+    if (!is_address && !text_is(type, "IPsrcaddr")) {
         note(cib->import, IMPORT_LOST, place_of(cib, element), name,
              "%s:%s stays with Pacemaker, or systemd starts it on every node; a check that the VIP requires takes it away where the service is not well", attribute(element, "class"), type);
     } else if (is_clone) {
@@ -192,7 +188,7 @@ static void collect(struct cib *cib)
         }
     }
     const char *symmetric = own_setting(find(cib, "crm_config"), "cluster_property_set", "symmetric-cluster");
-    cib->is_opt_in = symmetric != NULL && strcmp(symmetric, "false") == 0;
+    cib->is_opt_in = symmetric != NULL && text_is(symmetric, "false");
 }
 
 /* ------------------------------------------------------------------ what moves together */
@@ -200,16 +196,16 @@ static void collect(struct cib *cib)
 /* Whether a constraint that speaks of `name` means the address: by its own name or its group's. */
 static bool means(const struct address *address, const char *name)
 {
-    return strcmp(address->name, name) == 0 || (address->group != NULL && strcmp(attribute(address->group, "id"), name) == 0);
+    return text_is(address->name, name) || (address->group != NULL && text_is(attribute(address->group, "id"), name));
 }
 
 static void join(struct cib *cib, size_t a, size_t b)
 {
     size_t from = cib->addresses[a].unit, to = cib->addresses[b].unit;
 
-    for (size_t i = 0; i < cib->n_addresses; i++) {
-        if (cib->addresses[i].unit == (from > to ? from : to)) {
-            cib->addresses[i].unit = from > to ? to : from;
+    FOR_FIRST(address, cib->addresses, cib->n_addresses) {
+        if (address->unit == MAX(from, to)) {
+            address->unit = MIN(from, to);
         }
     }
 }
@@ -248,8 +244,8 @@ static void join_all(struct cib *cib)
             }
         }
     }
-    for (size_t i = 0; i < cib->n_constraints; i++) {
-        colocate(cib, cib->constraints[i], false);
+    FOR_FIRST(constraint, cib->constraints, cib->n_constraints) {
+        colocate(cib, *constraint, false);
     }
 }
 
@@ -261,16 +257,14 @@ static int stickiness_of(const struct cib *cib, size_t unit)
     const struct xml_element *last = NULL;
     int sum = 0;
 
-    for (size_t i = 0; i < cib->n_addresses; i++) {
-        const struct address *address = &cib->addresses[i];
-
+    FOR_FIRST(address, cib->addresses, cib->n_addresses) {
         if (address->unit != unit || (address->group != NULL && address->group == last)) {
             continue; /* the addresses of a group follow each other */
         }
         last = address->group;
         for (const struct xml_element *at = last != NULL ? last->first : address->element; at != NULL; at = last != NULL ? at->next : NULL) {
             sum += is(at, "primitive") ? score_of(meta(cib, at, "resource-stickiness")) : 0;
-            sum = sum > SCORE_INFINITY ? SCORE_INFINITY : sum;
+            sum = MIN(sum, SCORE_INFINITY);
         }
     }
     return sum;
@@ -281,8 +275,8 @@ static const char *location_node(const struct xml_element *location, int *ret_sc
 {
     const struct xml_element *rule = location->first, *expression = rule != NULL ? rule->first : NULL;
     const char *node = xml_attribute(location, "node");
-    bool is_name = expression != NULL && rule->next == NULL && expression->next == NULL && strcmp(attribute(expression, "attribute"), "#uname") == 0 &&
-                   strcmp(attribute(expression, "operation"), "eq") == 0;
+    bool is_name = expression != NULL && rule->next == NULL && expression->next == NULL && text_is(attribute(expression, "attribute"), "#uname") &&
+                   text_is(attribute(expression, "operation"), "eq");
 
     *ret_score = score_of(attribute(node != NULL ? location : rule != NULL ? rule : location, "score"));
     return xml_attribute(location, "rsc") == NULL ? NULL : node != NULL ? node : is_name ? xml_attribute(expression, "value") : NULL;
@@ -295,8 +289,8 @@ static void weigh(const struct cib *cib, size_t unit, struct draft_wish *wish, u
     int scores[NODES_MAX] = {0}, least = 0, most = 0;
     uint64_t barred = 0, named = 0;
 
-    for (size_t i = 0; i < cib->n_constraints; i++) {
-        const struct xml_element *at = cib->constraints[i];
+    FOR_FIRST(constraint, cib->constraints, cib->n_constraints) {
+        const struct xml_element *at = *constraint;
         int score;
         const char *name = is(at, "rsc_location") ? location_node(at, &score) : NULL;
         bool is_meant = false;
@@ -314,13 +308,13 @@ static void weigh(const struct cib *cib, size_t unit, struct draft_wish *wish, u
     uint64_t all = draft->n_nodes == 64 ? UINT64_MAX : (1ull << draft->n_nodes) - 1;
     barred |= cib->is_opt_in ? all & ~named : 0;
     for (int node = 0; node < draft->n_nodes; node++) {
-        least = (barred >> node & 1) == 0 && scores[node] < least ? scores[node] : least;
+        least = !has_bit(barred, node) && scores[node] < least ? scores[node] : least;
     }
     for (int node = 0; node < draft->n_nodes; node++) {
-        int score = (barred >> node & 1) == 0 ? scores[node] - least : 0;
+        int score = !has_bit(barred, node) ? scores[node] - least : 0;
 
         wish->prefer[node] = score > UINT16_MAX ? UINT16_MAX : (uint32_t)score;
-        most = score > most ? score : most;
+        most = MAX(score, most);
     }
     *ret_nodes = barred != 0 ? all & ~barred : 0;
     wish->failback_ms = most == 0 ? DRAFT_FAILBACK_UNSAID : most > stickiness_of(cib, unit);
@@ -374,8 +368,8 @@ static bool is_any(const struct cib *cib, const char *name)
 {
     bool found = false;
 
-    for (size_t i = 0; i < cib->n_addresses; i++) {
-        found |= means(&cib->addresses[i], name);
+    FOR_FIRST(address, cib->addresses, cib->n_addresses) {
+        found |= means(address, name);
     }
     return found;
 }
@@ -421,7 +415,7 @@ static void read_cib(struct cib *cib)
         judge(cib, cib->constraints[i]);
     }
     for (const struct xml_element *at = cib->root; at != NULL; at = xml_next(cib->root, at)) {
-        if (is(at, "primitive") && strcmp(attribute(at, "type"), "IPsrcaddr") == 0) {
+        if (is(at, "primitive") && text_is(attribute(at, "type"), "IPsrcaddr")) {
             read_source(cib, at);
         }
     }

@@ -1,8 +1,5 @@
 /* The files that the user names: their text, what kind they are, which is told by their content, and whose they are. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/utf16.h"
 #include "base/utf8.h"
 #include "import/import_private.h"
@@ -18,7 +15,7 @@ char *import_utf16(const char *bytes, size_t size, size_t *ret_size)
 
 const char *source_path(struct import *import, const char *path)
 {
-    char *text = arena_copy(&import->arena, path, strlen(path));
+    char *text = IMPORT_COPY(import, path, strlen(path));
 
     utf8_clean(text, '?');
     return text;
@@ -58,7 +55,7 @@ const char *source_text(struct import *import, const char *path, const void *byt
 {
     static const char MARK[] = "\xef\xbb\xbf";
     char *wide = size <= IMPORT_FILE_MAX ? import_utf16(bytes, size, &size) : NULL;
-    char *text = arena_copy(&import->arena, wide != NULL ? wide : bytes, size);
+    char *text = IMPORT_COPY(import, wide != NULL ? wide : bytes, size);
     bool is_text = size <= IMPORT_FILE_MAX && memchr(text, '\0', size) == NULL;
 
     free(wide);
@@ -173,8 +170,8 @@ bool source_name_is_taken(const struct import *import, const char *name)
 {
     bool taken = false;
 
-    for (int i = 0; i < import->draft.n_nodes; i++) {
-        taken |= strcmp(import->draft.nodes[i].name, name) == 0;
+    FOR_FIRST(node, import->draft.nodes, import->draft.n_nodes) {
+        taken |= text_is(node->name, name);
     }
     return taken;
 }
@@ -194,13 +191,13 @@ const char *source_name(struct import *import, const char *said, const char *pat
     }
     text_print(&names, "%.*s\n", folder != NULL ? (int)(slash - folder) : 0, folder != NULL ? folder : "");
     for (const char *at = names.bytes; *at != '\0'; at += strcspn(at, "\n") + 1) {
-        const char *part = arena_copy(&import->arena, at, strcspn(at, "\n")), *name = draft_name(import, part);
+        const char *part = IMPORT_COPY(import, at, strcspn(at, "\n")), *name = draft_name(import, part);
 
         if (!is_usual(part) && !source_name_is_taken(import, name)) {
             return name;
         }
     }
-    return arena_print(&import->arena, "node-%d", import->draft.n_nodes + 1);
+    return IMPORT_PRINT(import, "node-%d", import->draft.n_nodes + 1);
 }
 
 void source_names_tell(struct import *import)

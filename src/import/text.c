@@ -1,7 +1,5 @@
 #include "import/text.h"
 
-#include <string.h>
-
 void text_add(struct text *text, const char *bytes, size_t len)
 {
     if (text->len + len + 1 > text->size) {

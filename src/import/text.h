@@ -3,8 +3,6 @@
 
 /* A text that grows, in the memory of an arena. */
 
-#include <stdbool.h>
-
 #include "import/arena.h"
 
 struct text

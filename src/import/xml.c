@@ -1,8 +1,6 @@
 #include "import/xml.h"
 
 #include <expat.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/utf8.h"
 
@@ -78,7 +76,7 @@ struct xml_element *xml_read(struct import *import, const struct source *source)
 const char *xml_attribute(const struct xml_element *element, const char *name)
 {
     for (int i = 0; i < element->n_attributes; i += 2) {
-        if (strcmp(element->attributes[i], name) == 0) {
+        if (text_is(element->attributes[i], name)) {
             return element->attributes[i + 1];
         }
     }

@@ -4,12 +4,8 @@
  * Exit status: 0 delivered (with a warning, if it prints one); 1 failed for the moment, try again; 2 refused; 3 a mail server accepted it for some
  * addresses only, and may accept the others later: the output begins with these, as bits of a hexadecimal number. */
 
-#include <inttypes.h>
-#include <limits.h>
+#include "base/base.h"
 #include <netdb.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -72,7 +68,6 @@ static int on_command(CURL *curl, curl_infotype type, char *bytes, size_t size, 
 {
     struct talk *talk = ud;
 
-    (void)curl;
     if (type == CURLINFO_HEADER_OUT) {
         talk->asked = size > 5 && memcmp(bytes, "RCPT ", 5) == 0 ? talk->asked + 1 : 0;
     }
@@ -85,7 +80,7 @@ static size_t on_read(char *to, size_t size, size_t n, void *ud)
     size_t head = strlen(talk->head);
     const char *from = talk->sent < head ? talk->head + talk->sent : talk->order->message + (talk->sent - head);
     size_t left = talk->sent < head ? head - talk->sent : head + talk->order->message_len - talk->sent;
-    size_t take = size * n < left ? size * n : left;
+    size_t take = MIN(size * n, left);
 
     memcpy(to, from, take);
     talk->sent += take;
@@ -150,8 +145,8 @@ static void set_mail(CURL *curl, struct talk *talk, struct curl_slist *to)
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, secret ? 1L : 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, secret ? 2L : 0L);
     curl_easy_setopt(curl, CURLOPT_URL, order_greeting(order, host, url, sizeof url));
-    snprintf(talk->from, sizeof talk->from, "%s%s", order->from, at != NULL && at[1] == '\0' ? host : "");
-    snprintf(talk->head, sizeof talk->head, "From: vipd <%s>\r\n", talk->from);
+    TEXT_PRINT(talk->from, "%s%s", order->from, at != NULL && at[1] == '\0' ? host : "");
+    TEXT_PRINT(talk->head, "From: vipd <%s>\r\n", talk->from);
     curl_easy_setopt(curl, CURLOPT_MAIL_FROM, talk->from);
     curl_easy_setopt(curl, CURLOPT_MAIL_RCPT, to);
     curl_easy_setopt(curl, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L); /* one wrong address keeps it from nobody else */
@@ -186,7 +181,7 @@ static int judge(CURL *curl, CURLcode rv, const struct talk *talk, const char *e
         lacks = "; passwords of the credentials' file are sent by https only";
     }
     if (rv == CURLE_OK && mail && talk->later != 0) {
-        printf("%" PRIx64 " some addresses have to wait: the mail server says %s\n", talk->later, talk->answer);
+        printf("%jx some addresses have to wait: the mail server says %s\n", talk->later, talk->answer);
         return PARTLY;
     }
     if (rv == CURLE_OK && (mail || (code >= 200 && code < 300))) {

@@ -1,8 +1,8 @@
 #include "notify/order.h"
+#include "base/base.h"
+#include "base/buffer.h"
 
 #include <arpa/inet.h>
-#include <stdio.h>
-#include <string.h>
 #include <strings.h>
 
 static bool take_line(struct order *order, char *line)
@@ -18,12 +18,12 @@ static bool take_line(struct order *order, char *line)
         return false;
     }
     line[value++ - line] = '\0';
-    if (strcmp(line, "to") == 0 && order->n_to < ORDER_TO_MAX) {
+    if (text_is(line, "to") && order->n_to < ORDER_TO_MAX) {
         order->to[order->n_to++] = value;
         return true;
     }
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
-        if (strcmp(line, words[i].word) == 0 && *words[i].to == NULL) {
+    for (size_t i = 0; i < LENGTH(words); i++) {
+        if (text_is(line, words[i].word) && *words[i].to == NULL) {
             *words[i].to = value;
             return true;
         }
@@ -78,12 +78,12 @@ bool order_is_local(const struct order *order)
     const char *user = memchr(host, '@', strcspn(host, "/?#"));
     host = user != NULL ? user + 1 : host;
     size_t n = host[0] == '[' ? strcspn(host, "]") : strcspn(host, ":/?#");
-    snprintf(name, sizeof name, "%.*s", (int)n, host);
+    TEXT_PRINT(name, "%.*s", (int)n, host);
     if (n >= sizeof name) {
         return false;
     }
     if (name[0] == '[') {
-        return strcmp(name, "[::1") == 0;
+        return text_is(name, "[::1");
     }
     return strcasecmp(name, "localhost") == 0 || strcasecmp(name, "localhost.") == 0 ||
            (inet_pton(AF_INET, name, &addr) == 1 && ntohl(addr.s_addr) >> 24 == 127);
@@ -102,8 +102,7 @@ const char *order_greeting(const struct order *order, const char *name, char *re
     if (has_path || strchr(name, '.') == NULL || n + strlen(name) + 2 > size) {
         return order->url;
     }
-    snprintf(ret, size, "%.*s/%s", (int)n, order->url, name);
-    return ret;
+    return text_format(ret, size, "%.*s/%s", (int)n, order->url, name);
 }
 
 /* So many bytes at the beginning of the text are somewhere in the URL. */
@@ -117,7 +116,7 @@ static size_t repeated(const char *url, const char *text)
         while (url[n] != '\0' && url[n] == text[n]) {
             n++;
         }
-        most = n > most ? n : most;
+        most = MAX(n, most);
     }
     return most;
 }

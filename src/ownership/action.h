@@ -3,9 +3,7 @@
 
 /* What core_step() asks its caller to do. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
+#include "base/log.h"
 #include "ownership/event.h"
 
 enum action_type
@@ -47,45 +45,6 @@ enum configure_role
     CONFIGURE_STANDBY = 0, /* it gets the log; listed when it is not yet */
     CONFIGURE_VOTER,
     CONFIGURE_NONE, /* taken out */
-};
-
-/* What core has to say to people; base/log.h has the texts. */
-enum core_log
-{
-    LOG_CORE_LEASE_GAINED = 1,
-    LOG_CORE_LEASE_LOST,
-    LOG_CORE_HOLD,
-    LOG_CORE_DROP,
-    LOG_CORE_FENCE,
-    LOG_CORE_CLEAR,
-    LOG_CORE_ADMIT,
-    LOG_CORE_MOVE,
-    LOG_CORE_LEADER,
-    LOG_CORE_FOLLOWER,
-    LOG_CORE_MISSING,
-    LOG_CORE_HEARD,
-    LOG_CORE_FOREIGN,
-    LOG_CORE_READD, /* an address was removed by something else and is put back */
-    LOG_CORE_INTRUDER, /* something else has put another node's VIP here: it is removed */
-    LOG_CORE_TAKEN, /* these four: value is the other host's hardware address, its first byte the highest of six */
-    LOG_CORE_DEFENDED,
-    LOG_CORE_YIELDED,
-    LOG_CORE_CONFLICT_END,
-    LOG_CORE_REFUSED, /* this node's kernel does not take a VIP; value is the errno */
-    LOG_CORE_CLOCK_STEADY, /* these three: value is the slew, ppm */
-    LOG_CORE_CLOCK_SLEWED,
-    LOG_CORE_CLOCK_UNFIT,
-    LOG_CORE_LISTED, /* a node gets the log without a vote */
-    LOG_CORE_VOTER,
-    LOG_CORE_UNLISTED,
-    LOG_CORE_REMOVED,
-    LOG_CORE_CHECK_FAILS, /* on this node; value is the check's slot */
-    LOG_CORE_CHECK_PASSES,
-    LOG_CORE_DISK_LATE, /* this node's */
-    LOG_CORE_DISK_WELL,
-    LOG_CORE_DISK_DEAD, /* a node is fenced for its disk */
-    LOG_CORE_MAINTENANCE, /* value is the node's enum step_state from now on */
-    LOG_CORE_MAINTENANCE_LOST,
 };
 
 struct action
@@ -131,7 +90,7 @@ struct action
         } reply;
         struct
         {
-            enum core_log id;
+            enum log_id id;
             int node, other; /* slots or SLOT_NONE */
             int vip;         /* slot or SLOT_NONE */
             uint64_t value;

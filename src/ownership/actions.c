@@ -11,7 +11,7 @@ struct action *core_act(struct actions *actions, enum action_type type, uint64_t
     return action;
 }
 
-void core_log(struct actions *actions, enum core_log id, int node, int vip, uint64_t value)
+void core_log(struct actions *actions, enum log_id id, int node, int vip, uint64_t value)
 {
     if (actions->n_logs == LOGS_MAX) {
         return; /* words give way to deeds */

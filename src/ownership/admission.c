@@ -21,7 +21,7 @@ static bool missed_by_majority(const struct core *core, int node, time_ns now)
 static bool long_silent(const struct core *core, int node, time_ns now)
 {
     const struct hearing *h = &core->hearing[node];
-    return now > (h->heard > h->since ? h->heard : h->since) + 2 * pace_suspect(core, node);
+    return now > MAX(h->heard, h->since) + 2 * pace_suspect(core, node);
 }
 
 static bool must_fence(const struct core *core, int i, time_ns now)
@@ -46,11 +46,11 @@ static bool must_fence(const struct core *core, int i, time_ns now)
 static bool all_go_elsewhere(const struct core *core, int node, uint32_t n_moves)
 {
     uint32_t owned = 0, moved = 0;
-    for (int i = 0; i < core->table->vips_end; i++) {
-        owned += core->table->vips[i].used && core->table->vips[i].owner == node;
+    FOR_FIRST(vip, core->table->vips, core->table->vips_end) {
+        owned += vip->used && vip->owner == node;
     }
-    for (uint32_t i = 0; i < n_moves; i++) {
-        moved += core->table->vips[core->lead.moves[i].vip].owner == node && core->lead.moves[i].to != SLOT_NONE;
+    FOR_FIRST(move, core->lead.moves, n_moves) {
+        moved += core->table->vips[move->vip].owner == node && move->to != SLOT_NONE;
     }
     return owned > 0 && moved == owned;
 }
@@ -101,7 +101,7 @@ bool admission_fence(struct core *core, time_ns now, struct actions *actions)
             continue;
         }
         if (!must) {
-            core_log(actions, LOG_CORE_DISK_DEAD, i, SLOT_NONE, 0);
+            core_log(actions, LOG_DISK_DEAD, i, SLOT_NONE, 0);
         }
         homes_moves(core, command->fence.n_moves);
         if (now - core->lead.flaps[i].last > core->table->settings.hold_window_ms * MS) {
@@ -109,7 +109,7 @@ bool admission_fence(struct core *core, time_ns now, struct actions *actions)
         }
         core->lead.flaps[i].n++;
         core->lead.flaps[i].last = now;
-        core_log(actions, LOG_CORE_FENCE, i, SLOT_NONE, command->fence.n_moves);
+        core_log(actions, LOG_FENCE, i, SLOT_NONE, command->fence.n_moves);
         leader_propose(core, actions);
         return true;
     }
@@ -147,18 +147,14 @@ static bool may_admit(const struct core *core, int i, time_ns now, struct action
 
 bool admission_clear_or_admit(struct core *core, time_ns now, struct actions *actions)
 {
-    for (int i = 0; i < core->nodes_end; i++) {
-        const struct node *n = &core->table->nodes[i];
-        if (!n->used) {
-            continue;
-        }
+    FOR_MEMBERS_OF(i, n, core) {
         bool admit = may_admit(core, i, now, actions);
         if (admit || (n->status == NODE_FENCED && core_runout(core, i) <= now)) {
             struct command *command = leader_command(core, admit ? COMMAND_ADMIT : COMMAND_CLEAR);
             command->node.node = (int8_t)i;
             command->node.fence = n->fence;
             command->node.since = n->since;
-            core_log(actions, admit ? LOG_CORE_ADMIT : LOG_CORE_CLEAR, i, SLOT_NONE, 0);
+            core_log(actions, admit ? LOG_ADMIT : LOG_CLEAR, i, SLOT_NONE, 0);
             leader_propose(core, actions);
             return true;
         }

@@ -8,22 +8,14 @@
 
 #include "ownership/core_private.h"
 
-#include <string.h>
-
 #define RETRY (200 * MS)
 #define SHUTDOWN_MAX (12000 * MS) /* for giving VIPs away; the unit's TimeoutStopSec leaves room for hooks and the rest after it */
-/* Between two defences. RFC 5227 2.4 (c) has ten seconds, for hosts whose users can wait so long; the loop of two
- * defenders that it bounds is bounded as well. */
-
 /* Anything in the kernel that N2 forbids keeps a closed gate closed (N3). */
 static bool forbidden_present(const struct core *core, time_ns now)
 {
-    for (unsigned w = 0; w < core->words; w++) {
-        for (uint64_t bits = core->agent.present[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            if (right_denied(core, vip) || !right_allowed(core, vip, now)) {
-                return true;
-            }
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        if (right_denied(core, vip) || !right_allowed(core, vip, now)) {
+            return true;
         }
     }
     return false;
@@ -53,7 +45,7 @@ static void update_gate(struct core *core, time_ns now, struct actions *actions)
         core->agent.running = running;
         core->agent.dirty = core->agent.beat_now = core->lead.plan_dirty = true;
         outage_lease(core, running, now);
-        core_log(actions, running ? LOG_CORE_LEASE_GAINED : LOG_CORE_LEASE_LOST, core->slot, SLOT_NONE, 0);
+        core_log(actions, running ? LOG_LEASE_GAINED : LOG_LEASE_LOST, core->slot, SLOT_NONE, 0);
     }
     time_ns gate = running && !(core->agent.foreign && RULE(N6_GATE)) ? core->agent.lease_end : 0;
     if (RULE(N3_GATE) && gate && core->agent.gate <= now && forbidden_present(core, now)) {
@@ -93,12 +85,9 @@ static int slot_of_present(const struct core *core, const struct addr *addr)
 void agent_table_changed(struct core *core)
 {
     core->agent.strays = false;
-    for (unsigned w = 0; w < core->words; w++) {
-        for (uint64_t bits = core->agent.present[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            const struct vip *v = &core->table->vips[vip];
-            core->agent.strays |= !v->used || !addr_equal(&v->address.addr, &core->agent.where[vip]);
-        }
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        const struct vip *v = &core->table->vips[vip];
+        core->agent.strays |= !v->used || !addr_equal(&v->address.addr, &core->agent.where[vip]);
     }
 }
 
@@ -123,7 +112,7 @@ static void begin_hold(struct core *core, unsigned vip, time_ns now, struct acti
     outage_ends(core, (int)vip, now);
     bit_put(core->agent.silent, vip, false);
     core_act(actions, ACT_ANNOUNCE, 0)->vip = (uint16_t)vip;
-    core_log(actions, LOG_CORE_HOLD, core->slot, (int)vip, 0);
+    core_log(actions, LOG_HOLD, core->slot, (int)vip, 0);
 }
 
 void agent_kernel(struct core *core, const struct event *event, struct actions *actions)
@@ -160,7 +149,7 @@ void agent_kernel(struct core *core, const struct event *event, struct actions *
     }
     if (event->kernel.present) {
         if (right_denied(core, (unsigned)vip)) {
-            core_log(actions, LOG_CORE_INTRUDER, core->slot, vip, 0);
+            core_log(actions, LOG_INTRUDER, core->slot, vip, 0);
         }
         if (right_leased(core, event->now) && right_allowed(core, (unsigned)vip, event->now)) {
             begin_hold(core, (unsigned)vip, event->now, actions);
@@ -172,7 +161,7 @@ void agent_kernel(struct core *core, const struct event *event, struct actions *
         }
         core_act(actions, ACT_SILENCE, 0)->vip = (uint16_t)vip;
         bool back = core_may_hold(core, vip, event->now);
-        core_log(actions, back ? LOG_CORE_READD : LOG_CORE_DROP, core->slot, vip, 0);
+        core_log(actions, back ? LOG_READD : LOG_DROP, core->slot, vip, 0);
     }
 }
 
@@ -181,26 +170,23 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
 {
     unsigned n = 0, asked = 0;
     bool keeping = right_leased(core, now) || adopting(core, now);
-    for (unsigned w = 0; w < core->words; w++) {
-        for (uint64_t bits = core->agent.present[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
-                continue;
-            }
-            if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
-                core_deadline(actions, core->agent.retry_at);
-                continue;
-            }
-            if (n + asked >= ADDR_BATCH) {
-                actions->more = true;
-                return false;
-            }
-            if (!hook_prepare_drop(core, vip, &asked, now, actions)) {
-                continue;
-            }
-            n++;
-            core_act(actions, ACT_ADDR_DEL, 0)->addr = core->agent.where[vip];
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
+            continue;
         }
+        if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
+            core_deadline(actions, core->agent.retry_at);
+            continue;
+        }
+        if (n + asked >= ADDR_BATCH) {
+            actions->more = true;
+            return false;
+        }
+        if (!hook_prepare_drop(core, vip, &asked, now, actions)) {
+            continue;
+        }
+        n++;
+        core_act(actions, ACT_ADDR_DEL, 0)->addr = core->agent.where[vip];
     }
     if (asked > 0) {
         core->agent.dirty = actions->more = true; /* this step's room is taken */
@@ -212,16 +198,13 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
 static bool announce_kept(struct core *core, time_ns now, struct actions *actions)
 {
     unsigned n = 0;
-    for (unsigned w = 0; w < core->words && now < core->agent.gate; w++) {
-        for (uint64_t bits = core->agent.silent[w] & ~core->agent.late[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            if (n == ADDR_BATCH) {
-                return false;
-            }
-            if (!right_denied(core, vip) && right_allowed(core, vip, now)) {
-                n++;
-                begin_hold(core, vip, now, actions);
-            }
+    FOR_VIP_BITS(vip, core, now < core->agent.gate ? core->agent.silent[w] & ~core->agent.late[w] : 0) {
+        if (n == ADDR_BATCH) {
+            return false;
+        }
+        if (!right_denied(core, vip) && right_allowed(core, vip, now)) {
+            n++;
+            begin_hold(core, vip, now, actions);
         }
     }
     return n == 0;
@@ -230,9 +213,8 @@ static bool announce_kept(struct core *core, time_ns now, struct actions *action
 static void add_permitted(struct core *core, time_ns now, struct actions *actions)
 {
     unsigned n = 0;
-    for (int vip = 0; vip < core->table->vips_end; vip++) {
-        const struct vip *v = &core->table->vips[vip];
-        if (!v->used || v->owner != core->slot || bit_get(core->agent.present, (unsigned)vip) ||
+    FOR_USED_VIPS(vip, v, core->table) {
+        if (v->owner != core->slot || bit_get(core->agent.present, (unsigned)vip) ||
             !core_link_for(core, vip) || !core_link_for(core, vip)->up) {
             continue;
         }
@@ -282,7 +264,7 @@ static void update_held(struct core *core, time_ns now)
             if (!link || !link->up || (open && contest_excuses(core, (unsigned)vip))) {
                 continue;
             }
-            first = v->moved < first ? v->moved : first;
+            first = MIN(v->moved, first);
             if (lacks.n < LACKS_MAX) {
                 lacks.vips[lacks.n++] = (uint16_t)vip;
             } else {
@@ -317,13 +299,10 @@ static void update_released(struct core *core)
     if (!core->caught_up) {
         return;
     }
-    for (unsigned w = 0; w < core->words && released > core->agent.released; w++) {
-        for (uint64_t bits = core->agent.present[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            if (RULE(N3_KERNEL) && right_denied(core, vip)) {
-                uint64_t until = given_until(core, vip);
-                released = until < released ? until : released;
-            }
+    FOR_VIP_BITS(vip, core, released > core->agent.released ? core->agent.present[w] : 0) {
+        if (RULE(N3_KERNEL) && right_denied(core, vip)) {
+            uint64_t until = given_until(core, vip);
+            released = MIN(until, released);
         }
     }
     if (released <= core->agent.released) {
@@ -343,10 +322,9 @@ static void own_hearing(struct core *core, time_ns now)
     }
     core->hearing[core->slot].heard = now;
     core->hearing[core->slot].applied = core->table->applied;
-    for (int i = 0; i < core->nodes_end; i++) { /* as a voter it reports to itself (V3) */
-        const struct node *n = &core->table->nodes[i];
+    FOR_MEMBERS_OF(i, n, core) { /* as a voter it reports to itself (V3) */
         struct runout *r = &core->runout[i][core->slot];
-        if (n->used && n->status == NODE_FENCED && core->caught_up && r->fence != n->fence) {
+        if (n->status == NODE_FENCED && core->caught_up && r->fence != n->fence) {
             *r = (struct runout){n->fence, core->voter.promised[i]};
             core->settle_dirty = true;
         }
@@ -356,8 +334,8 @@ static void own_hearing(struct core *core, time_ns now)
 /* The next moment at which a promise to a node that somebody waits for runs out. */
 static void settle_deadline(struct core *core, time_ns now, struct actions *actions)
 {
-    for (int i = 0; i < core->nodes_end; i++) {
-        if (core->table->nodes[i].used && core->table->nodes[i].status == NODE_FENCED) {
+    FOR_MEMBERS_OF(i, n, core) {
+        if (n->status == NODE_FENCED) {
             time_ns at = core_runout(core, i);
             if (at != NEVER && at > now) {
                 core_deadline(actions, at);
@@ -376,11 +354,11 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
     if (core->agent.n_present < core->agent.n_leaving) { /* it is getting on */
         time_ns by = now + 4 * core_promise(core), last = core->agent.shutdown_since + SHUTDOWN_MAX;
         core->agent.n_leaving = core->agent.n_present;
-        core->agent.shutdown_by = by < last ? by : last;
+        core->agent.shutdown_by = MIN(by, last);
     }
     bool owns = false;
-    for (int vip = 0; vip < core->table->vips_end && core->slot != SLOT_NONE; vip++) {
-        owns = owns || (core->table->vips[vip].used && core->table->vips[vip].owner == core->slot);
+    FOR_USED_VIPS(vip, v, core->table) {
+        owns |= core->slot != SLOT_NONE && v->owner == core->slot;
     }
     bool led = core->lead.role == RAFT_ROLE_LEADER;
     bool quorum = right_leased(core, now);

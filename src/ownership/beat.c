@@ -50,8 +50,8 @@ static time_ns next_beat(const struct core *core, time_ns now)
         acked = core->agent.acked[leader];
     }
     time_ns pressing = acked + core->agent.kept + rest + 9 * interval / 4, soon = core->agent.beat_last + interval / 4;
-    soon = soon > pressing ? soon : pressing;
-    return soon < at ? soon : at;
+    soon = MAX(soon, pressing);
+    return MIN(soon, at);
 }
 
 /* Nodes whose wall clocks agree speak at the same moments, an eighth of the interval after its multiples: a voter that wakes once for all of them
@@ -60,7 +60,7 @@ static time_ns in_phase(const struct core *core, time_ns at)
 {
     time_ns most = core_interval(core) / 4, aim = most / 2;
     time_ns late = core->phase > aim ? core->phase - aim : 0;
-    return at - (late < most ? late : most);
+    return at - MIN(late, most);
 }
 
 /* The last entry of which others wait to hear that this node has done its part. */
@@ -69,8 +69,8 @@ static uint64_t awaited(const struct core *core)
     const struct table *table = core->table;
     const uint64_t entries[] = {core->moved, table->voters_index, table->timing_change.index, table->checks_index, table->maintenance.changed};
     uint64_t last = 0;
-    for (size_t i = 0; i < sizeof entries / sizeof entries[0]; i++) {
-        last = entries[i] > last ? entries[i] : last;
+    FOR_ALL(entry, entries) {
+        last = MAX(*entry, last);
     }
     return table->nodes[core->slot].status == NODE_ADMITTED ? last : NEVER;
 }
@@ -87,7 +87,7 @@ static time_ns news_gap(const struct core *core, const struct heartbeat *beat)
     if (beat->applied == told->applied && beat->released == told->released && beat->held == told->held) {
         return 0;
     }
-    uint64_t done = told->released < told->held ? told->released : told->held;
+    uint64_t done = MIN(told->released, told->held);
     return done < awaited(core) || seldom < HEARTBEAT_GAP ? HEARTBEAT_GAP : seldom;
 }
 

@@ -19,8 +19,6 @@
 
 #include "ownership/core_private.h"
 
-#include <string.h>
-
 #define PROBE_AGAIN (5000 * MS)
 #define PROBE_LOST (2000 * MS)
 #define PROBE_FAILED (200 * MS) /* the link could not be asked: again after this */
@@ -46,7 +44,7 @@ static uint32_t probe_interval_ms(const struct timing *timing, const struct vip 
         return ROUTER_MS;
     }
     uint32_t ms = timing->interval_ms;
-    return ms < INTERVAL_MIN_MS ? INTERVAL_MIN_MS : ms > INTERVAL_MAX_MS ? INTERVAL_MAX_MS : ms;
+    return ms < INTERVAL_MIN_MS ? INTERVAL_MIN_MS : MIN(ms, INTERVAL_MAX_MS);
 }
 
 uint32_t core_probe_ms(const struct timing *timing, const struct vip *vip)
@@ -175,8 +173,7 @@ void contest_caught_up(struct core *core, time_ns now)
 
 static bool is_member(const struct core *core, const uint8_t mac[MAC_SIZE])
 {
-    for (int i = 0; i < NODES_MAX; i++) {
-        const struct node *n = &core->table->nodes[i];
+    FOR_FIRST(n, core->table->nodes, NODES_MAX) {
         for (unsigned k = 0; n->used && k < n->n_links; k++) {
             if (memcmp(n->links[k].mac, mac, MAC_SIZE) == 0) {
                 return true;
@@ -189,9 +186,9 @@ static bool is_member(const struct core *core, const uint8_t mac[MAC_SIZE])
 static void conflict_begins(struct core *core, unsigned vip, enum conflict_kind kind, const uint8_t mac[MAC_SIZE],
                             struct actions *actions)
 {
-    enum core_log id = kind == CONFLICT_TAKEN      ? LOG_CORE_TAKEN
-                       : kind == CONFLICT_DEFENDED ? LOG_CORE_DEFENDED
-                                                   : LOG_CORE_YIELDED;
+    enum log_id id = kind == CONFLICT_TAKEN      ? LOG_TAKEN
+                     : kind == CONFLICT_DEFENDED ? LOG_DEFENDED
+                                                 : LOG_YIELDED;
     memcpy(core->agent.contests[vip].mac, mac, MAC_SIZE);
     set_kind(core, vip, kind);
     core_log(actions, id, core->slot, (int)vip, mac_number(mac));
@@ -253,7 +250,7 @@ void contest_foreign(struct core *core, const struct event *event, struct action
         core->agent.beat_now = core->agent.dirty = true;
         if (!known && !member && event->now >= core->agent.told_at) {
             core->agent.told_at = event->now + LATE_TOLD;
-            core_log(actions, LOG_CORE_FOREIGN, core->slot, vip, mac_number(event->foreign.mac));
+            core_log(actions, LOG_FOREIGN, core->slot, vip, mac_number(event->foreign.mac));
         }
     }
 }
@@ -265,20 +262,17 @@ void contest_defend(struct core *core, time_ns now, struct actions *actions)
         core_deadline(actions, core->agent.defend_at);
         return;
     }
-    for (unsigned w = 0; w < core->words; w++) {
-        for (uint64_t bits = core->agent.claimed[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            struct contest *c = &core->agent.contests[vip];
-            bool held = is_current(core, vip) && bit_get(core->agent.present, vip);
-            if (held && now < c->defended) {
-                next = next && next < c->defended ? next : c->defended;
-                continue;
-            }
-            bit_put(core->agent.claimed, vip, false);
-            if (held) {
-                c->defended = now + DEFEND_INTERVAL;
-                core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
-            }
+    FOR_VIP_BITS(vip, core, core->agent.claimed[w]) {
+        struct contest *c = &core->agent.contests[vip];
+        bool held = is_current(core, vip) && bit_get(core->agent.present, vip);
+        if (held && now < c->defended) {
+            next = next && next < c->defended ? next : c->defended;
+            continue;
+        }
+        bit_put(core->agent.claimed, vip, false);
+        if (held) {
+            c->defended = now + DEFEND_INTERVAL;
+            core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
         }
     }
     core->agent.defend_at = next;
@@ -290,7 +284,7 @@ void contest_defend(struct core *core, time_ns now, struct actions *actions)
 
 static void conflict_ends(struct core *core, unsigned vip, struct actions *actions)
 {
-    core_log(actions, LOG_CORE_CONFLICT_END, core->slot, (int)vip, mac_number(core->agent.contests[vip].mac));
+    core_log(actions, LOG_CONFLICT_END, core->slot, (int)vip, mac_number(core->agent.contests[vip].mac));
     set_kind(core, vip, CONFLICT_NONE);
 }
 
@@ -327,14 +321,14 @@ void contest_kernel(struct core *core, unsigned vip, const struct event *event, 
         c->at = vip_is_attached(&core->table->vips[vip]) ? event->now + ATTACH_VERIFY : 0;
     } else if (event->kernel.failed && event->kernel.error && (refused || attaching || c->kind == CONFLICT_NONE)) {
         c->pause = c->pause ? 2 * c->pause : REFUSED_FIRST;
-        c->pause = c->pause < REFUSED_MOST ? c->pause : REFUSED_MOST;
+        c->pause = MIN(c->pause, REFUSED_MOST);
         c->at = event->now + c->pause;
         c->error = event->kernel.error;
         core->agent.results = true; /* no echo of what is known: there is a next time */
         if (!refused) {
             c->heard = event->now;
             set_kind(core, vip, CONFLICT_REFUSED);
-            core_log(actions, LOG_CORE_REFUSED, core->slot, (int)vip, c->error);
+            core_log(actions, LOG_VIP_REFUSED, core->slot, (int)vip, c->error);
         }
     }
 }
@@ -385,7 +379,7 @@ void contest_attached(struct core *core, const struct event *event)
     core->agent.dirty = true;
     core->agent.contest_at = 0;
     c->pause = attached ? 0 : c->pause ? 2 * c->pause : ATTACH_FIRST;
-    c->pause = c->pause < ATTACH_MOST ? c->pause : ATTACH_MOST;
+    c->pause = MIN(c->pause, ATTACH_MOST);
     c->clear = c->clear || attached;
     if (event->hook.point == HOOK_VERIFY) {
         c->at = event->now + (attached ? ATTACH_VERIFY : c->pause);
@@ -418,7 +412,7 @@ static void step_attached(struct core *core, unsigned vip, time_ns now, struct a
 static time_ns again_at(const struct contest *c)
 {
     time_ns silent = c->kind == CONFLICT_YIELDED ? c->heard + SILENCE : 0;
-    return silent > c->at ? silent : c->at;
+    return MAX(silent, c->at);
 }
 
 /* Whether another host has it, be it before it is added or while it is held. */
@@ -506,20 +500,17 @@ void contest_step(struct core *core, time_ns now, struct actions *actions)
     }
     core->agent.contest_at = look_again(core->table, now);
     core->agent.conflicts_differ = false;
-    for (unsigned w = 0; w < core->words; w++) {
-        for (uint64_t bits = core->agent.contested[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            if (!is_current(core, vip)) {
-                stop_attaching(core, vip, actions);
-                set_kind(core, vip, CONFLICT_NONE);
-                core->agent.contests[vip] = (struct contest){0};
-                look_after(core, vip, false);
-            } else if (!step_one(core, vip, now, actions)) {
-                look_after(core, vip, false);
-            }
-            core->agent.conflicts_differ |=
-                is_current(core, vip) && core->agent.contests[vip].kind != core->table->vips[vip].conflict.kind;
+    FOR_VIP_BITS(vip, core, core->agent.contested[w]) {
+        if (!is_current(core, vip)) {
+            stop_attaching(core, vip, actions);
+            set_kind(core, vip, CONFLICT_NONE);
+            core->agent.contests[vip] = (struct contest){0};
+            look_after(core, vip, false);
+        } else if (!step_one(core, vip, now, actions)) {
+            look_after(core, vip, false);
         }
+        core->agent.conflicts_differ |=
+            is_current(core, vip) && core->agent.contests[vip].kind != core->table->vips[vip].conflict.kind;
     }
 }
 
@@ -527,23 +518,20 @@ bool contest_report(struct core *core, struct report *report)
 {
     report->n_conflicts = 0;
     memset(report->conflicts, 0, sizeof report->conflicts);
-    for (unsigned w = 0; core->agent.conflicts_differ && w < core->words; w++) {
-        for (uint64_t bits = core->agent.contested[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            const struct contest *c = &core->agent.contests[vip];
-            if (!is_current(core, vip) || core->table->vips[vip].conflict.kind == c->kind) {
-                continue;
-            }
-            if (report->n_conflicts == CONFLICTS_MAX) {
-                return true;
-            }
-            struct conflict_item *item = &report->conflicts[report->n_conflicts++];
-            item->vip = (uint16_t)vip;
-            item->moved = c->moved;
-            item->kind = c->kind;
-            memcpy(item->mac, c->mac, MAC_SIZE);
-            item->error = c->error;
+    FOR_VIP_BITS(vip, core, core->agent.conflicts_differ ? core->agent.contested[w] : 0) {
+        const struct contest *c = &core->agent.contests[vip];
+        if (!is_current(core, vip) || core->table->vips[vip].conflict.kind == c->kind) {
+            continue;
         }
+        if (report->n_conflicts == CONFLICTS_MAX) {
+            return true;
+        }
+        struct conflict_item *item = &report->conflicts[report->n_conflicts++];
+        item->vip = (uint16_t)vip;
+        item->moved = c->moved;
+        item->kind = c->kind;
+        memcpy(item->mac, c->mac, MAC_SIZE);
+        item->error = c->error;
     }
     return report->n_conflicts > 0;
 }

@@ -1,7 +1,5 @@
 #include "ownership/core_private.h"
 
-#include <string.h>
-
 size_t core_size(void)
 {
     return sizeof(struct core);
@@ -11,7 +9,7 @@ size_t core_size(void)
 static void note_ends(struct core *core)
 {
     unsigned words = ((unsigned)core->table->vips_end + 63) / 64;
-    core->words = words > core->words ? words : core->words;
+    core->words = MAX(words, core->words);
     for (int i = core->nodes_end; i < NODES_MAX; i++) {
         core->nodes_end = core->table->nodes[i].used ? i + 1 : core->nodes_end;
     }
@@ -47,8 +45,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     memset(core->waiters, 0, sizeof core->waiters);
     memset(core->wanted, 0, sizeof core->wanted);
     core->parted = core->owners = core->moved = 0;
-    for (int i = 0; i < table->vips_end; i++) {
-        const struct vip *v = &table->vips[i];
+    FOR_FIRST(v, table->vips, table->vips_end) {
         if (v->used && core->slot != SLOT_NONE && (v->prev == core->slot || v->owner == core->slot) && v->moved > core->moved) {
             core->moved = v->moved;
         }
@@ -56,7 +53,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
         core->owners |= v->used && v->owner != SLOT_NONE ? 1ull << v->owner : 0;
         if (v->used && v->prev != SLOT_NONE && v->owner != SLOT_NONE) {
             core->waiters[v->prev] |= 1ull << v->owner;
-            core->wanted[v->prev] = v->moved > core->wanted[v->prev] ? v->moved : core->wanted[v->prev];
+            core->wanted[v->prev] = MAX(v->moved, core->wanted[v->prev]);
         }
     }
     pace_table_changed(core, now);
@@ -132,11 +129,11 @@ static void missing_changed(struct core *core, time_ns now, struct actions *acti
         if (missed != h->missed) {
             h->missed = missed;
             if (h->heard || !missed) {
-                core_log(actions, missed ? LOG_CORE_MISSING : LOG_CORE_HEARD, i, SLOT_NONE, 0);
+                core_log(actions, missed ? LOG_MISSING : LOG_HEARD, i, SLOT_NONE, 0);
             }
             core->lead.plan_dirty = true;
         }
-        time_ns from = h->heard > h->since ? h->heard : h->since;
+        time_ns from = MAX(h->heard, h->since);
         if (missed) {
             missing |= 1ull << i;
             if (now <= from + 2 * pace_suspect(core, i)) {
@@ -236,7 +233,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     actions->deadline = NEVER;
     core->wall_ms = event->wall_ms;
     core->phase = event->phase;
-    time_ns now = event->now > core->last_now ? event->now : core->last_now;
+    time_ns now = MAX(event->now, core->last_now);
     notice_stall(core, now);
     slew_note(core, &event->slew, now, actions);
     disk_note(core, event->writing_since, now, actions);

@@ -4,14 +4,12 @@
 /* Within ownership: what its files call of each other. */
 
 #include "base/rule.h"
-#include "ownership/core.h"
 #include "ownership/core_state.h"
-#include "placement/plan.h"
 #include "table/upgrade.h"
 
 /* core.c */
 struct action *core_act(struct actions *actions, enum action_type type, uint64_t to);
-void core_log(struct actions *actions, enum core_log id, int node, int vip, uint64_t value);
+void core_log(struct actions *actions, enum log_id id, int node, int vip, uint64_t value);
 void core_deadline(struct actions *actions, time_ns at);
 
 /* pace.c: the timing, and what holds while it changes */

@@ -139,7 +139,7 @@ struct core
     {
         uint32_t slow_ppm[2], fast_ppm[2]; /* the worst since `turn_at` was set, and of the time before that */
         time_ns turn_at;
-        enum core_log told; /* 0 = nothing yet */
+        enum log_id told; /* 0 = nothing yet */
     } slew;
 
     struct /* pace.c */
@@ -381,16 +381,19 @@ struct core
 
 static inline bool bit_get(const uint64_t *bits, unsigned i)
 {
-    return bits[i / 64] >> (i % 64) & 1;
+    return bits_have(bits, (int)i);
 }
 static inline void bit_put(uint64_t *bits, unsigned i, bool on)
 {
-    if (on) {
-        bits[i / 64] |= 1ull << (i % 64);
-    } else {
-        bits[i / 64] &= ~(1ull << (i % 64));
-    }
+    bits_put(bits, (int)i, on);
 }
+
+/* Each VIP whose bit is set in `word`, which is evaluated for each `w`: 64 of them at a time. `break` leaves only those. */
+#define FOR_VIP_BITS(vip, core, word) \
+    for (unsigned w = 0, vip; w < (core)->words; w++) \
+        for (uint64_t bits = (word); bits != 0 && ((vip) = w * 64 + (unsigned)bits_take(&bits), true);)
+#define FOR_MEMBERS_OF(slot, item, core) FOR_SLOTS(slot, const struct node *item, item, (core)->table->nodes, (core)->nodes_end)
+
 /* Looking at every VIP is put off so far that it takes a small part of the time, however many there are. */
 static inline time_ns look_again(const struct table *table, time_ns now)
 {

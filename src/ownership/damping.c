@@ -1,4 +1,5 @@
 #include "ownership/damping.h"
+#include "base/base.h"
 
 int64_t damping_hold_ms(const struct damping *damping)
 {
@@ -8,7 +9,7 @@ int64_t damping_hold_ms(const struct damping *damping)
         return 0;
     }
     return damping->failed_ms + ((int64_t)DAMPING_HOLD_MS
-                                 << (doublings < DAMPING_DOUBLINGS_MAX ? doublings : DAMPING_DOUBLINGS_MAX));
+                                 << MIN(doublings, DAMPING_DOUBLINGS_MAX));
 }
 
 static void fail(struct damping *damping, int64_t now_ms)

@@ -6,7 +6,6 @@
  * a burst of losses takes its time, whatever the interval is, how long there was no ack at all once that is too long for chance. */
 
 #include "ownership/core_private.h"
-#include "table/timing.h"
 
 #define DELAY_KEEP (30000 * MS)
 #define DELAY_MAX (3000 * MS) /* what takes longer no timing bears ... */
@@ -80,7 +79,7 @@ void delay_acked(struct core *core, time_ns before, time_ns acked)
     if (core->agent.running && core->slot != SLOT_NONE && before > core->delays.awake && acked > before &&
         core->table->voters != 1ull << core->slot /* then nobody is waited for */) {
         time_ns trip = now - acked, gap = acked - before; /* the round trip is no part of the gap: a long one is no loss */
-        trip -= core->agent.kept < trip ? core->agent.kept : trip;
+        trip -= MIN(core->agent.kept, trip);
         bool burst = gap > BURST * interval && gap - interval > trip;
         note(core, core->delays.own, burst ? gap - interval : trip, DELAY_NETWORK, core->slot);
     }
@@ -91,7 +90,7 @@ static struct delay longer(const struct delay kept[2])
     struct delay ret = kept[0].ms >= kept[1].ms ? kept[0] : kept[1];
     unsigned times = kept[0].times + kept[1].times;
 
-    ret.times = (uint8_t)(times < UINT8_MAX ? times : UINT8_MAX);
+    ret.times = (uint8_t)MIN(times, UINT8_MAX);
     return ret;
 }
 
@@ -110,11 +109,11 @@ static void take(struct delay *ret, const struct delay *delay, const struct core
     if (known && delay->ms * weight > ret->ms * other) {
         struct delay before = *ret;
         *ret = *delay;
-        ret->ms = before.ms > ret->ms ? before.ms : ret->ms;
-        ret->times = before.times > ret->times ? before.times : ret->times;
+        ret->ms = MAX(before.ms, ret->ms);
+        ret->times = MAX(before.times, ret->times);
     } else if (known) {
-        ret->ms = delay->ms > ret->ms ? delay->ms : ret->ms;
-        ret->times = delay->times > ret->times ? delay->times : ret->times;
+        ret->ms = MAX(delay->ms, ret->ms);
+        ret->times = MAX(delay->times, ret->times);
     }
 }
 

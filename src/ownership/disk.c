@@ -75,7 +75,7 @@ void disk_note(struct core *core, time_ns writing_since, time_ns now, struct act
     if (late != core->disk.late) {
         core->disk.late = late;
         core->agent.beat_now = core->lead.plan_dirty = true; /* the others are to know at once */
-        core_log(actions, late ? LOG_CORE_DISK_LATE : LOG_CORE_DISK_WELL, core->slot, SLOT_NONE, 0);
+        core_log(actions, late ? LOG_DISK_LATE : LOG_DISK_WELL, core->slot, SLOT_NONE, 0);
     }
     if (writing_since && !late) {
         core_deadline(actions, writing_since + late_after(core));

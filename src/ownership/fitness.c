@@ -4,8 +4,6 @@
  * an interface, a lost subnet, a kernel that refuses the address. So its time begins anew, and who fails again and again is held down. Nothing of it
  * outlives a leadership: the next leader knows only who is usable. */
 
-#include <string.h>
-
 #include "ownership/core_private.h"
 
 void fitness_begin(struct core *core)
@@ -23,8 +21,7 @@ static bool is_withdrawn(const struct node *node)
 /* Of this VIP nothing is known yet. */
 static void forget(struct core *core, int vip)
 {
-    for (int i = 0; i < core->nodes_end; i++) {
-        struct fitness *fit = &core->lead.fit.of[vip][i];
+    FOR_FIRST(fit, core->lead.fit.of[vip], core->nodes_end) {
         if (fit->since_ms || fit->falls) { /* what is never written takes no memory */
             *fit = (struct fitness){0};
         }
@@ -48,11 +45,11 @@ static void fall(struct core *core, int vip, int node, time_ns now)
 static void look_at(struct core *core, int vip, uint64_t could, time_ns now)
 {
     uint64_t before = core->lead.fit.could[vip];
-    for (uint64_t lost = before & ~could; lost; lost &= lost - 1) {
-        fall(core, vip, __builtin_ctzll(lost), now);
+    FOR_BITS(node, before & ~could) {
+        fall(core, vip, node, now);
     }
-    for (uint64_t gained = could & ~before; gained; gained &= gained - 1) {
-        core->lead.fit.of[vip][__builtin_ctzll(gained)].since_ms = now / MS & ((1ull << 48) - 1);
+    FOR_BITS(node, could & ~before) {
+        core->lead.fit.of[vip][node].since_ms = now / MS & ((1ull << 48) - 1);
     }
 }
 

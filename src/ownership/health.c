@@ -7,8 +7,6 @@
  * now, and heartbeats about other definitions than the table's are not counted); the leader dies (the next one hears the same heartbeats); the daemon
  * restarts (nothing is known of the node until its checks have been run again: no pass, but no failure either). */
 
-#include <string.h>
-
 #include "ownership/core_private.h"
 
 /* The checks that are about this node, or about a VIP that it may own. */
@@ -23,7 +21,7 @@ static uint64_t wanted(const struct core *core)
     for (int i = 0; i < table->vips_end && table->checks_index != 0; i++) {
         const struct vip *vip = &table->vips[i];
 
-        if (vip->used && !vip->deleted && (vip->settings.nodes == 0 || in_set(vip->settings.nodes, core->slot))) {
+        if (vip_is_there(vip) && (vip->settings.nodes == 0 || in_set(vip->settings.nodes, core->slot))) {
             checks |= table_checks_of(table, vip);
         }
     }
@@ -32,7 +30,7 @@ static uint64_t wanted(const struct core *core)
 
 bool core_runs_check(const struct core *core, int check)
 {
-    return (core->health.running >> check & 1) != 0;
+    return has_bit(core->health.running, check);
 }
 
 enum damping_verdict core_own_check(const struct core *core, int check)
@@ -81,7 +79,7 @@ void health_result(struct core *core, const struct event *event, struct actions 
     core->health.passing = (core->health.passing & ~(1ull << i)) | (uint64_t)passes << i;
     core->health.failing = (core->health.failing & ~(1ull << i)) | (uint64_t)!passes << i;
     core->agent.beat_now = true;
-    core_log(actions, passes ? LOG_CORE_CHECK_PASSES : LOG_CORE_CHECK_FAILS, core->slot, SLOT_NONE, i);
+    core_log(actions, passes ? LOG_CHECK_PASSES : LOG_CHECK_FAILS, core->slot, SLOT_NONE, i);
 }
 
 /* Whether the table says the same of the node. */

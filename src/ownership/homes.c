@@ -42,7 +42,7 @@ void homes_begin(struct core *core, time_ns now)
     core->lead.awaited = 0;
     for (int i = 0; i < VIPS_MAX; i++) {
         const struct vip *v = &core->table->vips[i];
-        bool late = i < core->table->vips_end && v->used && !v->deleted && v->owner != SLOT_NONE && v->owner != core->slot &&
+        bool late = i < core->table->vips_end && vip_is_there(v) && v->owner != SLOT_NONE && v->owner != core->slot &&
                     !core->hearing[v->owner].heard && !in_set(core->lead.led, v->owner);
 
         core->lead.homes[i] = late ? v->owner : SLOT_NONE;
@@ -58,7 +58,7 @@ void homes_forget(struct core *core)
 /* It was taken away because of what becomes of nodes, and not because somebody wants it elsewhere. */
 static bool is_away(const struct vip *v)
 {
-    return v->used && !v->deleted && v->settings.enabled && v->settings.pinned == SLOT_NONE &&
+    return vip_is_there(v) && v->settings.enabled && v->settings.pinned == SLOT_NONE &&
            (v->reason == REASON_CRASH || v->reason == REASON_HEALTH || v->reason == REASON_REBALANCE);
 }
 

@@ -21,7 +21,7 @@
 
 static time_ns least(time_ns a, time_ns b)
 {
-    return a < b ? a : b;
+    return MIN(a, b);
 }
 
 /* The step's room for hooks is used up: more is to come. */
@@ -111,12 +111,9 @@ static bool runs_before_release(const struct core *core, unsigned vip, time_ns n
 void hook_look(struct core *core, time_ns now)
 {
     core->hook.due = core->hook.holds = NEVER;
-    for (unsigned w = 0; w < core->words; w++) {
-        for (uint64_t bits = core->agent.present[w] & core->hook.taken[w] & ~core->agent.late[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            if (runs_before_release(core, vip, now)) {
-                core->hook.holds = least(core->hook.holds, core->table->vips[vip].moved);
-            }
+    FOR_VIP_BITS(vip, core, core->agent.present[w] & core->hook.taken[w] & ~core->agent.late[w]) {
+        if (runs_before_release(core, vip, now)) {
+            core->hook.holds = least(core->hook.holds, core->table->vips[vip].moved);
         }
     }
 }
@@ -218,20 +215,16 @@ static void gave(struct core *core, unsigned vip, unsigned *n, struct actions *a
 void hook_step(struct core *core, time_ns now, struct actions *actions)
 {
     unsigned n = 0;
-    for (unsigned w = 0; w < core->words; w++) {
-        uint64_t here = core->agent.present[w] & ~core->agent.silent[w];
-        for (uint64_t bits = core->hook.taken[w] ^ here; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            if (full(n, actions)) {
-                return;
+    FOR_VIP_BITS(vip, core, core->hook.taken[w] ^ (core->agent.present[w] & ~core->agent.silent[w])) {
+        if (full(n, actions)) {
+            return;
+        }
+        if (bit_get(core->hook.taken, vip)) {
+            if (!bit_get(core->agent.present, vip) && !core_may_hold(core, (int)vip, now)) {
+                gave(core, vip, &n, actions);
             }
-            if (bit_get(core->hook.taken, vip)) {
-                if (!bit_get(core->agent.present, vip) && !core_may_hold(core, (int)vip, now)) {
-                    gave(core, vip, &n, actions);
-                }
-            } else if (core_may_hold(core, (int)vip, now)) {
-                took(core, vip, &n, actions);
-            }
+        } else if (core_may_hold(core, (int)vip, now)) {
+            took(core, vip, &n, actions);
         }
     }
 }

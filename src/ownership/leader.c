@@ -5,8 +5,6 @@
 
 #include "ownership/core_private.h"
 
-#include <string.h>
-
 /* It was there, whatever was heard of it. Told once more when it leads no more: after a start its id may be known before the table. */
 static void has_led(struct core *core)
 {
@@ -56,10 +54,10 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         }
         memset(core->lead.lacking, 0, sizeof core->lead.lacking);
         memset(&core->lead.maintenance, 0, sizeof core->lead.maintenance);
-        core_log(actions, LOG_CORE_LEADER, core->slot, SLOT_NONE, event->role.term);
+        core_log(actions, LOG_LEADER, core->slot, SLOT_NONE, event->role.term);
     } else if (lost) {
         core->lead.barrier = 0;
-        core_log(actions, LOG_CORE_FOLLOWER, core->slot, SLOT_NONE, event->role.term);
+        core_log(actions, LOG_FOLLOWER, core->slot, SLOT_NONE, event->role.term);
     }
 }
 

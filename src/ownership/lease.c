@@ -4,15 +4,13 @@
 
 #include "ownership/core_private.h"
 
-#include <string.h>
-
 /* How long a lease the ack is good for: what the voter has promised, not what this node's own table would have it promise, but no longer than
  * any timing of that table allows: a faulty voter says anything. Versions that do not say so know of one timing only. */
 static time_ns granted_by(const struct core *core, uint32_t lease_us)
 {
     if (lease_us) {
         time_ns lease = lease_us * 1000ull, longest = pace_longest_lease(core);
-        return lease < longest ? lease : longest;
+        return MIN(lease, longest);
     }
     return core->table->timing_change.index ? 0 : core_lease(core);
 }
@@ -34,7 +32,7 @@ static uint64_t believed(struct core *core, int node, int voter, uint64_t releas
     if (first->voter == voter) {
         return now - first->since > core_lease(core) ? first->released : 0;
     }
-    uint64_t both = released < first->released ? released : first->released;
+    uint64_t both = MIN(released, first->released);
     if (released > first->released) {
         *first = (struct relayed){.node = h->id, .released = released, .since = now, .voter = (int8_t)voter};
     }
@@ -47,7 +45,7 @@ static void take_released(struct core *core, int voter, const struct answer *ans
     for (unsigned i = 0; i < answer->n_released && in_set(core->table->voters, voter); i++) {
         const struct released_report *r = &answer->released[i];
         int node = table_node_by_id(core->table, r->node);
-        uint64_t released = r->released < core->table->applied ? r->released : core->table->applied;
+        uint64_t released = MIN(r->released, core->table->applied);
         if (node == SLOT_NONE || node == core->slot || released <= core->hearing[node].released) {
             continue;
         }
@@ -76,7 +74,7 @@ void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now)
 {
     if (ack->run == core->run || !RULE(N1_RUN)) {
         time_ns kept = ack->kept_us * 1000ull, interval = core_interval(core);
-        core->agent.kept = kept < interval ? kept : interval;
+        core->agent.kept = MIN(kept, interval);
         take_ack(core, voter, ack->seq, granted_by(core, ack->lease_us), now);
     }
 }
@@ -94,8 +92,7 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
         core->agent.kept = 0;
         take_ack(core, voter, answer->seq, granted_by(core, answer->lease_us), now);
     }
-    for (unsigned i = 0; i < answer->n_promises; i++) {
-        const struct promise_report *p = &answer->promises[i];
+    FOR_FIRST(p, answer->promises, answer->n_promises) {
         int fenced = table_node_by_id(core->table, p->node);
         if (fenced == SLOT_NONE || !p->fence || p->left_us > 3600ull * 1000000) {
             continue;

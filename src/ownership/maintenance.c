@@ -7,9 +7,6 @@
  * fresh time-out); the runner is not heard (paused; nothing of the cluster's side waits for it); the node does not drain or
  * does not come back (failed: stopped, and it stays drained); the next turn would be unsafe, and stays so (stopped). */
 
-#include <stdio.h>
-#include <string.h>
-
 #include "ownership/core_private.h"
 
 #define PATIENCE (10000 * MS) /* with a turn that would be unsafe now: perhaps something is about to settle */
@@ -82,9 +79,9 @@ bool core_maintenance_unsafe(const struct core *core, int node, time_ns now, str
 int core_maintenance_planned(const struct core *core, int n)
 {
     int vips = core->table->vips_end > 0 ? core->table->vips_end : 1;
-    int most = PLANNED_AT_ONCE / vips < PLANNED_NODES ? PLANNED_NODES : PLANNED_AT_ONCE / vips;
+    int most = MAX(PLANNED_AT_ONCE / vips, PLANNED_NODES);
 
-    return n < most ? n : most;
+    return MIN(n, most);
 }
 
 bool maintenance_refuses(struct core *core, const struct maintenance_command *begin, time_ns now, char ret_why[192])
@@ -130,7 +127,7 @@ static bool lacks_check(const struct core *core, int node, char ret_why[192])
         const struct check *check = &core->table->checks[i];
         bool passes = in_set(check->passing, node), anew = check->changed > m->run;
 
-        if ((m->before.passing >> i & 1) != 0 && check->spec.name[0] != '\0' && !passes &&
+        if (has_bit(m->before.passing, i) && check->spec.name[0] != '\0' && !passes &&
             (!anew || in_set(check->failing, node))) {
             snprintf(ret_why, 192, "check %.63s %s there", check->spec.name,
                      in_set(check->failing, node) ? "fails" : "has not passed yet");
@@ -145,11 +142,10 @@ static bool lacks_link(const struct core *core, int node, char ret_why[192])
 {
     const struct maintenance *m = &core->table->maintenance;
 
-    for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
+    FOR_FIRST(v, core->table->vips, core->table->vips_end) {
         const struct link *before, *link;
 
-        if (!v->used || v->deleted || (v->settings.nodes != 0 && !in_set(v->settings.nodes, node))) {
+        if (!vip_is_there(v) || (v->settings.nodes != 0 && !in_set(v->settings.nodes, node))) {
             continue;
         }
         before = links_find(m->before.links, m->before.n_links, v);
@@ -208,8 +204,8 @@ static bool enter(struct core *core, int at, enum step_state to, const char *why
     c->step = (uint8_t)at;
     c->from = step->state;
     c->to = to;
-    snprintf(c->why, sizeof c->why, "%s", why);
-    core_log(actions, LOG_CORE_MAINTENANCE, step->node, SLOT_NONE, to);
+    TEXT_COPY(c->why, why);
+    core_log(actions, LOG_MAINTENANCE, step->node, SLOT_NONE, to);
     leader_propose(core, actions);
     return true;
 }
@@ -230,7 +226,7 @@ static bool judge_runner(struct core *core, time_ns now, struct actions *actions
         return false;
     }
     command(core, MAINTENANCE_LOST)->runner = m->beat;
-    core_log(actions, LOG_CORE_MAINTENANCE_LOST, m->at == SLOT_NONE ? SLOT_NONE : m->steps[m->at].node, SLOT_NONE, 0);
+    core_log(actions, LOG_MAINTENANCE_LOST, m->at == SLOT_NONE ? SLOT_NONE : m->steps[m->at].node, SLOT_NONE, 0);
     leader_propose(core, actions);
     return true;
 }
@@ -271,7 +267,7 @@ static bool begin_next(struct core *core, time_ns now, struct actions *actions)
         return false;
     }
     snprintf(command(core, MAINTENANCE_STOP)->why, MAINTENANCE_WHY_SIZE, "%s", why);
-    core_log(actions, LOG_CORE_MAINTENANCE, m->steps[at].node, SLOT_NONE, STEP_FAILED);
+    core_log(actions, LOG_MAINTENANCE, m->steps[at].node, SLOT_NONE, STEP_FAILED);
     leader_propose(core, actions);
     return true;
 }
@@ -300,10 +296,10 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
     if (m->force) { /* it was said that VIPs may stay behind */
         return enter(core, at, STEP_DRAINED, "", actions);
     }
-    for (int i = 0; i < core->table->vips_end; i++) {
-        owns += core->table->vips[i].used && core->table->vips[i].owner == node;
+    FOR_FIRST(vip, core->table->vips, core->table->vips_end) {
+        owns += vip->used && vip->owner == node;
     }
-    snprintf(why, sizeof why, owns ? "it was not drained in time: it still owns %u VIPs"
+    TEXT_PRINT(why, owns ? "it was not drained in time: it still owns %u VIPs"
                                    : "it was not drained in time: it still releases its VIPs, or leads",
              owns);
     return enter(core, at, STEP_FAILED, why, actions);

@@ -8,9 +8,9 @@ uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now)
     if (now >= core->lead.calm_at || core->table->rebalance) { /* somebody asked for it */
         return n;
     }
-    for (uint32_t i = 0; i < n; i++) {
-        if (core->lead.moves[i].reason != REASON_REBALANCE) {
-            core->lead.moves[kept++] = core->lead.moves[i];
+    FOR_FIRST(move, core->lead.moves, n) {
+        if (move->reason != REASON_REBALANCE) {
+            core->lead.moves[kept++] = *move;
         }
     }
     core->lead.uneven = core->lead.uneven || kept < n;
@@ -40,7 +40,7 @@ static bool update_plan_due(struct core *core, const struct plan_input *input, t
     time_ns by = core->lead.awaited_by ? core->lead.awaited_by : NEVER;
     core->lead.plan_dirty = core->lead.plan_dirty || now >= ripe || now >= calm || now >= by;
     if (!core->lead.plan_dirty) {
-        core_deadline(actions, ripe < calm ? ripe : calm);
+        core_deadline(actions, MIN(ripe, calm));
         core_deadline(actions, by);
     }
     return core->lead.plan_dirty;
@@ -61,7 +61,7 @@ static void plan(struct core *core, struct plan_input *input, time_ns now, struc
     uint32_t ripe_ms = core->lead.scratch.ripe_ms;
     core->lead.ripe_at = ripe_ms == UINT32_MAX ? 0 : now + ripe_ms * MS;
     core->lead.n_planned = moves_urgent(core, n, now);
-    core->lead.portion = core->lead.n_planned / PORTIONS_MAX > PORTION_MIN ? core->lead.n_planned / PORTIONS_MAX : PORTION_MIN;
+    core->lead.portion = MAX(core->lead.n_planned / PORTIONS_MAX, PORTION_MIN);
     for (uint32_t i = 0; i < core->lead.n_planned; i++) {
         core->lead.planned[i] = core->lead.moves[i];
     }
@@ -133,7 +133,7 @@ bool moves_step(struct core *core, time_ns now, struct actions *actions)
     command->move.moves = core->lead.moves;
     command->move.n_moves = n;
     for (uint32_t i = 0; i < n && i < 8; i++) {
-        core_log(actions, LOG_CORE_MOVE, core->lead.moves[i].to, core->lead.moves[i].vip,
+        core_log(actions, LOG_MOVE, core->lead.moves[i].to, core->lead.moves[i].vip,
                  (uint64_t)core->lead.moves[i].reason);
     }
     core->lead.n_planned = 0;
@@ -145,9 +145,8 @@ bool moves_step(struct core *core, time_ns now, struct actions *actions)
 bool moves_purge(struct core *core, struct actions *actions)
 {
     uint32_t n = 0;
-    for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
-        if (v->used && v->deleted && v->owner == SLOT_NONE && !bit_get(core->lead.unsettled, (unsigned)i)) {
+    FOR_USED_VIPS(i, v, core->table) {
+        if (v->deleted && v->owner == SLOT_NONE && !bit_get(core->lead.unsettled, (unsigned)i)) {
             core->lead.moves[n++] = (struct move){.vip = (uint16_t)i, .to = SLOT_NONE, .moved = v->moved};
         }
     }

@@ -6,8 +6,6 @@
 
 #include "ownership/core_private.h"
 
-#include <string.h>
-
 #include "table/history.h"
 
 #define LEAVES NEVER /* its owner has yet to let go of it */
@@ -97,12 +95,9 @@ void outage_lease(struct core *core, bool running, time_ns now)
     } else if (running && core->lead.leader != 0 && core->lead.leader != core->self) {
         core->outage.alone_ms = 0; /* others went on without it */
     }
-    for (unsigned w = 0; w < core->words && !running; w++) {
-        for (uint64_t bits = core->agent.present[w] & ~core->agent.silent[w]; bits; bits &= bits - 1) {
-            unsigned vip = w * 64 + (unsigned)__builtin_ctzll(bits);
-            if (core->table->vips[vip].owner == core->slot && core->outage.since[vip] == 0) {
-                core->outage.since[vip] = end;
-            }
+    FOR_VIP_BITS(vip, core, !running ? core->agent.present[w] & ~core->agent.silent[w] : 0) {
+        if (core->table->vips[vip].owner == core->slot && core->outage.since[vip] == 0) {
+            core->outage.since[vip] = end;
         }
     }
 }
@@ -143,7 +138,7 @@ int64_t core_missing_ms(const struct core *core, int vip)
 
 static bool is_wanted(const struct vip *v)
 {
-    return v->used && !v->deleted && v->settings.enabled;
+    return vip_is_there(v) && v->settings.enabled;
 }
 
 /* It leads from here on, or again has a majority: what had an owner was held until it was alone. */
@@ -206,7 +201,7 @@ static bool is_told(const struct core *core)
 {
     for (uint32_t i = 0; i < core->outage.n_back; i++) {
         const struct vip *v = &core->table->vips[core->outage.back[i]];
-        if (v->used && !v->deleted) {
+        if (vip_is_there(v)) {
             return v->held_ms >= core->outage.until_ms;
         }
     }

@@ -1,7 +1,5 @@
 /* What the leader knows of the others: which moves are settled, who does not hold what it could, who can be given a VIP. */
 
-#include <string.h>
-
 #include "ownership/core_private.h"
 
 /* L1: how long a node that is well otherwise may take to learn of an entry. What Raft's connection loses it sends again after 200 ms at the
@@ -43,9 +41,8 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
     memset(core->lead.unsettled, 0, sizeof core->lead.unsettled);
     uint64_t before = core->lead.any_unsettled;
     core->lead.any_unsettled = 0;
-    for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
-        if (!v->used || v->prev == SLOT_NONE || core_settled_move(core, i, now)) {
+    FOR_USED_VIPS(i, v, core->table) {
+        if (v->prev == SLOT_NONE || core_settled_move(core, i, now)) {
             continue;
         }
         bit_put(core->lead.unsettled, (unsigned)i, RULE(L3));
@@ -69,9 +66,8 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
 bool overview_moving(const struct core *core, bool patient)
 {
     uint32_t taking = 0;
-    for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
-        if (!v->used || v->prev == SLOT_NONE) {
+    FOR_USED_VIPS(i, v, core->table) {
+        if (v->prev == SLOT_NONE) {
             continue;
         }
         if (bit_get(core->lead.unsettled, (unsigned)i)) {
@@ -97,16 +93,15 @@ static uint64_t lacks_since(const struct core *core, int node, time_ns *ret_more
     if ((last->held >= core->table->changed && !last->lacks.n) || !core->hearing[node].heard) {
         return 0;
     }
-    for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
-        if (!v->used || v->owner != node || core_holds(last->held, &last->lacks, i, v->moved)) {
+    FOR_USED_VIPS(i, v, core->table) {
+        if (v->owner != node || core_holds(last->held, &last->lacks, i, v->moved)) {
             continue;
         }
         const struct hook *hook = table_hook(core->table, v, HOOK_BEFORE_TAKE);
         hooks = hook && hook->timeout_ms * MS > hooks ? hook->timeout_ms * MS : hooks;
         bool asks = (v->fresh && !vip_skips_probe(v)) || vip_is_attached(v) || v->conflict.kind != CONFLICT_NONE;
         time_ns probe = asks ? core_probe_ms(&core->table->timing, v) * MS : 0;
-        probes = probe > probes ? probe : probes;
+        probes = MAX(probe, probes);
         /* Of one entry's VIPs the one that is still being released counts. */
         if (v->moved < least || (v->moved == least && bit_get(core->lead.unsettled, (unsigned)i))) {
             const struct link *link = table_link_for(core->table, node, v);
@@ -153,10 +148,9 @@ bool core_stuck(const struct core *core, int node, time_ns now)
 uint64_t core_usable(const struct core *core, time_ns now)
 {
     uint64_t usable = 0, late = 0;
-    for (int i = 0; i < core->nodes_end; i++) {
-        const struct node *n = &core->table->nodes[i];
+    FOR_MEMBERS_OF(i, n, core) {
         const struct hearing *h = &core->hearing[i];
-        if (!n->used || n->status != NODE_ADMITTED || core_silent(core, i, now)) {
+        if (n->status != NODE_ADMITTED || core_silent(core, i, now)) {
             continue;
         }
         bool lease = i == core->slot ? core->agent.running : h->heard && h->last.lease_ms > 0 && h->last.gen == n->gen;
@@ -184,9 +178,8 @@ void overview_plan_input(const struct core *core, time_ns now, struct plan_input
 static uint64_t usable_soon(const struct core *core, time_ns now)
 {
     uint64_t soon = 0;
-    for (int i = 0; i < core->nodes_end; i++) {
-        const struct node *n = &core->table->nodes[i];
-        bool there = n->used && n->status == NODE_ADMITTED && !core_silent(core, i, now) && !core_stuck(core, i, now);
+    FOR_MEMBERS_OF(i, n, core) {
+        bool there = n->status == NODE_ADMITTED && !core_silent(core, i, now) && !core_stuck(core, i, now);
         soon |= (uint64_t)(there && !disk_late(core, i, now)) << i;
     }
     return soon;

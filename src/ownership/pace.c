@@ -9,7 +9,6 @@
  * shorter interval for two promises. */
 
 #include "ownership/core_private.h"
-#include "table/timing.h"
 
 static const struct timing_change *change_of(const struct core *core)
 {

@@ -5,7 +5,7 @@
 bool core_silent(const struct core *core, int node, time_ns now)
 {
     const struct hearing *h = &core->hearing[node];
-    time_ns from = h->heard > h->since ? h->heard : h->since;
+    time_ns from = MAX(h->heard, h->since);
     return node != core->slot && now > from && now - from > pace_suspect(core, node);
 }
 
@@ -36,7 +36,7 @@ time_ns core_given_up_at(const struct core *core, int node)
         return NEVER;
     }
     returned += core_interval(core) / 4;
-    return returned > at ? returned : at;
+    return MAX(returned, at);
 }
 
 time_ns core_runout(const struct core *core, int node)

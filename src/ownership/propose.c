@@ -2,8 +2,6 @@
 
 #include "ownership/core_private.h"
 
-#include <string.h>
-
 struct command *leader_command(struct core *core, enum command_type type)
 {
     struct command *command = &core->lead.command;

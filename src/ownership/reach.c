@@ -145,8 +145,7 @@ static bool is_doubted(const struct reach_known *known)
 
 void reach_hear(struct core *core, int node, const struct heartbeat *heartbeat)
 {
-    for (unsigned i = 0; i < heartbeat->n_reaches; i++) {
-        const struct reach_item *item = &heartbeat->reaches[i];
+    FOR_FIRST(item, heartbeat->reaches, heartbeat->n_reaches) {
         const struct vip *vip = &core->table->vips[item->vip];
         struct reach_known *known = &core->reach.known[item->vip];
         if (!vip->used || vip->owner == SLOT_NONE || heartbeat->applied < vip->moved) {
@@ -262,8 +261,8 @@ static uint64_t able(const struct core *core, const struct vip *vip, time_ns now
 {
     uint64_t nodes = 0;
 
-    for (uint64_t left = core_usable(core, now) & ~(1ull << vip->owner); left; left &= left - 1) {
-        nodes |= (uint64_t)table_may_own(core->table, __builtin_ctzll(left), vip) << __builtin_ctzll(left);
+    FOR_BITS(node, core_usable(core, now) & ~(1ull << vip->owner)) {
+        nodes |= (uint64_t)table_may_own(core->table, node, vip) << node;
     }
     return nodes && vip->settings.bgp ? nodes | 1ull << vip->owner : nodes;
 }
@@ -341,7 +340,7 @@ bool reach_lead(struct core *core, time_ns now, struct actions *actions)
         const struct vip *v = &core->table->vips[i];
         const struct reach_known *known = &core->reach.known[i];
         bool silent = known->moved == v->moved && is_doubted(known);
-        if (!v->used || v->deleted || v->owner == SLOT_NONE || !(silent || known->silent_since || v->silence || v->unreached)) {
+        if (!vip_is_there(v) || v->owner == SLOT_NONE || !(silent || known->silent_since || v->silence || v->unreached)) {
             continue;
         }
         core->reach.silence = true;

@@ -3,9 +3,6 @@
 
 #include "ownership/core_private.h"
 
-#include <stdio.h>
-#include <string.h>
-
 /* The VIPs of the node that other hosts have; what the table knows already, or what was moved meanwhile, is left out. */
 static void report_conflicts(struct core *core, int slot, const struct report *report, struct actions *actions)
 {
@@ -79,7 +76,7 @@ static void reply(struct actions *actions, uint64_t token, enum outcome_code cod
     memset(&action->reply, 0, sizeof action->reply);
     action->reply.token = token;
     action->reply.outcome.code = code;
-    snprintf(action->reply.outcome.detail, sizeof action->reply.outcome.detail, "%s", detail);
+    TEXT_COPY(action->reply.outcome.detail, detail);
 }
 
 /* A VIP is asked to go to a node where it, or one that moves with it, cannot be, or it is not known yet whether it can: that is asked again. */
@@ -128,11 +125,11 @@ static bool refused(struct core *core, const struct event *event, time_ns now, s
     }
     const struct move *deletes = c->type == COMMAND_VIP_DELETE ? c->vip_del.vips : c->apply.deletes;
     uint32_t n = c->type == COMMAND_VIP_DELETE ? c->vip_del.n_vips : c->type == COMMAND_APPLY ? c->apply.n_deletes : 0;
-    for (uint32_t i = 0; i < n; i++) {
+    FOR_FIRST(delete, deletes, n) {
         /* deleting is a move: L3; the caller tries again when the table has changed */
-        int vip = deletes[i].vip;
+        int vip = delete->vip;
         if (!leader_ready(core) || (RULE(L3) && !core_settled_move(core, vip, now))) {
-            snprintf(detail, sizeof detail, "VIP %.63s is moving", core->table->vips[vip].name);
+            TEXT_PRINT(detail, "VIP %.63s is moving", core->table->vips[vip].name);
             reply(actions, event->request.token, OUTCOME_STALE, detail);
             return true;
         }
@@ -143,7 +140,7 @@ static bool refused(struct core *core, const struct event *event, time_ns now, s
     if (drained != SLOT_NONE && !event->request.force) {
         int vip = overview_left_nowhere(core, drained, now, &core->lead.scratch, core->lead.moves);
         if (vip != SLOT_NONE) {
-            snprintf(detail, sizeof detail, "draining %.63s would leave VIP %.63s without a node",
+            TEXT_PRINT(detail, "draining %.63s would leave VIP %.63s without a node",
                      core->table->nodes[drained].name, core->table->vips[vip].name);
             reply(actions, event->request.token, OUTCOME_UNSAFE, detail);
             return true;

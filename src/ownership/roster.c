@@ -6,9 +6,6 @@
 
 #include "ownership/core_private.h"
 
-#include <stdio.h>
-#include <string.h>
-
 /* How dispensable a voter is. */
 enum weakness
 {
@@ -146,17 +143,15 @@ static void configure(struct core *core, int node, enum configure_role role, tim
     core->lead.own = NEVER;
     core->lead.configuring = true;
     core->lead.roster_at = now + core_suspect(core); /* if it is refused: not before */
-    core_log(actions, role == CONFIGURE_VOTER ? LOG_CORE_VOTER : role == CONFIGURE_NONE ? LOG_CORE_UNLISTED : LOG_CORE_LISTED,
+    core_log(actions, role == CONFIGURE_VOTER ? LOG_VOTER : role == CONFIGURE_NONE ? LOG_UNLISTED : LOG_LISTED,
              node, SLOT_NONE, 0);
 }
 
 /* L5: every node that is not cleared has applied the change before. */
 static bool all_have_applied(const struct core *core)
 {
-    for (int i = 0; i < core->nodes_end; i++) {
-        const struct node *n = &core->table->nodes[i];
-
-        if (n->used && n->status != NODE_CLEARED && i != core->slot &&
+    FOR_MEMBERS_OF(i, n, core) {
+        if (n->status != NODE_CLEARED && i != core->slot &&
             core->hearing[i].applied < core->table->voters_index) {
             return false;
         }
@@ -246,7 +241,7 @@ static bool fence_removed(struct core *core, int node, struct actions *actions)
     command->fence.node = (int8_t)node;
     command->fence.gen = core->table->nodes[node].gen;
     command->fence.moves = core->lead.moves;
-    core_log(actions, LOG_CORE_FENCE, node, SLOT_NONE, 0);
+    core_log(actions, LOG_FENCE, node, SLOT_NONE, 0);
     leader_propose(core, actions);
     return true;
 }
@@ -273,20 +268,18 @@ static bool remove_one(struct core *core, int node, time_ns now, struct actions 
     command->node.node = (int8_t)node;
     command->node.fence = n->fence;
     command->node.since = n->since;
-    core_log(actions, LOG_CORE_REMOVED, node, SLOT_NONE, 0);
+    core_log(actions, LOG_REMOVED, node, SLOT_NONE, 0);
     leader_propose(core, actions);
     return true;
 }
 
 static bool change_members(struct core *core, time_ns now, struct actions *actions)
 {
-    for (int i = 0; i < core->nodes_end; i++) {
-        const struct node *n = &core->table->nodes[i];
-
-        if (n->used && n->removing && remove_one(core, i, now, actions)) {
+    FOR_MEMBERS_OF(i, n, core) {
+        if (n->removing && remove_one(core, i, now, actions)) {
             return true;
         }
-        if (n->used && !n->removing && !n->listed) {
+        if (!n->removing && !n->listed) {
             configure(core, i, CONFIGURE_STANDBY, now, actions);
             return true;
         }
@@ -315,7 +308,7 @@ bool roster_step(struct core *core, time_ns now, struct actions *actions)
     if (tell_history(core, actions)) {
         return true;
     }
-    time_ns at = core->lead.roster_at > core->lead.awake_at ? core->lead.roster_at : core->lead.awake_at;
+    time_ns at = MAX(core->lead.roster_at, core->lead.awake_at);
     if (now < at) {
         core_deadline(actions, at);
         return false;

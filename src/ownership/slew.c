@@ -14,7 +14,7 @@
 
 static uint32_t worse(const uint32_t ppm[2])
 {
-    return ppm[0] > ppm[1] ? ppm[0] : ppm[1];
+    return MAX(ppm[0], ppm[1]);
 }
 
 static void take(uint32_t ppm[2], uint32_t now_ppm, bool turn)
@@ -23,7 +23,7 @@ static void take(uint32_t ppm[2], uint32_t now_ppm, bool turn)
         ppm[1] = ppm[0];
         ppm[0] = 0;
     }
-    ppm[0] = now_ppm > ppm[0] ? now_ppm : ppm[0];
+    ppm[0] = MAX(now_ppm, ppm[0]);
 }
 
 uint32_t slew_slow_ppm(const struct core *core)
@@ -79,11 +79,11 @@ void slew_note(struct core *core, const struct slew *seen, time_ns now, struct a
 
     struct core_clock clock;
     core_clock(core, &clock);
-    enum core_log what = !clock.slow_ppm && !clock.fast_ppm ? LOG_CORE_CLOCK_STEADY
-                         : clock.unfit                        ? LOG_CORE_CLOCK_UNFIT
-                                                              : LOG_CORE_CLOCK_SLEWED;
-    if (what != core->slew.told && (core->slew.told || what != LOG_CORE_CLOCK_STEADY)) {
-        uint64_t ppm = clock.slow_ppm > clock.fast_ppm ? clock.slow_ppm : clock.fast_ppm;
+    enum log_id what = !clock.slow_ppm && !clock.fast_ppm ? LOG_CLOCK_STEADY
+                         : clock.unfit                        ? LOG_CLOCK_UNFIT
+                                                              : LOG_CLOCK_SLEWED;
+    if (what != core->slew.told && (core->slew.told || what != LOG_CLOCK_STEADY)) {
+        uint64_t ppm = MAX(clock.slow_ppm, clock.fast_ppm);
         core_log(actions, what, core->slot, SLOT_NONE, ppm);
         core->slew.told = what;
     }

@@ -2,9 +2,6 @@
 
 #include "ownership/core_private.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "table/track.h"
 #include "table/vmac.h"
 
@@ -152,8 +149,8 @@ bool core_vip_refused(const struct core *core, int vip, char ret_why[192])
     if (v->owner == SLOT_NONE || !conflict_is_refusal(own ? own->kind : v->conflict.kind)) {
         return false;
     }
-    for (uint64_t left = v->refused | 1ull << v->owner; left; left &= left - 1) {
-        const char *name = core->table->nodes[__builtin_ctzll(left)].name;
+    FOR_BITS(node, v->refused | 1ull << v->owner) {
+        const char *name = core->table->nodes[node].name;
         if (len + strlen(name) + sizeof ", ..." >= sizeof names) {
             (void)snprintf(names + len, sizeof names - len, "%s...", len ? ", " : "");
             break;
@@ -195,9 +192,8 @@ static const struct link *without_ipv6(const struct core *core, const struct vip
     if (v->address.addr.family != 6 || table_link_for(core->table, v->owner, v)) {
         return NULL; /* another one has it, and is down */
     }
-    for (int i = 0; i < owner->n_links; i++) {
-        const struct link *link = &owner->links[i];
-        if (link->up && link->no_ipv6 && (!v->settings.dev[0] || strcmp(link->name, v->settings.dev) == 0)) {
+    FOR_FIRST(link, owner->links, owner->n_links) {
+        if (link->up && link->no_ipv6 && (!v->settings.dev[0] || text_is(link->name, v->settings.dev))) {
             return link;
         }
     }
@@ -300,8 +296,7 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
 
 static bool node_owns(const struct core *core, int node)
 {
-    for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
+    FOR_FIRST(v, core->table->vips, core->table->vips_end) {
         if (v->used && (v->owner == node || (v->prev == node && core->hearing[node].released < v->moved &&
                                              core->table->nodes[node].status != NODE_CLEARED))) {
             return true;
@@ -342,9 +337,8 @@ uint32_t core_node_lease_ms(const struct core *core, int node, time_ns now)
 static bool coming_from(const struct core *core, int node, time_ns now)
 {
     char why[192];
-    for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
-        if (v->used && v->prev == node && v->owner != SLOT_NONE && vip_state_moves(core_vip_state(core, i, now, why))) {
+    FOR_USED_VIPS(i, v, core->table) {
+        if (v->prev == node && v->owner != SLOT_NONE && vip_state_moves(core_vip_state(core, i, now, why))) {
             return true;
         }
     }
@@ -359,9 +353,8 @@ bool core_settled(const struct core *core, int vip, int node, time_ns now)
         return (core->table->nodes[node].status == NODE_CLEARED || !node_owns(core, node)) && !coming_from(core, node, now) &&
                !(core->table->nodes[node].draining && core->slot == node && core_is_leader(core));
     }
-    for (int i = 0; i < core->table->vips_end; i++) {
-        const struct vip *v = &core->table->vips[i];
-        if (!v->used || (vip != SLOT_NONE && i != vip)) {
+    FOR_USED_VIPS(i, v, core->table) {
+        if ((vip != SLOT_NONE && i != vip)) {
             continue;
         }
         if (v->deleted) {

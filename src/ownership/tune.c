@@ -4,7 +4,6 @@
 #include "ownership/tune.h"
 
 #include "ownership/core_private.h"
-#include "table/timing.h"
 
 #define TUNE_AWAY (2000 * MS) /* who has not looked for so long knows of no calm */
 
@@ -30,7 +29,7 @@ static uint32_t next_calm(const struct tune_input *input)
 bool tune_decide(const struct tune_input *input, struct timing *ret_timing, struct tuned *ret_tuned)
 {
     int first = timing_step_of(input->range.fastest_ms), last = timing_step_of(input->range.slowest_ms);
-    int now = timing_step_of(input->timing.interval_ms), to = now < first ? first : now > last ? last : now;
+    int now = timing_step_of(input->timing.interval_ms), to = now < first ? first : MIN(now, last);
     struct tuned tuned = input->tuned;
 
     if (input->delay.ms > timing_bears_ms(timing_step(to)) && to < last) {

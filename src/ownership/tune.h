@@ -3,9 +3,6 @@
 
 /* `timing: auto`: which timing is in force (docs/design/auto-timing.md). */
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "table/table.h"
 
 #define TUNE_FIRST_MS 3000u       /* on each step; and without a delay that speaks against the next, as long as none was too fast ... */

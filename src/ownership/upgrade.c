@@ -8,9 +8,8 @@
 
 static bool all_say(const struct core *core, uint32_t format, time_ns now)
 {
-    for (int i = 0; i < core->nodes_end; i++) {
-        const struct node *node = &core->table->nodes[i];
-        if (!node->used || node->status != NODE_ADMITTED || i == core->slot) {
+    FOR_MEMBERS_OF(i, node, core) {
+        if (node->status != NODE_ADMITTED || i == core->slot) {
             continue;
         }
         if (!core->hearing[i].heard || core_silent(core, i, now) || core->hearing[i].last.format < format) {

@@ -2,8 +2,6 @@
 
 #include "ownership/core_private.h"
 
-#include <string.h>
-
 /* V2: caught up since its start; V1: by its own table a voter; and its clock can keep a promise. */
 static bool armed(const struct core *core)
 {
@@ -175,10 +173,9 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
 void voter_table_changed(struct core *core, time_ns now, struct actions *actions)
 {
     uint64_t newest = core->voter.fences_told, whom = 0;
-    for (int i = 0; i < core->nodes_end; i++) {
-        const struct node *n = &core->table->nodes[i];
-        if (n->used && n->status == NODE_FENCED && n->fence > core->voter.fences_told) {
-            newest = n->fence > newest ? n->fence : newest;
+    FOR_MEMBERS_OF(i, n, core) {
+        if (n->status == NODE_FENCED && n->fence > core->voter.fences_told) {
+            newest = MAX(n->fence, newest);
             whom |= core->waiters[i] | leader_of(core);
         }
     }

@@ -40,7 +40,7 @@ static void put_fixed(struct plan *plan)
 {
     struct plan_scratch *scratch = plan->scratch;
 
-    for (int slot = plan_next(plan, 0); slot != END; slot = plan_next(plan, slot + 1)) {
+    FOR_PLANNED(slot, plan) {
         int owner = plan->table->vips[slot].owner;
 
         if ((scratch->aux[slot] & PLAN_FIXED) != 0) {
@@ -55,7 +55,7 @@ static void put_fixed(struct plan *plan)
 
 static bool is_decided(const struct plan *plan, int unit)
 {
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if (plan->scratch->target[vip] == UNDECIDED) {
             return false;
         }
@@ -71,7 +71,7 @@ static void put_home(struct plan *plan, int unit, int home)
         plan_put(plan, unit, home);
         return;
     }
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if (plan->scratch->target[vip] == UNDECIDED) {
             int owner = plan_released(plan, vip) ? SLOT_NONE : plan->table->vips[vip].owner;
 
@@ -112,7 +112,7 @@ static bool is_at_home(const struct plan *plan, int unit)
 {
     int home = plan_home(plan, unit);
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if (plan->table->vips[vip].owner != home) {
             return false;
         }
@@ -131,8 +131,8 @@ static bool prefers_any(const struct plan *plan, int unit)
     int group = plan->table->vips[unit].group;
     bool any = group != SLOT_NONE && plan->table->groups[group].n_prefers > 0;
 
-    for (int vip = unit; vip != END && !any; vip = plan->scratch->next[vip]) {
-        any = plan->table->vips[vip].settings.n_prefers > 0;
+    FOR_UNIT(vip, plan, unit) {
+        any |= plan->table->vips[vip].settings.n_prefers > 0;
     }
     return any;
 }
@@ -147,8 +147,7 @@ static int driven_to(const struct plan *plan, int unit)
     if (lowered == 0 || !prefers_any(plan, unit)) {
         return SLOT_NONE;
     }
-    for (uint64_t left = plan_candidates(plan, unit); left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
+    FOR_BITS(node, plan_candidates(plan, unit)) {
         bool is_better = plan_weight(plan, unit, node) > plan_weight(plan, unit, home) && plan_lowered(plan, unit, node) < lowered;
 
         better |= (uint64_t)is_better << node;
@@ -173,9 +172,7 @@ static int drawn_to(const struct plan *plan, int unit)
         return SLOT_NONE;
     }
     int32_t weight = plan_weight(plan, unit, home);
-    for (uint64_t left = plan_candidates(plan, unit); left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
-
+    FOR_BITS(node, plan_candidates(plan, unit)) {
         if (plan_weight(plan, unit, node) > weight && plan_is_ripe(plan, unit, node, failback_ms == 1 ? 0 : failback_ms)) {
             better |= 1ull << node;
         }
@@ -204,7 +201,7 @@ static void put_drawn(struct plan *plan, int unit)
 /* Step 4: where the unit was before, or SLOT_NONE: nowhere else than it is, or it cannot go there now. */
 static int returns_to(const struct plan *plan, int unit)
 {
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         int was = plan_was_on(plan, vip);
 
         if (was != SLOT_NONE) {
@@ -231,7 +228,7 @@ bool plan_has_returned(const struct plan *plan, int unit)
 {
     uint32_t both = PLAN_KEPT | PLAN_CROWDED;
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if (plan_was_on(plan, vip) != SLOT_NONE) {
             return (plan->scratch->aux[unit] & both) == both && plan->scratch->target[unit] == plan_was_on(plan, vip);
         }
@@ -279,7 +276,7 @@ static void put_anew(struct plan *plan, int unit)
 static void for_undecided(struct plan *plan, bool (*which)(const struct plan *, int),
                           void (*put)(struct plan *, int))
 {
-    for (int slot = plan_next(plan, 0); slot != END; slot = plan_next(plan, slot + 1)) {
+    FOR_PLANNED(slot, plan) {
         if ((plan->scratch->aux[slot] & PLAN_UNIT) != 0 && which(plan, slot) && !is_decided(plan, slot)) {
             put(plan, slot);
         }
@@ -318,8 +315,8 @@ static void set_costs(struct plan *plan)
 {
     uint64_t scale = 1;
 
-    for (uint64_t left = plan->base; left != 0; left &= left - 1) {
-        uint64_t capacity = capacity_of(&plan->table->nodes[__builtin_ctzll(left)]);
+    FOR_BITS(node, plan->base) {
+        uint64_t capacity = capacity_of(&plan->table->nodes[node]);
 
         scale = scale / common(scale, capacity) * capacity;
         if (scale > COST_SCALE_MAX) {

@@ -4,8 +4,6 @@
  * networks that nodes are in are listed once, and VIPs of one family that lie in the same of them and want the same
  * interface get the same answer. When the nodes are in more networks than fit in the list, each VIP is looked up by itself. */
 
-#include <string.h>
-
 #include "table/lookup.h"
 #include "placement/plan_private.h"
 
@@ -43,20 +41,20 @@ static enum plan_step staying(const struct plan_input *input, int slot)
 {
     const struct node *node = &input->table->nodes[slot];
 
-    if (!node->used || node->status != NODE_ADMITTED || plan_in(input->excluded, slot)) {
+    if (!node->used || node->status != NODE_ADMITTED || has_bit(input->excluded, slot)) {
         return PLAN_NOT_A_MEMBER;
     }
     if (node->witness) {
         return PLAN_WITNESS;
     }
-    return node->draining || node->leaving || plan_in(input->drained, slot) ? PLAN_DRAINING : PLAN_CHOSEN;
+    return node->draining || node->leaving || has_bit(input->drained, slot) ? PLAN_DRAINING : PLAN_CHOSEN;
 }
 
 enum plan_step plan_on_node(const struct plan_input *input, int node)
 {
     enum plan_step step = staying(input, node);
 
-    return step == PLAN_CHOSEN && !plan_in(input->usable, node) ? PLAN_NOT_USABLE : step;
+    return step == PLAN_CHOSEN && !has_bit(input->usable, node) ? PLAN_NOT_USABLE : step;
 }
 
 uint64_t plan_staying(const struct plan_input *input)
@@ -101,8 +99,8 @@ static void list_networks(const struct plan *plan, struct networks *networks)
 
 static bool is_answered_in(const struct node *node, const struct addr *addr)
 {
-    for (int i = 0; i < node->n_links; i++) {
-        if (node->links[i].up && node->links[i].answered && link_carries(&node->links[i], addr)) {
+    FOR_FIRST(link, node->links, node->n_links) {
+        if (link->up && link->answered && link_carries(link, addr)) {
             return true;
         }
     }
@@ -113,8 +111,7 @@ static struct places with_link(const struct plan *plan, const struct vip *vip)
 {
     struct places places = { 0 };
 
-    for (uint64_t left = plan->base; left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
+    FOR_BITS(node, plan->base) {
         const struct link *link = table_link_for(plan->table, node, vip);
 
         if (link != NULL && link->up) {
@@ -180,15 +177,14 @@ enum plan_step plan_heard(const struct plan *plan, int vip, int node)
 static struct places remembered(const struct plan *plan, struct networks *networks, const struct vip *vip)
 {
     uint64_t in = 0;
-    struct answer_of *answer;
 
     for (unsigned i = 0; i < networks->n; i++) {
         in |= (uint64_t)prefix_contains(&networks->list[i], &vip->address.addr) << i;
     }
-    answer = &networks->answers[(in ^ in >> 4 ^ (uint64_t)vip->settings.dev[0]) % ANSWERS];
+    struct answer_of *answer = &networks->answers[(in ^ in >> 4 ^ (uint64_t)vip->settings.dev[0]) % ANSWERS];
     if (!answer->known || answer->family != vip->address.addr.family || answer->networks != in ||
         answer->bgp != vip->settings.bgp || answer->attached != vip_is_attached(vip) ||
-        strcmp(answer->dev, vip->settings.dev) != 0) {
+        !text_is(answer->dev, vip->settings.dev)) {
         answer->known = true;
         answer->family = vip->address.addr.family;
         answer->networks = in;
@@ -203,7 +199,7 @@ static struct places remembered(const struct plan *plan, struct networks *networ
 /* It is drawn to nodes that it prefers, or may be moved for the sake of even loads. */
 static bool is_drawn_anywhere(const struct table *table, const struct vip *vip)
 {
-    return vip->used && !vip->deleted && vip->settings.enabled &&
+    return vip_is_there(vip) && vip->settings.enabled &&
            (table->settings.rebalance || vip->settings.n_prefers > 0 || vip->home != 0 || (vip->group != SLOT_NONE && table->groups[vip->group].n_prefers > 0));
 }
 
@@ -262,13 +258,13 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
     const struct plan_input *input = plan->input;
     uint64_t well_ms = input->steady_ms[node];
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         struct fitness fitness = input->fitness != NULL ? input->fitness[vip][node] : (struct fitness){0};
         uint64_t own_ms = fitness.since_ms == 0 ? well_ms : input->now_ms - fitness.since_ms;
         uint32_t hold_ms = plan_hold_down_ms(&plan->table->settings, fitness.falls);
 
-        well_ms = own_ms < well_ms ? own_ms : well_ms;
-        wait_ms = hold_ms > wait_ms ? hold_ms : wait_ms;
+        well_ms = MIN(own_ms, well_ms);
+        wait_ms = MAX(hold_ms, wait_ms);
         if (well_ms < ALONE_MS && wait_ms < ALONE_MS && is_unheard(plan, &plan->table->vips[vip], node)) {
             wait_ms = ALONE_MS;
         }

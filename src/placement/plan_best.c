@@ -13,8 +13,7 @@ int plan_best(const struct plan *plan, int unit, uint64_t nodes)
     int32_t weight = 0;
     int chosen = SLOT_NONE;
 
-    for (uint64_t left = nodes; left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
+    FOR_BITS(node, nodes) {
         int32_t own = plan_weight(plan, unit, node);
 
         if (chosen == SLOT_NONE || own > weight ||

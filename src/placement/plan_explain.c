@@ -6,7 +6,6 @@
 static enum plan_step unable(const struct plan *plan, int slot, int node)
 {
     const struct vip *vip = &plan->table->vips[slot];
-    const struct link *link;
     enum plan_step step;
 
     if (!plan_in(plan->base, node)) {
@@ -15,7 +14,7 @@ static enum plan_step unable(const struct plan *plan, int slot, int node)
     if (vip->settings.nodes != 0 && !plan_in(vip->settings.nodes, node)) {
         return PLAN_NOT_IN_SET;
     }
-    link = table_link_for(plan->table, node, vip);
+    const struct link *link = table_link_for(plan->table, node, vip);
     if (link == NULL) {
         return vip->settings.bgp ? PLAN_NO_ROUTER : PLAN_NO_LINK;
     }
@@ -166,9 +165,9 @@ const struct vip_item *plan_first_barred(const struct plan_input *input, struct 
     int who;
 
     plan_decide(input, scratch, &plan);
-    for (uint32_t i = 0; i < n; i++) {
-        if (unit_barred(&plan, items[i].slot, items[i].spec.settings.pinned, &who) != PLAN_CHOSEN) {
-            return &items[i];
+    FOR_FIRST(item, items, n) {
+        if (unit_barred(&plan, item->slot, item->spec.settings.pinned, &who) != PLAN_CHOSEN) {
+            return item;
         }
     }
     return NULL;

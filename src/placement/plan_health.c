@@ -18,7 +18,7 @@ static uint64_t checks_of(const struct plan *plan, int unit)
 {
     uint64_t checks = 0;
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         checks |= table_checks_of(plan->table, &plan->table->vips[vip]);
     }
     return checks;
@@ -31,8 +31,8 @@ int32_t plan_lowered(const struct plan *plan, int unit, int node)
     if (plan->lowering == 0) {
         return 0;
     }
-    for (uint64_t left = checks_of(plan, unit) & plan->lowering; left != 0; left &= left - 1) {
-        const struct check *check = &plan->table->checks[__builtin_ctzll(left)];
+    FOR_BITS(slot, checks_of(plan, unit) & plan->lowering) {
+        const struct check *check = &plan->table->checks[slot];
 
         sum += plan_in(check->failing, node) ? check->spec.weight : 0;
     }
@@ -41,8 +41,8 @@ int32_t plan_lowered(const struct plan *plan, int unit, int node)
 
 bool plan_check_fails(const struct table *table, uint64_t checks, int node)
 {
-    for (uint64_t left = checks & table->required; left != 0; left &= left - 1) {
-        if (plan_in(table->checks[__builtin_ctzll(left)].failing, node)) {
+    FOR_BITS(slot, checks & table->required) {
+        if (plan_in(table->checks[slot].failing, node)) {
             return true;
         }
     }
@@ -53,7 +53,7 @@ bool plan_fails(const struct plan *plan, int unit, int node)
 {
     char name[DEV_SIZE];
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         const struct vip *at = &plan->table->vips[vip];
 
         if ((plan_in(vip_fails_at(at), node) && !plan_in(plan->scratch->able[unit], node)) ||
@@ -70,9 +70,7 @@ bool plan_released(const struct plan *plan, int vip)
     const struct vip *at = &table->vips[vip];
     uint64_t release = 0;
 
-    for (uint64_t left = table_checks_of(table, at); left != 0; left &= left - 1) {
-        int check = __builtin_ctzll(left);
-
+    FOR_BITS(check, table_checks_of(table, at)) {
         release |= (uint64_t)table->checks[check].spec.release << check;
     }
     return plan_in(plan->base, at->owner) && plan_check_fails(table, release, at->owner);

@@ -5,22 +5,20 @@
 static enum reason reason_of(const struct plan *plan, int slot)
 {
     const struct vip *vip = &plan->table->vips[slot];
-    const struct node *owner;
-    const struct link *link;
     int unit = plan_leader(plan, slot);
     uint32_t flags = plan->scratch->aux[unit];
 
     if (vip->owner < 0) {
         return REASON_NEW;
     }
-    owner = &plan->table->nodes[vip->owner];
+    const struct node *owner = &plan->table->nodes[vip->owner];
     if (!owner->used || owner->status != NODE_ADMITTED || plan_in(plan->input->excluded, vip->owner)) {
         return REASON_CRASH;
     }
     if (owner->draining || owner->leaving || plan_in(plan->input->drained, vip->owner)) {
         return REASON_DRAIN;
     }
-    link = table_link_for(plan->table, vip->owner, vip);
+    const struct link *link = table_link_for(plan->table, vip->owner, vip);
     if (link == NULL || !link->up || plan_outside(plan, slot, vip->owner) || plan_fails(plan, unit, vip->owner)) {
         return REASON_HEALTH;
     }
@@ -49,12 +47,12 @@ static bool move_of(const struct plan *plan, int slot, struct move *ret)
     int to = plan->scratch->target[slot];
     bool active = (flags & PLAN_ACTIVE) != 0;
 
-    if (!vip->used || vip->deleted || (flags & PLAN_FIXED) != 0) {
+    if (!vip_is_there(vip) || (flags & PLAN_FIXED) != 0) {
         return false;
     }
     if (!active) {
         if (vip->owner == SLOT_NONE ||
-            (plan->input->unsettled != NULL && (plan->input->unsettled[slot / 64] >> slot % 64 & 1) != 0)) {
+            (plan->input->unsettled != NULL && bits_have(plan->input->unsettled, slot))) {
             return false;
         }
         to = SLOT_NONE;
@@ -83,14 +81,14 @@ uint32_t plan_moves(const struct plan_input *input, struct plan_scratch *scratch
     uint32_t urgent = 0, others = 0, n = 0;
 
     plan_decide(input, scratch, &plan);
-    for (int slot = plan_next(&plan, 0); slot != END; slot = plan_next(&plan, slot + 1)) {
+    FOR_PLANNED(slot, &plan) {
         if (move_of(&plan, slot, &move)) {
             urgent += ends_outage(&move);
         }
     }
-    urgent = urgent < max ? urgent : max;
+    urgent = MIN(urgent, max);
     others = max - urgent;
-    for (int slot = plan_next(&plan, 0); slot != END; slot = plan_next(&plan, slot + 1)) {
+    FOR_PLANNED(slot, &plan) {
         uint32_t *room;
 
         if (!move_of(&plan, slot, &move)) {
@@ -125,12 +123,12 @@ uint32_t plan_stranded(const struct plan_input *input, const struct move *moves,
         const struct vip *vip = &input->table->vips[slot];
         bool without = vip->owner == SLOT_NONE || plan_in(gone, vip->owner);
 
-        ret[slot / 64] |= (uint64_t)(vip->used && !vip->deleted && vip->settings.enabled && without) << slot % 64;
+        ret[slot / 64] |= (uint64_t)(vip_is_there(vip) && vip->settings.enabled && without) << slot % 64;
     }
-    for (uint32_t i = 0; i < n; i++) {
-        bool has_place = moves[i].to != SLOT_NONE && !would_be_lost(input->table, &input->table->vips[moves[i].vip], moves[i].to);
+    FOR_FIRST(move, moves, n) {
+        bool has_place = move->to != SLOT_NONE && !would_be_lost(input->table, &input->table->vips[move->vip], move->to);
 
-        ret[moves[i].vip / 64] &= ~((uint64_t)has_place << moves[i].vip % 64);
+        ret[move->vip / 64] &= ~((uint64_t)has_place << move->vip % 64);
     }
     for (int word = 0; word < VIPS_MAX / 64; word++) {
         stranded += (uint32_t)__builtin_popcountll(ret[word]);

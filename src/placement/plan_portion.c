@@ -6,8 +6,6 @@
  *
  * What belongs together is not torn: a group; and a VIP together with those that make way for it where it must be apart from them. */
 
-#include <string.h>
-
 #include "placement/plan_private.h"
 
 #define RANKS 5
@@ -83,8 +81,8 @@ static bool take_what_belongs(struct portion *portion)
 {
     bool any = false;
 
-    for (uint32_t i = 0; i < portion->n; i++) {
-        int vip = portion->moves[i].vip, group = portion->table->vips[vip].group;
+    FOR_FIRST(move, portion->moves, portion->n) {
+        int vip = move->vip, group = portion->table->vips[vip].group;
 
         if (portion->scratch->aux[vip] == LATER && group != SLOT_NONE && portion->taken[group]) {
             portion->scratch->aux[vip] = NOW;
@@ -98,8 +96,7 @@ static bool take_what_belongs(struct portion *portion)
 static void begin(struct portion *portion)
 {
     memset(portion->scratch->aux, 0, (size_t)portion->table->vips_end * sizeof portion->scratch->aux[0]);
-    for (uint32_t i = 0; i < portion->n; i++) {
-        const struct move *move = &portion->moves[i];
+    FOR_FIRST(move, portion->moves, portion->n) {
         int group = portion->table->vips[move->vip].group;
 
         portion->scratch->aux[move->vip] = LATER;
@@ -116,11 +113,11 @@ static uint32_t part(const struct portion *portion, struct move *moves, uint32_t
     uint32_t now = 0;
 
     *left = 0;
-    for (uint32_t i = 0; i < portion->n; i++) {
-        if (portion->scratch->aux[moves[i].vip] == NOW) {
-            ret_now[now++] = moves[i];
+    FOR_FIRST(move, moves, portion->n) {
+        if (portion->scratch->aux[move->vip] == NOW) {
+            ret_now[now++] = *move;
         } else {
-            moves[(*left)++] = moves[i];
+            moves[(*left)++] = *move;
         }
     }
     return now;
@@ -145,8 +142,8 @@ uint32_t plan_portion(const struct table *table, struct plan_scratch *scratch, s
     }
     while (take_what_belongs(&portion)) {
         if (++passes == PASSES_MAX) {
-            for (uint32_t i = 0; i < *n; i++) {
-                scratch->aux[moves[i].vip] = NOW;
+            FOR_FIRST(move, moves, *n) {
+                scratch->aux[move->vip] = NOW;
             }
         }
     }

@@ -54,7 +54,7 @@ struct plan
 
 static inline bool plan_in(uint64_t set, int slot)
 {
-    return slot >= 0 && (set >> slot & 1) != 0;
+    return slot >= 0 && has_bit(set, slot);
 }
 
 /* The first VIP from `slot` on that is in question, or END. */
@@ -68,6 +68,9 @@ static inline int plan_next(const struct plan *plan, int slot)
     slot += slot < end ? __builtin_ctzll(plan->in_question[slot / 64] >> slot % 64) : 0;
     return slot < end ? slot : END;
 }
+
+#define FOR_PLANNED(slot, plan) for (int slot = plan_next(plan, 0); (slot) != END; (slot) = plan_next(plan, (slot) + 1))
+#define FOR_UNIT(vip, plan, unit) for (int vip = (unit); (vip) != END; (vip) = (plan)->scratch->next[vip])
 
 static inline uint32_t plan_size(const struct plan *plan, int unit)
 {

@@ -24,7 +24,7 @@ struct room
 
 static bool names(const struct plan *plan, int from, int to)
 {
-    for (int vip = from; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, from) {
         const struct vip *at = &plan->table->vips[vip];
 
         for (int i = 0; i < at->settings.n_apart; i++) {
@@ -39,7 +39,7 @@ static bool names(const struct plan *plan, int from, int to)
 /* All of the unit is on the node, and may leave it. */
 static bool can_leave(const struct plan *plan, int unit, int node)
 {
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if ((plan->scratch->aux[vip] & PLAN_FIXED) != 0 || plan->scratch->target[vip] != node) {
             return false;
         }
@@ -52,7 +52,7 @@ static int blockers(const struct plan *plan, int unit, int node, int ret[BLOCKER
 {
     int n = 0;
 
-    for (int slot = plan_next(plan, 0); slot != END; slot = plan_next(plan, slot + 1)) {
+    FOR_PLANNED(slot, plan) {
         if ((plan->scratch->aux[slot] & PLAN_ACTIVE) == 0 || plan->scratch->target[slot] != node) {
             continue;
         }
@@ -149,9 +149,9 @@ bool plan_make_room(struct plan *plan, int unit)
     if (!place(&room, unit, DEPTH)) {
         return false;
     }
-    for (unsigned i = 0; i < room.n; i++) {
-        if (room.steps[i].unit != unit && room.steps[i].from >= 0) {
-            plan->scratch->aux[room.steps[i].unit] |= PLAN_CROWDED;
+    FOR_FIRST(step, room.steps, room.n) {
+        if (step->unit != unit && step->from >= 0) {
+            plan->scratch->aux[step->unit] |= PLAN_CROWDED;
         }
     }
     return true;

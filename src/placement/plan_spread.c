@@ -14,8 +14,6 @@
  * failback is never.
  * VIPs do not leave a node for one that they prefer less, nor the node that they are pinned to. */
 
-#include <string.h>
-
 #include "placement/plan_private.h"
 
 #define COSTS 3         /* of sending a VIP on: back to where it belongs (-1), neither (0), away from there (+1) */
@@ -45,9 +43,7 @@ static bool has_preference(const struct plan *plan, int slot)
 /* Without those that are held down. */
 static uint64_t ripe(const struct plan *plan, int unit, uint64_t nodes)
 {
-    for (uint64_t left = nodes & plan->open & plan->input->unsteady; left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
-
+    FOR_BITS(node, nodes & plan->open & plan->input->unsteady) {
         if (node != plan->table->vips[unit].owner && !plan_is_ripe(plan, unit, node, 0)) {
             nodes &= ~(1ull << node);
         }
@@ -60,9 +56,7 @@ static uint64_t not_less_preferred(const struct plan *plan, int unit, uint64_t n
 {
     int32_t weight = plan_weight(plan, unit, plan->scratch->target[unit]);
 
-    for (uint64_t left = nodes; left != 0 && (weight > 0 || plan->lowering != 0); left &= left - 1) {
-        int node = __builtin_ctzll(left);
-
+    FOR_BITS(node, weight > 0 || plan->lowering != 0 ? nodes : 0) {
         if (plan_weight(plan, unit, node) < weight) {
             nodes &= ~(1ull << node);
         }
@@ -131,7 +125,7 @@ static void list_loose(struct spread *spread)
         spread->head[node] = END;
         last[node] = &spread->head[node];
     }
-    for (int slot = plan_next(spread->plan, 0); slot != END; slot = plan_next(spread->plan, slot + 1)) {
+    FOR_PLANNED(slot, spread->plan) {
         if (is_loose(spread->plan, slot)) {
             int home = plan_home(spread->plan, slot), node = scratch->target[slot];
             if (plan_in(vip_fails_at(&spread->plan->table->vips[slot]), home)) {
@@ -186,12 +180,8 @@ static bool steepest(const struct spread *spread, int *ret_from, int *ret_to)
     const uint32_t *load = spread->plan->scratch->load;
     int64_t best = 0;
 
-    for (uint64_t left = spread->plan->open; left != 0; left &= left - 1) {
-        int from = __builtin_ctzll(left);
-
-        for (uint64_t nodes = reach(spread, from); nodes != 0; nodes &= nodes - 1) {
-            int to = __builtin_ctzll(nodes);
-
+    FOR_BITS(from, spread->plan->open) {
+        FOR_BITS(to, reach(spread, from)) {
             int64_t gain = plan_less(spread->plan, from, load[from]) - plan_more(spread->plan, to, load[to]);
 
             if (gain > best) {
@@ -221,9 +211,7 @@ static uint32_t batch(const struct plan *plan, int from, int to)
     const uint32_t *load = plan->scratch->load;
     uint64_t sum = 0, parts = 0, low, high;
 
-    for (uint64_t left = plan->open; left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
-
+    FOR_BITS(node, plan->open) {
         sum += load[node];
         parts += SHARE / plan->cost[node];
     }
@@ -234,7 +222,7 @@ static uint32_t batch(const struct plan *plan, int from, int to)
 
         return half > 0 ? half : 1;
     }
-    return (uint32_t)(load[from] - high < low - load[to] ? load[from] - high : low - load[to]);
+    return (uint32_t)MIN(load[from] - high, low - load[to]);
 }
 
 static void straight(struct spread *spread)
@@ -281,13 +269,9 @@ static bool relax_all(const struct spread *spread, struct walk *walk)
     const uint32_t *load = spread->plan->scratch->load;
     bool nearer = false;
 
-    for (uint64_t left = spread->plan->open; left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
-
+    FOR_BITS(node, spread->plan->open) {
         nearer |= relax(walk, HUB, node, -plan_less(spread->plan, node, load[node]) * LOAD_COST);
-        for (uint64_t nodes = reach(spread, node); nodes != 0; nodes &= nodes - 1) {
-            int to = __builtin_ctzll(nodes);
-
+        FOR_BITS(to, reach(spread, node)) {
             nearer |= relax(walk, node, to, arc_cost(spread, node, to));
         }
         nearer |= relax(walk, node, HUB, plan_more(spread->plan, node, load[node]) * LOAD_COST);
@@ -344,8 +328,8 @@ static void follow_cycle(struct spread *spread, const struct walk *walk, int sta
         }
         to = from;
     } while (to != start);
-    for (uint64_t left = spread->plan->open; left != 0; left &= left - 1) {
-        look(spread, __builtin_ctzll(left));
+    FOR_BITS(node, spread->plan->open) {
+        look(spread, node);
     }
 }
 
@@ -373,7 +357,7 @@ static bool is_whole(const struct plan *plan, int unit)
         !plan_in(plan->open, plan->scratch->target[unit]) || (is_settled(plan, unit) && !plan_may_even(plan, unit))) {
         return false;
     }
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if ((plan->scratch->aux[vip] & PLAN_FIXED) != 0 || plan->scratch->target[vip] != plan->scratch->target[unit]) {
             return false;
         }
@@ -392,9 +376,7 @@ static bool send_whole(struct plan *plan, int unit)
     const uint32_t *load = plan->scratch->load;
     int from = plan->scratch->target[unit], to = SLOT_NONE;
 
-    for (uint64_t left = allowed(plan, unit) & ~plan_forbidden(plan, unit); left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
-
+    FOR_BITS(node, allowed(plan, unit) & ~plan_forbidden(plan, unit)) {
         if (to == SLOT_NONE || whole_more(plan, unit, node) < whole_more(plan, unit, to)) {
             to = node;
         }
@@ -426,7 +408,7 @@ static bool specials(struct plan *plan, unsigned *left)
  * settled before the first step. */
 static void settle_choice(struct plan *plan)
 {
-    for (int slot = plan_next(plan, 0); slot != END; slot = plan_next(plan, slot + 1)) {
+    FOR_PLANNED(slot, plan) {
         if (plan->input->unsteady != 0 && (plan->scratch->aux[slot] & PLAN_UNIT) != 0 && is_settled(plan, slot)) {
             plan->scratch->able[slot] = ripe(plan, slot, plan->scratch->able[slot]);
         }

@@ -1,19 +1,17 @@
 /* What is placed as one: VIPs of their own, and groups. */
 
-#include <string.h>
-
 #include "placement/plan_private.h"
 
 /* ------------------------------------------------------------------ forming them */
 
 static bool is_active(const struct vip *vip)
 {
-    return vip->used && !vip->deleted && vip->settings.enabled;
+    return vip_is_there(vip) && vip->settings.enabled;
 }
 
 static bool is_unsettled(const struct plan *plan, int slot)
 {
-    return plan->input->unsettled != NULL && (plan->input->unsettled[slot / 64] >> slot % 64 & 1) != 0;
+    return plan->input->unsettled != NULL && bits_have(plan->input->unsettled, slot);
 }
 
 static void begin(struct plan *plan)
@@ -38,7 +36,7 @@ static bool can_be_together(const struct plan *plan, int unit, uint64_t able)
     if ((able & plan->open) != 0) {
         return true;
     }
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if (plan_in(able, plan->table->vips[vip].owner)) {
             return true;
         }
@@ -70,7 +68,7 @@ static void close_group(struct plan *plan, int group)
     if (unit == SLOT_NONE) {
         return;
     }
-    for (int vip = unit; vip != END; vip = scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         able &= scratch->able[vip];
         size++;
     }
@@ -157,7 +155,7 @@ void plan_units(struct plan *plan)
     for (int group = 0; group < GROUPS_MAX; group++) {
         close_group(plan, group);
     }
-    for (int slot = plan_next(plan, 0); slot != END; slot = plan_next(plan, slot + 1)) {
+    FOR_PLANNED(slot, plan) {
         if ((scratch->aux[slot] & PLAN_ACTIVE) != 0 && plan->table->vips[slot].settings.n_apart > 0) {
             mark_apart(plan, slot);
         }
@@ -175,9 +173,9 @@ int plan_leader(const struct plan *plan, int vip)
 
 static uint32_t weight_in(const struct prefer *prefers, unsigned n, int node)
 {
-    for (unsigned i = 0; i < n; i++) {
-        if (prefers[i].node == node) {
-            return prefers[i].weight;
+    FOR_FIRST(prefer, prefers, n) {
+        if (prefer->node == node) {
+            return prefer->weight;
         }
     }
     return 0;
@@ -193,10 +191,10 @@ int32_t plan_weight(const struct plan *plan, int unit, int node)
     if (group != SLOT_NONE && table->groups[group].n_prefers > 0) {
         return (int32_t)weight_in(table->groups[group].prefers, table->groups[group].n_prefers, node) - lowered;
     }
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         uint32_t own = weight_in(table->vips[vip].settings.prefers, table->vips[vip].settings.n_prefers, node);
 
-        weight = own > weight ? own : weight;
+        weight = MAX(own, weight);
     }
     return (int32_t)weight - lowered;
 }
@@ -209,7 +207,7 @@ static int group_home(const struct plan *plan, int unit)
     int32_t best_weight = 0;
     int best = SLOT_NONE;
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if (plan_in(plan->scratch->able[unit], plan->table->vips[vip].owner)) {
             there[plan->table->vips[vip].owner]++;
         }
@@ -248,7 +246,7 @@ int plan_pin(const struct plan *plan, int unit)
 {
     int pinned = SLOT_NONE;
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if (plan->table->vips[vip].settings.pinned != SLOT_NONE &&
             (pinned == SLOT_NONE || plan->table->vips[vip].moved > plan->table->vips[pinned].moved)) {
             pinned = vip;
@@ -292,7 +290,7 @@ uint64_t plan_forbidden(const struct plan *plan, int unit)
 {
     uint64_t nodes = plan->scratch->barred[unit];
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         const struct vip *at = &plan->table->vips[vip];
 
         for (int i = 0; i < at->settings.n_apart; i++) {
@@ -323,10 +321,10 @@ void plan_bar(struct plan *plan, int vip)
 
 void plan_bar_all(struct plan *plan)
 {
-    for (int slot = plan_next(plan, 0); slot != END; slot = plan_next(plan, slot + 1)) {
+    FOR_PLANNED(slot, plan) {
         plan->scratch->barred[slot] = 0;
     }
-    for (int slot = plan_next(plan, 0); slot != END; slot = plan_next(plan, slot + 1)) {
+    FOR_PLANNED(slot, plan) {
         if ((plan->scratch->aux[slot] & PLAN_ACTIVE) != 0) {
             plan_bar(plan, slot);
         }
@@ -339,7 +337,7 @@ void plan_put(struct plan *plan, int unit, int node)
 {
     struct plan_scratch *scratch = plan->scratch;
 
-    for (int vip = unit; vip != END; vip = scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if ((scratch->aux[vip] & PLAN_FIXED) != 0) {
             continue;
         }

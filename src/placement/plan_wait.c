@@ -18,7 +18,7 @@ static bool lacks_results_only(const struct plan *plan, int vip, int node)
 
 static bool may_pass(const struct plan *plan, int unit, int node)
 {
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         if (!lacks_results_only(plan, vip, node)) {
             return false;
         }
@@ -30,7 +30,7 @@ bool plan_can_wait(const struct plan *plan, int unit)
 {
     bool is_new = false;
 
-    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
+    FOR_UNIT(vip, plan, unit) {
         int owner = plan->table->vips[vip].owner;
 
         if (owner != SLOT_NONE && (!plan_in(plan->open, owner) || !lacks_results_only(plan, vip, owner))) {

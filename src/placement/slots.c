@@ -1,8 +1,6 @@
 #include "placement/slots.h"
 
 #include <assert.h>
-#include <stdbool.h>
-#include <string.h>
 
 #define BITS 14
 #define LOTS_N (1u << BITS)
@@ -30,11 +28,11 @@ static void sort(struct deal *deal, const uint16_t keys[SLOTS_N])
     uint16_t sum = 0;
     memcpy(deal->spare, deal->order, sizeof deal->spare);
     memset(deal->ends, 0, sizeof deal->ends);
-    for (unsigned i = 0; i < SLOTS_N; i++) {
-        deal->ends[keys[i]]++;
+    FOR_FIRST(key, keys, SLOTS_N) {
+        deal->ends[*key]++;
     }
-    for (unsigned i = 0; i < LOTS_N; i++) {
-        deal->ends[i] = sum = (uint16_t)(sum + deal->ends[i]);
+    FOR_FIRST(end, deal->ends, LOTS_N) {
+        *end = sum = (uint16_t)(sum + *end);
     }
     for (unsigned i = SLOTS_N; i-- > 0;) {
         uint16_t slot = deal->spare[i];
@@ -133,8 +131,8 @@ static unsigned choose(const struct slots_backend *backends, unsigned n, unsigne
 static void begin(const struct slots_backend *backends, unsigned n)
 {
     assert(n > 0 && n <= SLOTS_BACKENDS_MAX);
-    for (unsigned i = 0; i < n; i++) {
-        assert(backends[i].place < SLOTS_BACKENDS_MAX);
+    FOR_FIRST(backend, backends, n) {
+        assert(backend->place < SLOTS_BACKENDS_MAX);
     }
     if (!dealt) {
         deal_all();

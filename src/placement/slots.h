@@ -7,8 +7,6 @@
  * Each place in a pool has a fixed number for each slot, and of the present backends, the one with the highest number has the slot. The numbers are
  * not random, but distributed so that the shares are even. */
 
-#include <stdint.h>
-
 #include "base/addr.h"
 #include "placement/slot_hash.h" /* SLOTS_N */
 

@@ -14,11 +14,11 @@
 static void apply_body(const struct apply *apply)
 {
     if (apply->command->type != COMMAND_FOUND && apply->table->cluster_id == 0) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "the cluster is not founded yet", "", "");
+        refuse(apply, OUTCOME_INVALID, "the cluster is not founded yet");
         return;
     }
     if (format_since(apply->command->type) > apply->table->format && apply->command->type != COMMAND_FOUND) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "the cluster uses an older format", "", ""); /* a snapshot would lose what it does */
+        refuse(apply, OUTCOME_INVALID, "the cluster uses an older format"); /* a snapshot would lose what it does */
         return;
     }
     switch (apply->command->type) {
@@ -107,7 +107,7 @@ static void apply_body(const struct apply *apply)
         return;
 #endif
     }
-    detail_say(apply->outcome, OUTCOME_INVALID, "unknown command", "", "");
+    refuse(apply, OUTCOME_INVALID, "unknown command");
 }
 
 void table_apply(struct table *table, uint64_t index, const struct command *command, struct outcome *ret)

@@ -6,6 +6,7 @@
 
 #include "base/rule.h"
 #include "table/command.h"
+#include "table/detail.h"
 #include "table/table.h"
 
 /* One command being applied. */
@@ -18,9 +19,15 @@ struct apply
     uint64_t checks_coming, checks_going; /* sets of checks that a document makes, and deletes, in this very entry */
 };
 
+/* Sets the code and the sentence of its outcome; is false. */
+#define refuse(apply, ...) detail_say((apply)->outcome, __VA_ARGS__)
+
 /* apply.c */
 void apply_history(const struct apply *apply, enum history_kind kind, enum reason reason, int from, int to,
                    const char *subject);
+/* ... for one without nodes or a reason; for one of a node, which has changed. */
+void apply_note(const struct apply *apply, enum history_kind kind, const char *subject);
+void apply_node_changed(const struct apply *apply, enum history_kind kind, enum reason reason, int slot);
 /* The same for an event that ends a stage which began at `since_ms`. */
 void apply_history_took(const struct apply *apply, enum history_kind kind, int node, const char *subject, int64_t since_ms);
 /* HISTORY_VIP_SET of a VIP of which `set` (enum vip_set) was given. */
@@ -160,6 +167,7 @@ bool check_checks(const struct apply *apply, uint64_t checks);          /* all a
 bool check_hooks(const struct apply *apply, const struct hook hooks[HOOK_POINTS_N]);
 bool check_dev(const struct apply *apply, const char *dev);                /* an interface's name, or "" */
 bool check_failback(const struct apply *apply, uint32_t failback);      /* of a VIP or group */
+bool check_group(const struct apply *apply, const struct group *group);
 bool check_timing(const struct apply *apply, const struct timing *timing);
 bool check_settings(const struct apply *apply, const struct settings *settings);
 bool check_voting(const struct apply *apply, const struct voting *voting);

@@ -4,8 +4,6 @@
 #include "table/apply.h"
 #include "table/detail.h"
 
-#include <string.h>
-
 static enum history_kind kind_of(enum conflict_kind was, enum conflict_kind kind)
 {
     switch (kind) {
@@ -60,8 +58,8 @@ void apply_forget_refusal(struct vip *vip, uint64_t nodes)
 
 void apply_forget_refusals(const struct apply *apply, int node)
 {
-    for (int i = 0; i < apply->table->vips_end; i++) {
-        apply_forget_refusal(&apply->table->vips[i], 1ull << node);
+    FOR_FIRST(vip, apply->table->vips, apply->table->vips_end) {
+        apply_forget_refusal(vip, 1ull << node);
     }
 }
 
@@ -75,9 +73,7 @@ void apply_conflict(const struct apply *apply)
     if (!check_node_id(apply, node, command->conflict.id)) {
         return;
     }
-    for (uint32_t i = 0; i < command->conflict.n_items; i++) {
-        const struct conflict_item *item = &command->conflict.items[i];
-
+    FOR_FIRST(item, command->conflict.items, command->conflict.n_items) {
         if (is_void(apply, item)) {
             continue;
         }
@@ -100,6 +96,6 @@ void apply_conflict(const struct apply *apply)
         done++;
     }
     if (done == 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the VIP was moved or deleted meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "the VIP was moved or deleted meanwhile");
     }
 }

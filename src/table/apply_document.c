@@ -3,30 +3,22 @@
  * Everything is judged before anything is changed, but for what can be taken back: groups that are made and VIPs that are
  * added come first, and show whether addresses are free and there is room. What follows cannot fail. */
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
 
 #define WORDS (VIPS_MAX / 64)
 
-static bool in_bits(const uint64_t *bits, int slot)
-{
-    return (bits[slot / 64] >> slot % 64 & 1) != 0;
-}
-
 static bool put_bit(uint64_t *bits, int slot)
 {
-    bool was = in_bits(bits, slot);
+    bool was = bits_have(bits, slot);
 
-    bits[slot / 64] |= 1ull << slot % 64;
+    bits_put(bits, slot, true);
     return !was;
 }
 
 static bool stale(const struct apply *apply)
 {
-    detail_say(apply->outcome, OUTCOME_STALE, "the configuration was changed meanwhile", "", "");
-    return false;
+    return refuse(apply, OUTCOME_STALE, "the configuration was changed meanwhile");
 }
 
 /* Slots whose VIP gives up its name in this entry; false: a slot is named twice, or what is to be deleted has moved. */
@@ -35,20 +27,18 @@ static bool list_slots(const struct apply *apply, uint64_t *ret_free_names)
     const struct apply_command *wanted = &apply->command->apply;
     uint64_t seen[WORDS] = {0};
 
-    for (uint32_t i = 0; i < wanted->n_deletes; i++) {
-        const struct move *at = &wanted->deletes[i];
-
+    FOR_FIRST(at, wanted->deletes, wanted->n_deletes) {
         if (!apply_vip_current(apply, at) || !put_bit(seen, at->vip)) {
             return stale(apply);
         }
-        (void)put_bit(ret_free_names, at->vip);
+        put_bit(ret_free_names, at->vip);
     }
-    for (uint32_t i = 0; i < wanted->n_vips; i++) {
-        if (wanted->vips[i].slot >= VIPS_MAX || !put_bit(seen, wanted->vips[i].slot)) {
+    FOR_FIRST(vip, wanted->vips, wanted->n_vips) {
+        if (vip->slot >= VIPS_MAX || !put_bit(seen, vip->slot)) {
             return stale(apply);
         }
-        if ((wanted->vips[i].set & VIP_SET_NAME) != 0) {
-            (void)put_bit(ret_free_names, wanted->vips[i].slot);
+        if ((vip->set & VIP_SET_NAME) != 0) {
+            put_bit(ret_free_names, vip->slot);
         }
     }
     return true;
@@ -65,13 +55,10 @@ static bool names_are_free(const struct apply *apply, const uint64_t *free_names
         bool twice = i > 0 && strcmp(wanted->vips[i - 1].spec.name, item->spec.name) >= 0;
 
         if ((item->set & VIP_SET_NAME) == 0 ? item->spec.name[0] != '\0' : twice) {
-            detail_say(apply->outcome, OUTCOME_INVALID, "the VIPs of a document are in the order of their names", "", "");
-            return false;
+            return refuse(apply, OUTCOME_INVALID, "the VIPs of a document are in the order of their names");
         }
-        if ((item->set & VIP_SET_NAME) != 0 && holder != SLOT_NONE && !in_bits(free_names, holder)) {
-            detail_say(apply->outcome, OUTCOME_CONFLICT, "the name ", item->spec.name, " is in use by VIP ");
-            detail_addr(apply->outcome, &apply->table->vips[holder].address.addr);
-            return false;
+        if ((item->set & VIP_SET_NAME) != 0 && holder != SLOT_NONE && !bits_have(free_names, holder)) {
+            return refuse(apply, OUTCOME_CONFLICT, "the name %s is in use by VIP %s", item->spec.name, ADDR_TEXT(&apply->table->vips[holder].address.addr));
         }
     }
     return true;
@@ -95,11 +82,10 @@ static bool checks_may(const struct apply *apply, uint64_t *ret_coming, uint64_t
             return false;
         }
         for (uint32_t k = 0; k < i && is_new; k++) {
-            holder = strcmp(wanted->checks[k].spec.name, item->spec.name) == 0 ? wanted->checks[k].slot : holder;
+            holder = text_is(wanted->checks[k].spec.name, item->spec.name) ? wanted->checks[k].slot : holder;
         }
         if (is_new && holder != SLOT_NONE) {
-            detail_say(apply->outcome, OUTCOME_CONFLICT, "the name ", item->spec.name, " is in use by another check");
-            return false;
+            return refuse(apply, OUTCOME_CONFLICT, "the name %s is in use by another check", item->spec.name);
         }
         *(item->gone ? ret_going : ret_coming) |= 1ull << item->slot;
     }
@@ -114,16 +100,16 @@ static bool nobody_requires(const struct apply *apply)
     uint64_t settled[WORDS] = {0};
     const char *user = NULL;
 
-    for (uint32_t i = 0; i < wanted->n_deletes; i++) {
-        (void)put_bit(settled, wanted->deletes[i].vip);
+    FOR_FIRST(delete, wanted->deletes, wanted->n_deletes) {
+        put_bit(settled, delete->vip);
     }
-    for (uint32_t i = 0; i < wanted->n_vips; i++) {
-        if ((wanted->vips[i].set & VIP_SET_CHECKS) != 0) {
-            (void)put_bit(settled, wanted->vips[i].slot);
+    FOR_FIRST(vip, wanted->vips, wanted->n_vips) {
+        if ((vip->set & VIP_SET_CHECKS) != 0) {
+            put_bit(settled, vip->slot);
         }
     }
     for (int i = 0; i < table->vips_end && user == NULL; i++) {
-        bool stays = table->vips[i].used && !table->vips[i].deleted && !in_bits(settled, i);
+        bool stays = vip_is_there(&table->vips[i]) && !bits_have(settled, i);
 
         user = stays && (table->vips[i].settings.checks & apply->checks_going) != 0 ? table->vips[i].name : NULL;
     }
@@ -131,12 +117,12 @@ static bool nobody_requires(const struct apply *apply)
         bool stays = table->groups[i].name[0] != '\0';
 
         for (uint32_t k = 0; k < wanted->n_groups && stays; k++) {
-            stays = strcmp(wanted->groups[k].name, table->groups[i].name) != 0;
+            stays = !text_is(wanted->groups[k].name, table->groups[i].name);
         }
         user = stays && (table->groups[i].checks & apply->checks_going) != 0 ? table->groups[i].name : NULL;
     }
     if (user != NULL) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "a check that is to be deleted is required by ", user, "");
+        refuse(apply, OUTCOME_CONFLICT, "a check that is to be deleted is required by %s", user);
     }
     return user == NULL;
 }
@@ -149,21 +135,18 @@ static bool all_may(const struct apply *apply)
         (wanted->has_voting && !check_voting(apply, &wanted->voting))) {
         return false;
     }
-    for (uint32_t i = 0; i < wanted->n_groups; i++) {
-        if (!check_name(apply, "group", wanted->groups[i].name) ||
-            !check_prefers(apply, wanted->groups[i].prefers, wanted->groups[i].n_prefers) ||
-            !check_checks(apply, wanted->groups[i].checks) || !check_hooks(apply, wanted->groups[i].hooks) ||
-            !check_failback(apply, wanted->groups[i].failback)) {
+    FOR_FIRST(group, wanted->groups, wanted->n_groups) {
+        if (!check_group(apply, group)) {
             return false;
         }
     }
-    for (uint32_t i = 0; i < wanted->n_nodes; i++) {
-        if (!check_node_id(apply, wanted->nodes[i].node, wanted->nodes[i].id)) {
+    FOR_FIRST(node, wanted->nodes, wanted->n_nodes) {
+        if (!check_node_id(apply, node->node, node->id)) {
             return false;
         }
     }
-    for (uint32_t i = 0; i < wanted->n_vips; i++) {
-        if (!check_vip_item(apply, &wanted->vips[i])) {
+    FOR_FIRST(vip, wanted->vips, wanted->n_vips) {
+        if (!check_vip_item(apply, vip)) {
             return false;
         }
     }
@@ -176,14 +159,12 @@ static bool make_groups(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
 
-    for (uint32_t i = 0; i < wanted->n_groups; i++) {
-        if (apply_group_named(apply, wanted->groups[i].name) == SLOT_NONE) {
+    FOR_FIRST(group, wanted->groups, wanted->n_groups) {
+        if (apply_group_named(apply, group->name) == SLOT_NONE) {
             return false;
         }
     }
-    for (uint32_t i = 0; i < wanted->n_vips; i++) {
-        const struct vip_item *item = &wanted->vips[i];
-
+    FOR_FIRST(item, wanted->vips, wanted->n_vips) {
         if ((item->set & VIP_SET_GROUP) != 0 && item->spec.group[0] != '\0' &&
             apply_group_named(apply, item->spec.group) == SLOT_NONE) {
             return false;
@@ -197,12 +178,12 @@ static bool add_vips(const struct apply *apply, uint64_t *ret_added)
 {
     const struct apply_command *wanted = &apply->command->apply;
 
-    for (uint32_t i = 0; i < wanted->n_vips; i++) {
-        if (!apply->table->vips[wanted->vips[i].slot].used) {
-            if (!apply_vip_insert(apply, &wanted->vips[i])) {
+    FOR_FIRST(vip, wanted->vips, wanted->n_vips) {
+        if (!apply->table->vips[vip->slot].used) {
+            if (!apply_vip_insert(apply, vip)) {
                 return false;
             }
-            (void)put_bit(ret_added, wanted->vips[i].slot);
+            put_bit(ret_added, vip->slot);
         }
     }
     for (uint32_t i = 0; i < wanted->n_vips; i++) {
@@ -219,12 +200,11 @@ static void keep(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
     struct table *table = apply->table;
-    struct kept_document *kept;
 
     if (wanted->kept_size == 0 || wanted->kept_size > KEPT_BYTES_MAX) {
         return;
     }
-    kept = &table->kept[table->n_kept++ % KEPT_MAX];
+    struct kept_document *kept = &table->kept[table->n_kept++ % KEPT_MAX];
     memset(kept, 0, sizeof *kept);
     kept->revision = table->revision;
     kept->until_ms = apply->command->at_ms;
@@ -234,19 +214,10 @@ static void keep(const struct apply *apply)
 
 static void put_checks(const struct apply *apply)
 {
-    for (uint32_t i = 0; i < apply->command->apply.n_checks; i++) {
-        const struct check_item *item = &apply->command->apply.checks[i];
-
+    FOR_FIRST(item, apply->command->apply.checks, apply->command->apply.n_checks) {
         if (!item->gone) {
             apply_check_put(apply, item->slot, &item->spec);
         }
-    }
-}
-
-static void remove_checks(const struct apply *apply)
-{
-    for (uint64_t left = apply->checks_going; left != 0; left &= left - 1) {
-        apply_check_remove(apply, __builtin_ctzll(left));
     }
 }
 
@@ -254,9 +225,8 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
 {
     const struct apply_command *wanted = &apply->command->apply;
 
-    for (uint32_t i = 0; i < wanted->n_vips; i++) {
-        const struct vip_item *item = &wanted->vips[i];
-        bool is_new = in_bits(added, item->slot);
+    FOR_FIRST(item, wanted->vips, wanted->n_vips) {
+        bool is_new = bits_have(added, item->slot);
 
         const struct vip *vip = &apply->table->vips[item->slot];
         char was[NAME_SIZE];
@@ -266,7 +236,7 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
         bool is_changed = !is_whole && apply_vip_change(apply, item);
 
         if (is_new) {
-            apply_history(apply, HISTORY_VIP_ADD, REASON_NEW, SLOT_NONE, SLOT_NONE, vip->name);
+            apply_note(apply, HISTORY_VIP_ADD, vip->name);
         } else if (is_changed) {
             apply_history_set(apply, REASON_NEW, vip, was, item->set);
         }
@@ -289,7 +259,7 @@ static void apply_with_checks(const struct apply *apply)
     }
     keep(apply);
     if (wanted->source[0] != '\0' || apply->command->format < 2) {
-        apply_history(apply, HISTORY_APPLY, REASON_NEW, SLOT_NONE, SLOT_NONE, wanted->source);
+        apply_note(apply, HISTORY_APPLY, wanted->source);
     }
     if (wanted->has_settings) {
         (void)apply_settings_put(apply, &wanted->settings);
@@ -298,14 +268,14 @@ static void apply_with_checks(const struct apply *apply)
         table->voting = wanted->voting;
     }
     put_checks(apply);
-    for (uint32_t i = 0; i < wanted->n_deletes; i++) {
-        apply_vip_take_hooks(apply, wanted->deletes[i].vip);
+    FOR_FIRST(delete, wanted->deletes, wanted->n_deletes) {
+        apply_vip_take_hooks(apply, delete->vip);
     }
-    for (uint32_t i = 0; i < wanted->n_groups; i++) {
-        apply_group_put(apply, &wanted->groups[i]);
+    FOR_FIRST(group, wanted->groups, wanted->n_groups) {
+        apply_group_put(apply, group);
     }
-    for (uint32_t i = 0; i < wanted->n_nodes; i++) {
-        table->nodes[wanted->nodes[i].node].capacity = wanted->nodes[i].capacity;
+    FOR_FIRST(node, wanted->nodes, wanted->n_nodes) {
+        table->nodes[node->node].capacity = node->capacity;
     }
     change_vips(apply, added);
     apply_services_put(apply);
@@ -313,7 +283,9 @@ static void apply_with_checks(const struct apply *apply)
     for (uint32_t i = 0; i < wanted->n_deletes; i++) {
         apply_vip_remove(apply, wanted->deletes[i].vip);
     }
-    remove_checks(apply);
+    FOR_BITS(check, apply->checks_going) {
+        apply_check_remove(apply, check);
+    }
     apply_groups_forget(apply);
     if (wanted->n_vips > 0 && wanted->vips[0].set == VIP_SET_PINNED) {
         apply_changed(apply); /* many were moved by hand, which is no configuration */

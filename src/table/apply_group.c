@@ -1,10 +1,9 @@
 /* Groups of VIPs. A group comes into being when a VIP or a command names it, and is forgotten when no VIP is in it and
  * says nothing of its own. */
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/lookup.h"
 
 bool group_says(const struct group *group)
 {
@@ -16,43 +15,32 @@ void apply_groups_forget(const struct apply *apply)
     struct table *table = apply->table;
     bool has_vips[GROUPS_MAX] = {false};
 
-    for (int i = 0; i < table->vips_end; i++) {
-        if (table->vips[i].used && table->vips[i].group != SLOT_NONE) {
-            has_vips[table->vips[i].group] = true;
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (vip->used && vip->group != SLOT_NONE) {
+            has_vips[vip->group] = true;
         }
     }
-    for (int group = 0; group < GROUPS_MAX; group++) {
-        if (table->groups[group].name[0] != '\0' && !has_vips[group] && !group_says(&table->groups[group])) {
-            memset(&table->groups[group], 0, sizeof table->groups[group]);
+    FOR_ALL(group, table->groups) {
+        if (group->name[0] != '\0' && !has_vips[group - table->groups] && !group_says(group)) {
+            memset(group, 0, sizeof *group);
         }
     }
-}
-
-static int free_group(const struct table *table)
-{
-    for (int group = 0; group < GROUPS_MAX; group++) {
-        if (table->groups[group].name[0] == '\0') {
-            return group;
-        }
-    }
-    return SLOT_NONE;
 }
 
 int apply_group_named(const struct apply *apply, const char *name)
 {
     struct table *table = apply->table;
-    int group;
 
     if (name[0] == '\0' || !check_name(apply, "group", name)) {
         return SLOT_NONE;
     }
-    group = table_group_by_name(table, name);
+    int group = table_group_by_name(table, name);
     if (group != SLOT_NONE) {
         return group;
     }
-    group = free_group(table);
+    group = SLOT_FREE(table->groups);
     if (group == SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "no room for group ", name, ": there are 256 already");
+        refuse(apply, OUTCOME_LIMIT, "no room for group %s: there are 256 already", name);
         return SLOT_NONE;
     }
     memset(&table->groups[group], 0, sizeof table->groups[group]);
@@ -76,16 +64,11 @@ void apply_group_set(const struct apply *apply)
 {
     const struct group *wanted = &apply->command->group;
 
-    if (!check_name(apply, "group", wanted->name) || !check_prefers(apply, wanted->prefers, wanted->n_prefers) ||
-        !check_checks(apply, wanted->checks) || !check_hooks(apply, wanted->hooks) ||
-        !check_failback(apply, wanted->failback)) {
-        return;
-    }
-    if (apply_group_named(apply, wanted->name) == SLOT_NONE) {
+    if (!check_group(apply, wanted) || apply_group_named(apply, wanted->name) == SLOT_NONE) {
         return;
     }
     apply_group_put(apply, wanted);
-    apply_history(apply, HISTORY_SETTINGS, REASON_NEW, SLOT_NONE, SLOT_NONE, wanted->name);
+    apply_note(apply, HISTORY_SETTINGS, wanted->name);
     apply_groups_forget(apply);
     apply_revised(apply);
 }

@@ -1,8 +1,6 @@
 /* Health checks come, change and go; what nodes say of them. One that runs something else than before is not known
  * anywhere, until the nodes have looked at what it says now; where only what is made of it was changed, they have. */
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/lookup.h"
@@ -16,7 +14,7 @@ static int find(const struct apply *apply)
     uint64_t changed = slot == SLOT_NONE ? 0 : apply->table->checks[slot].changed;
 
     if (RULE(L0) && changed != apply->command->check.changed) {
-        detail_say(apply->outcome, OUTCOME_STALE, "check ", name, " was changed meanwhile");
+        refuse(apply, OUTCOME_STALE, "check %s was changed meanwhile", name);
     }
     return slot;
 }
@@ -43,7 +41,7 @@ bool apply_check_may(const struct apply *apply, const struct check_spec *spec)
         wrong = "letters other than ASCII need format 2: upgrade every node first";
     }
     if (wrong != NULL) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "check: ", wrong, "");
+        refuse(apply, OUTCOME_INVALID, "check: %s", wrong);
     }
     return wrong == NULL;
 }
@@ -52,7 +50,7 @@ static void changed(const struct apply *apply, enum history_kind kind, const cha
 {
     lookup_checks(apply->table);
     apply->table->checks_index = apply->index;
-    apply_history(apply, kind, REASON_NEW, SLOT_NONE, SLOT_NONE, name);
+    apply_note(apply, kind, name);
     apply_revised(apply);
 }
 
@@ -76,20 +74,17 @@ void apply_check_put(const struct apply *apply, int slot, const struct check_spe
 void apply_check_set(const struct apply *apply)
 {
     const struct check_spec *spec = &apply->command->check.spec;
-    int slot;
 
     if (!check_name(apply, "check", spec->name) || !apply_check_may(apply, spec)) {
         return;
     }
-    slot = find(apply);
+    int slot = find(apply);
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
     }
-    for (int i = 0; slot == SLOT_NONE && i < CHECKS_MAX; i++) {
-        slot = apply->table->checks[i].spec.name[0] == '\0' ? i : SLOT_NONE;
-    }
+    slot = slot == SLOT_NONE ? SLOT_FREE(apply->table->checks) : slot;
     if (slot == SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "no room for check ", spec->name, ": there are 64 already");
+        refuse(apply, OUTCOME_LIMIT, "no room for check %s: there are 64 already", spec->name);
         return;
     }
     apply_check_put(apply, slot, spec);
@@ -98,14 +93,14 @@ void apply_check_set(const struct apply *apply)
 /* What requires the check, or NULL. */
 static const char *user_of(const struct table *table, int check)
 {
-    for (int i = 0; i < table->vips_end; i++) {
-        if (table->vips[i].used && !table->vips[i].deleted && (table->vips[i].settings.checks >> check & 1) != 0) {
-            return table->vips[i].name;
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (vip_is_there(vip) && has_bit(vip->settings.checks, check)) {
+            return vip->name;
         }
     }
-    for (int i = 0; i < GROUPS_MAX; i++) {
-        if (table->groups[i].name[0] != '\0' && (table->groups[i].checks >> check & 1) != 0) {
-            return table->groups[i].name;
+    FOR_FIRST(group, table->groups, GROUPS_MAX) {
+        if (group->name[0] != '\0' && has_bit(group->checks, check)) {
+            return group->name;
         }
     }
     return NULL;
@@ -116,8 +111,8 @@ void apply_check_remove(const struct apply *apply, int slot)
     char name[NAME_SIZE];
 
     memcpy(name, apply->table->checks[slot].spec.name, sizeof name);
-    for (int i = 0; i < apply->table->vips_end; i++) { /* those that are deleted */
-        apply->table->vips[i].settings.checks &= ~(1ull << slot);
+    FOR_FIRST(vip, apply->table->vips, apply->table->vips_end) { /* those that are deleted */
+        vip->settings.checks &= ~(1ull << slot);
     }
     memset(&apply->table->checks[slot], 0, sizeof apply->table->checks[slot]);
     changed(apply, HISTORY_CHECK_DELETE, name);
@@ -132,12 +127,12 @@ void apply_check_delete(const struct apply *apply)
         return;
     }
     if (slot == SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_NOT_FOUND, "there is no check ", name, "");
+        refuse(apply, OUTCOME_NOT_FOUND, "there is no check %s", name);
         return;
     }
     user = user_of(apply->table, slot);
     if (user != NULL) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "the check is required by ", user, "");
+        refuse(apply, OUTCOME_CONFLICT, "the check is required by %s", user);
         return;
     }
     apply_check_remove(apply, slot);
@@ -174,7 +169,7 @@ void apply_health(const struct apply *apply)
         return;
     }
     if (RULE(L0) && apply->command->health.checks != apply->table->checks_index) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the checks were changed meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "the checks were changed meanwhile");
         return;
     }
     for (int slot = 0; slot < CHECKS_MAX; slot++) {

@@ -4,8 +4,6 @@
  * a runner that was taken for lost, change nothing that has changed meanwhile; and no more than one node is under
  * maintenance, whatever the log says. */
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
 
@@ -23,7 +21,7 @@ static const uint8_t NEXT[STEP_STATES_N] = {
 
 bool maintenance_may(enum step_state from, enum step_state to)
 {
-    return (NEXT[from] >> to & 1) != 0;
+    return has_bit(NEXT[from], to);
 }
 
 bool maintenance_is_open(const struct maintenance *maintenance)
@@ -67,8 +65,7 @@ static void note(const struct apply *apply, enum history_kind kind, int64_t sinc
 
 static bool conflict(const struct apply *apply, const char *sentence)
 {
-    detail_say(apply->outcome, OUTCOME_CONFLICT, sentence, "", "");
-    return false;
+    return refuse(apply, OUTCOME_CONFLICT, "%s", sentence);
 }
 
 /* ------------------------------------------------------------------ the steps */
@@ -108,8 +105,8 @@ static void end_if_last(const struct apply *apply)
     if (m->at != SLOT_NONE) {
         return; /* who was removed was to come later */
     }
-    for (int i = 0; i < m->n_steps; i++) {
-        if (m->steps[i].state == STEP_WAITING) {
+    FOR_FIRST(step, m->steps, m->n_steps) {
+        if (step->state == STEP_WAITING) {
             return;
         }
     }
@@ -176,18 +173,16 @@ static bool check_steps(const struct apply *apply, const struct maintenance_comm
     uint64_t seen = 0;
 
     if (c->n_nodes < 1 || c->n_nodes > NODES_MAX) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "a maintenance is of one node or more", "", "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "a maintenance is of one node or more");
     }
     for (int i = 0; i < c->n_nodes; i++) {
         if (!check_node_id(apply, c->nodes[i], c->ids[i])) {
             return false;
         }
         const struct node *node = &apply->table->nodes[c->nodes[i]];
-        if (node->removing || (seen >> c->nodes[i] & 1) != 0) {
-            detail_say(apply->outcome, node->removing ? OUTCOME_CONFLICT : OUTCOME_INVALID, "node ", node->name,
-                       node->removing ? " is being removed" : " is named twice");
-            return false;
+        if (node->removing || has_bit(seen, c->nodes[i])) {
+            return refuse(apply, node->removing ? OUTCOME_CONFLICT : OUTCOME_INVALID, "node %s%s",
+                          node->name, node->removing ? " is being removed" : " is named twice");
         }
         seen |= 1ull << c->nodes[i];
     }
@@ -203,8 +198,7 @@ static void begin(const struct apply *apply, const struct maintenance_command *c
         return;
     }
     if (!words_fit(c) || !times_fit(c) || c->runner == 0) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "a maintenance has a command of at most 1024 bytes, and times of at most a "
-                   "day; settling takes less than returning", "", "");
+        refuse(apply, OUTCOME_INVALID, "a maintenance has a command of at most 1024 bytes, and times of at most a day; settling takes less than returning");
         return;
     }
     if (!check_steps(apply, c)) {
@@ -238,7 +232,7 @@ static void begin(const struct apply *apply, const struct maintenance_command *c
 
 static void stale(const struct apply *apply)
 {
-    detail_say(apply->outcome, OUTCOME_STALE, "the maintenance went on meanwhile", "", "");
+    refuse(apply, OUTCOME_STALE, "the maintenance went on meanwhile");
 }
 
 static void step(const struct apply *apply, const struct maintenance_command *c)
@@ -392,12 +386,11 @@ static void resume(const struct apply *apply, const struct maintenance_command *
         return; /* it goes on already */
     }
     if (c->runner == 0) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "who resumes a maintenance runs its commands", "", "");
+        refuse(apply, OUTCOME_INVALID, "who resumes a maintenance runs its commands");
         return;
     }
     if (running && m->lost && c->again == AGAIN_PLAIN) {
-        detail_say(apply->outcome, OUTCOME_UNSAFE, "it is not known whether the command on ", m->steps[m->at].name,
-                   " has ended");
+        refuse(apply, OUTCOME_UNSAFE, "it is not known whether the command on %s has ended", m->steps[m->at].name);
         return;
     }
     enum step_state to = m->at == SLOT_NONE ? (enum step_state)STEP_STATES_N : again(m, c->again);

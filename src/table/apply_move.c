@@ -7,13 +7,11 @@
  * not logged. */
 static bool is_void(const struct table *table, const struct move *move)
 {
-    const struct vip *vip;
-
     if (move->vip >= VIPS_MAX || move->to < SLOT_NONE || move->to >= NODES_MAX) {
         return true;
     }
-    vip = &table->vips[move->vip];
-    if (!vip->used || vip->deleted || (RULE(L0) && vip->moved != move->moved)) {
+    const struct vip *vip = &table->vips[move->vip];
+    if (!vip_is_there(vip) || (RULE(L0) && vip->moved != move->moved)) {
         return true;
     }
     return move->to != SLOT_NONE && (!table->nodes[move->to].used || table->nodes[move->to].witness);
@@ -53,19 +51,19 @@ uint32_t apply_moves(const struct apply *apply, const struct move *moves, uint32
 {
     uint32_t done = 0;
 
-    for (uint32_t i = 0; i < n; i++) {
+    FOR_FIRST(move, moves, n) {
         struct vip *vip;
 
-        if (is_void(apply->table, &moves[i])) {
+        if (is_void(apply->table, move)) {
             continue;
         }
-        vip = &apply->table->vips[moves[i].vip];
-        follow_pin(apply, vip, &moves[i]);
+        vip = &apply->table->vips[move->vip];
+        follow_pin(apply, vip, move);
         /* To where it is already: `prev` may still be unsettled and must not be lost. */
-        if (vip->owner != moves[i].to) {
-            apply_history(apply, HISTORY_MOVE, moves[i].reason, vip->owner, moves[i].to, vip->name);
-            vip->home = vip_home_after(vip, &moves[i], apply->table->format >= 2 && maintenance_has(&apply->table->maintenance, vip->owner));
-            apply_new_owner(apply, vip, moves[i].to, moves[i].reason);
+        if (vip->owner != move->to) {
+            apply_history(apply, HISTORY_MOVE, move->reason, vip->owner, move->to, vip->name);
+            vip->home = vip_home_after(vip, move, apply->table->format >= 2 && maintenance_has(&apply->table->maintenance, vip->owner));
+            apply_new_owner(apply, vip, move->to, move->reason);
         }
         done++;
     }
@@ -75,7 +73,7 @@ uint32_t apply_moves(const struct apply *apply, const struct move *moves, uint32
 void apply_move(const struct apply *apply)
 {
     if (apply_moves(apply, apply->command->move.moves, apply->command->move.n_moves) == 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the VIP was moved or deleted meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "the VIP was moved or deleted meanwhile");
     }
 }
 
@@ -84,7 +82,7 @@ void apply_rebalance(const struct apply *apply)
     struct table *table = apply->table;
 
     if (apply->command->rebalance.done != 0 && apply->command->rebalance.done != table->rebalance) {
-        detail_say(apply->outcome, OUTCOME_STALE, "another request to even out the loads came meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "another request to even out the loads came meanwhile");
         return;
     }
     table->rebalance = apply->command->rebalance.done != 0 ? 0 : apply->index;

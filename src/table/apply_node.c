@@ -1,8 +1,6 @@
 /* Commands about nodes and about the cluster as a whole. */
 
-#include <stdio.h>
-#include <string.h>
-
+#include "base/buffer.h"
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/lookup.h"
@@ -23,20 +21,17 @@ static bool check_founders(const struct apply *apply)
             return false;
         }
         voters += nodes[i].role == ROLE_VOTER;
-        for (unsigned k = 0; k < i; k++) {
-            if (nodes[k].id == nodes[i].id || strcmp(nodes[k].name, nodes[i].name) == 0) {
-                detail_say(apply->outcome, OUTCOME_INVALID, "node ", nodes[i].name, " is named twice");
-                return false;
+        FOR_FIRST(node, nodes, i) {
+            if (node->id == nodes[i].id || text_is(node->name, nodes[i].name)) {
+                return refuse(apply, OUTCOME_INVALID, "node %s is named twice", nodes[i].name);
             }
         }
         if (nodes[i].id == 0) {
-            detail_say(apply->outcome, OUTCOME_INVALID, "node ", nodes[i].name, " has no id");
-            return false;
+            return refuse(apply, OUTCOME_INVALID, "node %s has no id", nodes[i].name);
         }
     }
     if (voters < 1 || voters > VOTERS_MAX || n > NODES_MAX) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "a cluster has 1 to 7 voters and at most 64 nodes", "", "");
-        return false;
+        return refuse(apply, OUTCOME_LIMIT, "a cluster has 1 to 7 voters and at most 64 nodes");
     }
     return true;
 }
@@ -66,7 +61,7 @@ static uint8_t voters_wanted(uint64_t voters)
 {
     int n = __builtin_popcountll(voters) | 1;
 
-    return (uint8_t)(n < 3 ? 3 : n);
+    return (uint8_t)MAX(n, 3);
 }
 
 void apply_found(const struct apply *apply)
@@ -75,11 +70,11 @@ void apply_found(const struct apply *apply)
     struct table *table = apply->table;
 
     if (table->cluster_id != 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "cluster ", table->cluster, " is founded already");
+        refuse(apply, OUTCOME_STALE, "cluster %s is founded already", table->cluster);
         return;
     }
     if (command->found.cluster_id == 0) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "a cluster's id is not zero", "", "");
+        refuse(apply, OUTCOME_INVALID, "a cluster's id is not zero");
         return;
     }
     if (!check_name(apply, "cluster", command->found.cluster) || !check_timing(apply, &command->found.timing) ||
@@ -99,7 +94,7 @@ void apply_found(const struct apply *apply)
     table->voters_told = table->voters;
     table->voting = (struct voting){.count = voters_wanted(table->voters), .replace_ms = VOTER_REPLACE_MS};
     table->next_slot = (int8_t)(command->found.n_nodes % NODES_MAX);
-    apply_history(apply, HISTORY_FOUND, REASON_NEW, SLOT_NONE, SLOT_NONE, table->cluster);
+    apply_note(apply, HISTORY_FOUND, table->cluster);
     apply_changed(apply);
 }
 
@@ -113,26 +108,23 @@ static void set_status(const struct apply *apply, int slot, enum node_status sta
     node->since = apply->index;
     node->since_ms = apply->command->at_ms;
     apply_role(apply->table, slot);
-    apply_history(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
-    apply_changed(apply);
+    apply_node_changed(apply, kind, REASON_NEW, slot);
 }
 
 static void stale_node(const struct apply *apply, int slot)
 {
-    detail_say(apply->outcome, OUTCOME_STALE, "the status of node ", apply->table->nodes[slot].name,
-               " changed meanwhile");
+    refuse(apply, OUTCOME_STALE, "the status of node %s changed meanwhile", apply->table->nodes[slot].name);
 }
 
 /* The moves that follow from a fence are in the same entry (L1), and see the node as fenced. */
 void apply_fence(const struct apply *apply)
 {
     int slot = apply->command->fence.node;
-    struct node *node;
 
     if (!check_node(apply, slot)) {
         return;
     }
-    node = &apply->table->nodes[slot];
+    struct node *node = &apply->table->nodes[slot];
     if (node->status != NODE_ADMITTED || (RULE(L0) && node->gen != apply->command->fence.gen)) {
         return stale_node(apply, slot);
     }
@@ -154,9 +146,9 @@ void apply_clear(const struct apply *apply)
         return stale_node(apply, slot);
     }
     set_status(apply, slot, NODE_CLEARED, HISTORY_CLEAR);
-    for (int i = 0; i < table->vips_end; i++) {
-        if (table->vips[i].used && table->vips[i].prev == slot) {
-            table->vips[i].prev = SLOT_NONE;
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (vip->used && vip->prev == slot) {
+            vip->prev = SLOT_NONE;
         }
     }
 }
@@ -165,12 +157,11 @@ void apply_clear(const struct apply *apply)
 void apply_admit(const struct apply *apply)
 {
     int slot = apply->command->node.node;
-    struct node *node;
 
     if (!check_node(apply, slot)) {
         return;
     }
-    node = &apply->table->nodes[slot];
+    struct node *node = &apply->table->nodes[slot];
     if (node->status == NODE_ADMITTED || (RULE(L0) && node->since != apply->command->node.since)) {
         return stale_node(apply, slot);
     }
@@ -181,34 +172,12 @@ void apply_admit(const struct apply *apply)
 
 /* ------------------------------------------------------------------ what a node says of itself */
 
-static bool up_in(const struct link *links, unsigned n, const char *name)
-{
-    const struct link *link = link_named(links, n, name);
-
-    return link != NULL && link->up;
-}
-
-static bool same_ups(const struct link *a, unsigned n_a, const struct link *b, unsigned n_b)
-{
-    for (unsigned i = 0; i < n_a; i++) {
-        if (a[i].up && !up_in(b, n_b, a[i].name)) {
-            return false;
-        }
-    }
-    for (unsigned i = 0; i < n_b; i++) {
-        if (b[i].up && !up_in(a, n_a, b[i].name)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Those that VIPs track. */
 static void report_tracked(const struct apply *apply, int slot)
 {
     const struct command *command = apply->command;
     struct node *node = &apply->table->nodes[slot];
-    unsigned n = command->report.n_tracked < TRACKED_MAX ? command->report.n_tracked : TRACKED_MAX;
+    unsigned n = MIN(command->report.n_tracked, TRACKED_MAX);
 
     if (tracked_equal(node->tracked, node->n_tracked, command->report.tracked, n)) {
         return;
@@ -220,6 +189,18 @@ static void report_tracked(const struct apply *apply, int slot)
 }
 
 /* What failed there may work now. That the node is answered for the first time, or no more, is no reason to think so. */
+/* Whether all that are up of `a` are up in `b`. */
+static bool stay_up(const struct link *a, unsigned n_a, const struct link *b, unsigned n_b)
+{
+    FOR_FIRST(link, a, n_a) {
+        const struct link *same = link_named(b, n_b, link->name);
+        if (link->up && (same == NULL || !same->up)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool may_hold_now(const struct node *node, const struct link *now, unsigned n)
 {
     struct link links[LINKS_MAX];
@@ -269,7 +250,8 @@ static void report_links(const struct apply *apply, int slot)
         return;
     }
     if (node->identity != 0 &&
-        !same_ups(node->links, node->n_links, command->report.links, command->report.n_links)) {
+        !(stay_up(node->links, node->n_links, command->report.links, command->report.n_links) &&
+          stay_up(command->report.links, command->report.n_links, node->links, node->n_links))) {
         apply_history(apply, HISTORY_LINKS, REASON_NEW, SLOT_NONE, slot, node->name);
     } else if (apply->table->format >= 4 && apply->table->settings.bgp_as != 0 && loses_routers(node, command->report.links, command->report.n_links)) {
         apply_history(apply, HISTORY_LINKS, REASON_HEALTH, SLOT_NONE, slot, node->name);
@@ -288,23 +270,21 @@ void apply_report(const struct apply *apply)
 {
     const struct command *command = apply->command;
     int slot = command->report.node;
-    struct node *node;
 
     if (!check_node_id(apply, slot, command->report.id)) {
         return;
     }
-    node = &apply->table->nodes[slot];
+    struct node *node = &apply->table->nodes[slot];
     if (command->report.identity == 0 || (node->identity != 0 && node->identity != command->report.identity)) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "node ", node->name,
-                   " speaks from another data directory than the one it joined with");
+        refuse(apply, OUTCOME_INVALID, "node %s speaks from another data directory than the one it joined with", node->name);
         return;
     }
     if (!node_may_have(node, command->report.credential)) { /* format 1 has none */
-        detail_say(apply->outcome, OUTCOME_INVALID, "node ", node->name, " has another credential than the one it joined with");
+        refuse(apply, OUTCOME_INVALID, "node %s has another credential than the one it joined with", node->name);
         return;
     }
     if (command->report.n_links > LINKS_MAX) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "node ", node->name, " reports more than 16 interfaces");
+        refuse(apply, OUTCOME_LIMIT, "node %s reports more than 16 interfaces", node->name);
         return;
     }
     report_links(apply, slot);
@@ -312,7 +292,7 @@ void apply_report(const struct apply *apply)
     report_neighbors(apply, slot);
     if (node->identity == 0 || node->witness != command->report.witness ||
         node->reads_first != command->report.reads_first || node->reads_last != command->report.reads_last ||
-        strcmp(node->version, command->report.version) != 0 ||
+        !text_is(node->version, command->report.version) ||
         memcmp(node->credential, command->report.credential, CREDENTIAL_SIZE) != 0) {
         memcpy(node->credential, command->report.credential, CREDENTIAL_SIZE);
         node->reads_first = command->report.reads_first;
@@ -325,8 +305,7 @@ void apply_report(const struct apply *apply)
     if (node->leaving && node->leaving_run != command->report.run) {
         node->leaving = false;
         node->leaving_run = 0;
-        apply_history(apply, HISTORY_RETURN, REASON_NEW, SLOT_NONE, slot, node->name);
-        apply_changed(apply);
+        apply_node_changed(apply, HISTORY_RETURN, REASON_NEW, slot);
     }
 }
 
@@ -336,38 +315,34 @@ void apply_drain(const struct apply *apply)
 {
     int slot = apply->command->drain.node;
     bool on = apply->command->drain.on;
-    struct node *node;
 
     if (!check_node_id(apply, slot, apply->command->drain.id)) {
         return;
     }
-    node = &apply->table->nodes[slot];
+    struct node *node = &apply->table->nodes[slot];
     if (node->removing && !on) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "node ", node->name, " is being removed");
+        refuse(apply, OUTCOME_CONFLICT, "node %s is being removed", node->name);
         return;
     }
     if (node->draining != on) {
         node->draining = on;
         apply_drained(apply, node);
-        apply_history(apply, on ? HISTORY_DRAIN : HISTORY_UNDRAIN, REASON_DRAIN, SLOT_NONE, slot, node->name);
-        apply_changed(apply);
+        apply_node_changed(apply, on ? HISTORY_DRAIN : HISTORY_UNDRAIN, REASON_DRAIN, slot);
     }
 }
 
 void apply_leave(const struct apply *apply)
 {
     int slot = apply->command->leave.node;
-    struct node *node;
 
     if (!check_node_id(apply, slot, apply->command->leave.id)) {
         return;
     }
-    node = &apply->table->nodes[slot];
+    struct node *node = &apply->table->nodes[slot];
     if (!node->leaving || node->leaving_run != apply->command->leave.run) {
         node->leaving = true;
         node->leaving_run = apply->command->leave.run;
-        apply_history(apply, HISTORY_LEAVE, REASON_DRAIN, SLOT_NONE, slot, node->name);
-        apply_changed(apply);
+        apply_node_changed(apply, HISTORY_LEAVE, REASON_DRAIN, slot);
     }
 }
 
@@ -378,19 +353,17 @@ void apply_format(const struct apply *apply)
 {
     struct table *table = apply->table;
     uint32_t format = apply->command->upgrade.format;
-    char text[12];
     int slot;
 
     if (apply->command->upgrade.was != table->format || format <= table->format ||
         format_common(table, &slot) < format) {
-        detail_say(apply->outcome, OUTCOME_STALE, "not every node reads that format", "", "");
+        refuse(apply, OUTCOME_STALE, "not every node reads that format");
         return;
     }
     table->format = format;
     if (format >= 2) {
         apply_take_over_requests(apply);
     }
-    snprintf(text, sizeof text, "%u", format);
-    apply_history(apply, HISTORY_FORMAT, REASON_NEW, SLOT_NONE, SLOT_NONE, text);
+    apply_note(apply, HISTORY_FORMAT, PHRASE("%u", format));
     apply_changed(apply);
 }

@@ -9,7 +9,7 @@ static bool is_void(const struct table *table, const struct reached_item *item)
 {
     const struct vip *vip = &table->vips[item->vip < VIPS_MAX ? item->vip : 0];
 
-    return item->vip >= VIPS_MAX || !vip->used || vip->deleted || vip->owner == SLOT_NONE || vip->moved != item->moved;
+    return item->vip >= VIPS_MAX || !vip_is_there(vip) || vip->owner == SLOT_NONE || vip->moved != item->moved;
 }
 
 void apply_reached(const struct apply *apply)
@@ -17,9 +17,7 @@ void apply_reached(const struct apply *apply)
     const struct command *command = apply->command;
     uint32_t done = 0;
 
-    for (uint32_t i = 0; i < command->reached.n_items; i++) {
-        const struct reached_item *item = &command->reached.items[i];
-
+    FOR_FIRST(item, command->reached.items, command->reached.n_items) {
         if (is_void(apply->table, item)) {
             continue;
         }
@@ -35,7 +33,7 @@ void apply_reached(const struct apply *apply)
         done++;
     }
     if (done == 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the VIP was moved or deleted meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "the VIP was moved or deleted meanwhile");
     }
 }
 
@@ -51,19 +49,19 @@ void apply_outage(const struct apply *apply)
     for (uint32_t i = 0; i < command->outage.n_vips; i++) {
         struct vip *vip = &table->vips[command->outage.vips[i]];
 
-        if (vip->used && !vip->deleted) {
+        if (vip_is_there(vip)) {
             vip->held_ms = command->outage.until_ms;
             name = n++ == 0 ? vip->name : "";
         }
     }
     if (n == 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the VIPs were deleted meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "the VIPs were deleted meanwhile");
         return;
     }
     apply_history(apply, HISTORY_OUTAGE, REASON_CRASH, SLOT_NONE, SLOT_NONE, name);
     struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
     entry->at_ms = command->outage.until_ms;
-    entry->took_ms = took_ms < 0 ? 0 : (uint32_t)(took_ms < UINT32_MAX ? took_ms : UINT32_MAX);
+    entry->took_ms = took_ms < 0 ? 0 : (uint32_t)MIN(took_ms, UINT32_MAX);
     entry->missed = n;
     entry->no_majority = command->outage.no_majority;
     apply_changed(apply);

@@ -1,20 +1,9 @@
 /* Receivers of notifications come, change and go, and the leader says how far each was told. */
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/lookup.h"
 #include "table/upgrade.h"
-
-int table_receiver_by_name(const struct table *table, const char *name)
-{
-    for (int i = 0; i < RECEIVERS_MAX && name[0] != '\0'; i++) {
-        if (strcmp(table->receivers[i].name, name) == 0) {
-            return i;
-        }
-    }
-    return SLOT_NONE;
-}
 
 bool apply_receiver_may(const struct apply *apply, const struct receiver *receiver)
 {
@@ -24,25 +13,9 @@ bool apply_receiver_may(const struct apply *apply, const struct receiver *receiv
         return false;
     }
     if (wrong != NULL) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "notification ", receiver->name, " ");
-        detail_text(apply->outcome, wrong);
+        refuse(apply, OUTCOME_INVALID, "notification %s %s", receiver->name, wrong);
     }
     return wrong == NULL;
-}
-
-static void tell(const struct apply *apply, enum history_kind kind, const char *name)
-{
-    apply_history(apply, kind, REASON_NEW, SLOT_NONE, SLOT_NONE, name);
-}
-
-static int free_slot(const struct table *table)
-{
-    for (int i = 0; i < RECEIVERS_MAX; i++) {
-        if (table->receivers[i].name[0] == '\0') {
-            return i;
-        }
-    }
-    return SLOT_NONE;
 }
 
 /* What happened before it was there is not told. A message that is under way stays so: it goes where it was to go. */
@@ -51,10 +24,10 @@ static void put(const struct apply *apply, int slot, const struct receiver *want
     struct receiver *at = &apply->table->receivers[slot], receiver = *wanted;
     bool is_new = at->name[0] == '\0';
 
-    if (!is_new && strcmp(at->name, wanted->name) == 0 && receiver_equal(at, wanted)) {
+    if (!is_new && text_is(at->name, wanted->name) && receiver_equal(at, wanted)) {
         return;
     }
-    tell(apply, is_new ? HISTORY_NOTIFY_ADD : HISTORY_NOTIFY_SET, wanted->name);
+    apply_note(apply, is_new ? HISTORY_NOTIFY_ADD : HISTORY_NOTIFY_SET, wanted->name);
     receiver.created = is_new ? apply->index : at->created;
     receiver.changed = apply->index;
     receiver.told = is_new ? apply->table->n_history : at->told;
@@ -73,7 +46,7 @@ static void put(const struct apply *apply, int slot, const struct receiver *want
 
 static void drop(const struct apply *apply, int slot)
 {
-    tell(apply, HISTORY_NOTIFY_DELETE, apply->table->receivers[slot].name);
+    apply_note(apply, HISTORY_NOTIFY_DELETE, apply->table->receivers[slot].name);
     memset(&apply->table->receivers[slot], 0, sizeof apply->table->receivers[slot]);
     apply_revised(apply);
 }
@@ -85,7 +58,7 @@ static int find(const struct apply *apply)
     uint64_t now = slot == SLOT_NONE ? 0 : apply->table->receivers[slot].changed;
 
     if (RULE(L0) && now != apply->command->notify.changed) {
-        detail_say(apply->outcome, OUTCOME_STALE, "notification ", apply->command->notify.name, " was changed meanwhile");
+        refuse(apply, OUTCOME_STALE, "notification %s was changed meanwhile", apply->command->notify.name);
     }
     return slot;
 }
@@ -100,12 +73,12 @@ void apply_notify_set(const struct apply *apply)
     }
     holder = table_receiver_by_name(apply->table, wanted->name);
     if (holder != SLOT_NONE && holder != slot) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "there is a notification ", wanted->name, " already");
+        refuse(apply, OUTCOME_CONFLICT, "there is a notification %s already", wanted->name);
         return;
     }
-    slot = slot == SLOT_NONE ? free_slot(apply->table) : slot;
+    slot = slot == SLOT_NONE ? SLOT_FREE(apply->table->receivers) : slot;
     if (slot == SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "no room for notification ", wanted->name, ": there are 16 already");
+        refuse(apply, OUTCOME_LIMIT, "no room for notification %s: there are 16 already", wanted->name);
         return;
     }
     put(apply, slot, wanted);
@@ -119,7 +92,7 @@ void apply_notify_delete(const struct apply *apply)
         return;
     }
     if (slot == SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_NOT_FOUND, "there is no notification ", apply->command->notify.name, "");
+        refuse(apply, OUTCOME_NOT_FOUND, "there is no notification %s", apply->command->notify.name);
         return;
     }
     drop(apply, slot);
@@ -131,10 +104,10 @@ void apply_notify_test(const struct apply *apply)
     int slot = table_receiver_by_name(apply->table, apply->command->notify.name);
 
     if (slot == SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_NOT_FOUND, "there is no notification ", apply->command->notify.name, "");
+        refuse(apply, OUTCOME_NOT_FOUND, "there is no notification %s", apply->command->notify.name);
         return;
     }
-    tell(apply, HISTORY_NOTIFY_TEST, apply->table->receivers[slot].name);
+    apply_note(apply, HISTORY_NOTIFY_TEST, apply->table->receivers[slot].name);
     apply_changed(apply);
 }
 
@@ -165,15 +138,14 @@ static void follow(const struct apply *apply, struct receiver *receiver, const s
         receiver->lost++;
         receiver->lost_ms = apply->command->at_ms;
         memcpy(receiver->why, item->why, sizeof receiver->why);
-        tell(apply, HISTORY_NOTIFY_LOST, receiver->name);
+        apply_note(apply, HISTORY_NOTIFY_LOST, receiver->name);
     }
 }
 
 /* What does not fit to what the table has was decided on an older one, and says nothing. */
 void apply_delivery(const struct apply *apply)
 {
-    for (uint32_t i = 0; i < apply->command->delivery.n_items; i++) {
-        const struct delivery_item *item = &apply->command->delivery.items[i];
+    FOR_FIRST(item, apply->command->delivery.items, apply->command->delivery.n_items) {
         int slot = table_receiver_by_name(apply->table, item->name);
 
         if (slot != SLOT_NONE && apply->table->receivers[slot].created == item->created) {
@@ -190,19 +162,17 @@ bool apply_receivers_may(const struct apply *apply)
     int n = 0;
 
     if (wanted->n_receivers > 0 && format_since(COMMAND_NOTIFY_SET) > apply->table->format) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "the cluster uses an older format, without notifications", "", "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "the cluster uses an older format, without notifications");
     }
-    for (int i = 0; i < RECEIVERS_MAX; i++) {
-        n += apply->table->receivers[i].name[0] != '\0';
+    FOR_FIRST(receiver, apply->table->receivers, RECEIVERS_MAX) {
+        n += receiver->name[0] != '\0';
     }
     for (uint32_t i = 0; i < wanted->n_receivers; i++) {
         const struct receiver_item *item = &wanted->receivers[i];
         int slot = table_receiver_by_name(apply->table, item->spec.name);
 
         if ((i > 0 && strcmp(wanted->receivers[i - 1].spec.name, item->spec.name) >= 0) || (item->gone && slot == SLOT_NONE)) {
-            detail_say(apply->outcome, OUTCOME_STALE, "the notifications were changed meanwhile", "", "");
-            return false;
+            return refuse(apply, OUTCOME_STALE, "the notifications were changed meanwhile");
         }
         if (!item->gone && !apply_receiver_may(apply, &item->spec)) {
             return false;
@@ -210,7 +180,7 @@ bool apply_receivers_may(const struct apply *apply)
         n += item->gone ? -1 : slot == SLOT_NONE;
     }
     if (n > RECEIVERS_MAX) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "more than 16 notifications", "", "");
+        refuse(apply, OUTCOME_LIMIT, "more than 16 notifications");
     }
     return n <= RECEIVERS_MAX;
 }
@@ -219,16 +189,16 @@ void apply_receivers_put(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
 
-    for (uint32_t i = 0; i < wanted->n_receivers; i++) {
-        if (wanted->receivers[i].gone) {
-            drop(apply, table_receiver_by_name(apply->table, wanted->receivers[i].spec.name));
+    FOR_FIRST(receiver, wanted->receivers, wanted->n_receivers) {
+        if (receiver->gone) {
+            drop(apply, table_receiver_by_name(apply->table, receiver->spec.name));
         }
     }
     for (uint32_t i = 0; i < wanted->n_receivers; i++) {
         int slot = table_receiver_by_name(apply->table, wanted->receivers[i].spec.name);
 
         if (!wanted->receivers[i].gone) {
-            put(apply, slot != SLOT_NONE ? slot : free_slot(apply->table), &wanted->receivers[i].spec);
+            put(apply, slot != SLOT_NONE ? slot : SLOT_FREE(apply->table->receivers), &wanted->receivers[i].spec);
         }
     }
 }

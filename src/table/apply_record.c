@@ -2,8 +2,6 @@
 
 #include "table/apply.h"
 
-#include <string.h>
-
 #include "table/history.h"
 
 void apply_changed(const struct apply *apply)
@@ -14,18 +12,6 @@ void apply_changed(const struct apply *apply)
 void apply_revised(const struct apply *apply)
 {
     apply->table->changed = apply->table->revision = apply->index;
-}
-
-/* Names are limited when they enter the table, so a copy never cuts one. */
-static void copy(char *to, size_t size, const char *from)
-{
-    size_t len = strlen(from);
-
-    if (len >= size) {
-        len = size - 1;
-    }
-    memcpy(to, from, len);
-    memset(to + len, 0, size - len);
 }
 
 /* Whether the event goes with the last ones. set, enabled: of HISTORY_VIP_SET. */
@@ -50,29 +36,27 @@ void apply_history(const struct apply *apply, enum history_kind kind, enum reaso
     if (history_has_was(entry->kind)) {
         memset(apply->table->history_was[at], 0, NAME_SIZE);
     }
-    entry->index = apply->index;
-    entry->at_ms = apply->command->at_ms;
-    entry->kind = kind;
-    entry->reason = reason;
-    entry->from = (int8_t)from;
-    entry->to = (int8_t)to;
-    copy(entry->subject, sizeof entry->subject, subject);
-    memset(entry->mac, 0, sizeof entry->mac);
-    entry->took_ms = 0;
-    copy(entry->who, sizeof entry->who, apply->command->who);
-    entry->set = 0;
-    entry->enabled = false;
-    entry->missed = 0;
-    entry->no_majority = false;
-    entry->number = apply->table->n_events++;
-    entry->n_names = entry->names_len = 0;
-    entry->names_at = apply->table->n_history_names;
+    *entry = (struct history){.index = apply->index, .at_ms = apply->command->at_ms, .kind = kind, .reason = reason, .from = (int8_t)from, .to = (int8_t)to,
+                              .number = apply->table->n_events++, .names_at = apply->table->n_history_names};
+    TEXT_COPY(entry->subject, subject);
+    TEXT_COPY(entry->who, apply->command->who);
+}
+
+void apply_note(const struct apply *apply, enum history_kind kind, const char *subject)
+{
+    apply_history(apply, kind, REASON_NEW, SLOT_NONE, SLOT_NONE, subject);
+}
+
+void apply_node_changed(const struct apply *apply, enum history_kind kind, enum reason reason, int slot)
+{
+    apply_history(apply, kind, reason, SLOT_NONE, slot, apply->table->nodes[slot].name);
+    apply_changed(apply);
 }
 
 void apply_history_set(const struct apply *apply, enum reason reason, const struct vip *vip, const char *was,
                        uint32_t set)
 {
-    bool renamed = strcmp(was, vip->name) != 0, enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
+    bool renamed = !text_is(was, vip->name), enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
 
     if (!renamed && joins(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name, set, enabled)) {
         return;
@@ -84,13 +68,13 @@ void apply_history_set(const struct apply *apply, enum reason reason, const stru
     entry->set = set;
     entry->enabled = enabled;
     if (renamed) {
-        copy(apply->table->history_was[at], NAME_SIZE, was);
+        TEXT_COPY(apply->table->history_was[at], was);
     }
 }
 
 void apply_history_of(const struct apply *apply, const char *text)
 {
-    copy(apply->table->history_was[(apply->table->n_history - 1) % HISTORY_MAX], NAME_SIZE, text);
+    TEXT_COPY(apply->table->history_was[(apply->table->n_history - 1) % HISTORY_MAX], text);
 }
 
 /* Both times are wall clocks of leaders, perhaps of different ones: a time below zero is no time. */
@@ -100,7 +84,7 @@ void apply_history_took(const struct apply *apply, enum history_kind kind, int n
 
     apply_history(apply, kind, REASON_NEW, SLOT_NONE, node, subject);
     apply->table->history[(apply->table->n_history - 1) % HISTORY_MAX].took_ms =
-        (uint32_t)(took < UINT32_MAX ? took : UINT32_MAX);
+        (uint32_t)MIN(took, UINT32_MAX);
 }
 
 void apply_new_owner(const struct apply *apply, struct vip *vip, int to, enum reason reason)

@@ -2,8 +2,6 @@
 
 #include "table/apply.h"
 
-#include <string.h>
-
 #include "table/detail.h"
 
 /* Format 1 remembers the last DEDUP_MAX requests, whoever they came from. */
@@ -22,7 +20,6 @@ void apply_remember(const struct apply *apply)
 {
     struct table *table = apply->table;
     const struct command *command = apply->command;
-    struct dedup *entry;
 
     if (command->request == 0 || apply->outcome->code == OUTCOME_STALE) {
         return;
@@ -34,7 +31,7 @@ void apply_remember(const struct apply *apply)
                           done ? command->answer_size : (uint32_t)strlen(apply->outcome->detail));
         return;
     }
-    entry = &table->dedup[table->n_dedup++ % DEDUP_MAX];
+    struct dedup *entry = &table->dedup[table->n_dedup++ % DEDUP_MAX];
     entry->request = command->request;
     entry->code = apply->outcome->code;
     entry->index = apply->outcome->index;
@@ -63,7 +60,7 @@ bool table_done_before(const struct table *table, uint64_t request, struct outco
     }
     if (table->format < 2) {
         if (old != NULL) {
-            detail_say(ret, old->code, "this request was decided before", "", "");
+            detail_say(ret, old->code, "this request was decided before");
             ret->index = old->index;
         }
         return old != NULL;
@@ -72,7 +69,7 @@ bool table_done_before(const struct table *table, uint64_t request, struct outco
     case SESSION_NEW:
         return false;
     case SESSION_LATER:
-        detail_say(ret, OUTCOME_FAILED, "a later request of the same client was decided before", "", "");
+        detail_say(ret, OUTCOME_FAILED, "a later request of the same client was decided before");
         ret->index = 0;
         return true;
     case SESSION_SAME:
@@ -81,7 +78,7 @@ bool table_done_before(const struct table *table, uint64_t request, struct outco
     *ret = (struct outcome){.code = (enum outcome_code)session->code, .index = session->index};
     if (ret->code != OUTCOME_DONE && (session->answer_size >= sizeof ret->detail ||
                                       !sessions_answer(&table->sessions, session, ret->detail))) {
-        detail_say(ret, ret->code, "this request was refused before", "", "");
+        detail_say(ret, ret->code, "this request was refused before");
     }
     return true;
 }

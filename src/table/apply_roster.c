@@ -1,7 +1,5 @@
 /* Who is a member, who gets the log, who votes (L5). docs/design/membership.md has the whole. */
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
 
@@ -11,7 +9,7 @@ void apply_role(struct table *table, int node)
 {
     struct node *at = &table->nodes[node];
 
-    if ((table->voters >> node & 1) != 0) {
+    if (has_bit(table->voters, node)) {
         at->role = ROLE_VOTER;
     } else {
         bool ready = at->status == NODE_ADMITTED && at->listed && !at->removing && at->wish != WISH_SPARE;
@@ -50,14 +48,9 @@ void table_configure(struct table *table, uint64_t index, const struct server *s
         table->voters = voters;
         table->voters_index = table->changed = index;
     }
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        struct node *node = &table->nodes[slot];
-
-        if (!node->used) {
-            continue;
-        }
-        if (node->listed != (listed >> slot & 1)) {
-            node->listed = !node->listed;
+    FOR_EACH_NODE(slot, node, table) {
+        if (node->listed != has_bit(listed, slot)) {
+            table->nodes[slot].listed = !node->listed;
             table->changed = index;
         }
         apply_role(table, slot);
@@ -91,15 +84,13 @@ void apply_voters(const struct apply *apply)
         }
     }
     if (apply->command->voters.index != table->voters_index || news == 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the voters were changed meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "the voters were changed meanwhile");
         return;
     }
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        if ((news >> slot & 1) != 0) {
-            bool votes = (table->voters >> slot & 1) != 0;
-            apply_history(apply, votes ? HISTORY_VOTER : HISTORY_NO_VOTER, REASON_NEW, SLOT_NONE, slot,
-                          table->nodes[slot].name);
-        }
+    FOR_BITS(slot, news) {
+        bool votes = has_bit(table->voters, slot);
+        apply_history(apply, votes ? HISTORY_VOTER : HISTORY_NO_VOTER, REASON_NEW, SLOT_NONE, slot,
+                      table->nodes[slot].name);
     }
     table->voters_told = table->voters;
     apply_changed(apply);
@@ -112,7 +103,7 @@ void apply_voting(const struct apply *apply)
 
     if (check_voting(apply, voting) && (now->count != voting->count || now->replace_ms != voting->replace_ms)) {
         *now = *voting;
-        apply_history(apply, HISTORY_SETTINGS, REASON_NEW, SLOT_NONE, SLOT_NONE, "settings");
+        apply_note(apply, HISTORY_SETTINGS, "settings");
         apply_revised(apply);
     }
 }
@@ -126,27 +117,20 @@ static bool check_endpoint(const struct apply *apply, const struct endpoint *at,
     int vip = table_vip_by_addr(apply->table, &at->addr);
 
     if (at->addr.family == 0 || at->port == 0) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "a node's address has a port, like 10.1.0.4:7400", "", "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "a node's address has a port, like 10.1.0.4:7400");
     }
     if (vip != SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "VIP ", apply->table->vips[vip].name, " has that address");
-        return false;
+        return refuse(apply, OUTCOME_CONFLICT, "VIP %s has that address", apply->table->vips[vip].name);
     }
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &apply->table->nodes[slot];
-
-        if (!node->used || slot == self) {
+    FOR_EACH_NODE(slot, node, apply->table) {
+        if (slot == self) {
             continue;
         }
-        if (addr_equal(&node->at.addr, &at->addr) && node->at.port == at->port) {
-            detail_say(apply->outcome, OUTCOME_CONFLICT, "node ", node->name, " has that address");
-            return false;
+        if (endpoint_equal(&node->at, at)) {
+            return refuse(apply, OUTCOME_CONFLICT, "node %s has that address", node->name);
         }
         if (node->at.addr.family != at->addr.family) {
-            detail_say(apply->outcome, OUTCOME_INVALID, "the nodes of a cluster speak either IPv4 or IPv6; node ",
-                       node->name, " speaks the other one");
-            return false;
+            return refuse(apply, OUTCOME_INVALID, "the nodes of a cluster speak either IPv4 or IPv6; node %s speaks the other one", node->name);
         }
     }
     return true;
@@ -170,21 +154,19 @@ void apply_node_add(const struct apply *apply)
     struct table *table = apply->table;
     const char *name = apply->command->node_add.name;
     int slot = free_slot(table);
-    struct node *node;
 
     if (!check_name(apply, "node", name) || !check_endpoint(apply, &apply->command->node_add.at, SLOT_NONE)) {
         return;
     }
     if (table_node_by_name(table, name) != SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "there is a node ", name,
-                   " already; one whose disk was lost is removed first");
+        refuse(apply, OUTCOME_CONFLICT, "there is a node %s already; one whose disk was lost is removed first", name);
         return;
     }
     if (slot == SLOT_NONE || table->next_id == 0 || table_node_by_id(table, table->next_id) != SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "a cluster has at most 64 nodes", "", "");
+        refuse(apply, OUTCOME_LIMIT, "a cluster has at most 64 nodes");
         return;
     }
-    node = &table->nodes[slot];
+    struct node *node = &table->nodes[slot];
     memset(node, 0, sizeof *node);
     node->used = true;
     node->id = table->next_id++;
@@ -196,8 +178,7 @@ void apply_node_add(const struct apply *apply)
     node->since_ms = apply->command->at_ms;
     table->next_slot = (int8_t)((slot + 1) % NODES_MAX);
     apply_role(table, slot);
-    apply_history(apply, HISTORY_NODE_ADD, REASON_NEW, SLOT_NONE, slot, node->name);
-    apply_changed(apply);
+    apply_node_changed(apply, HISTORY_NODE_ADD, REASON_NEW, slot);
 }
 
 static bool may_be_called(const struct apply *apply, int slot, const char *name)
@@ -205,8 +186,7 @@ static bool may_be_called(const struct apply *apply, int slot, const char *name)
     int other = table_node_by_name(apply->table, name);
 
     if (other != SLOT_NONE && other != slot) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "there is a node ", name, " already");
-        return false;
+        return refuse(apply, OUTCOME_CONFLICT, "there is a node %s already", name);
     }
     return check_name(apply, "node", name);
 }
@@ -218,7 +198,7 @@ bool command_node_is_so(const struct node *node, const struct command *command)
 
     return ((set & NODE_SET_AT) == 0 || (node->at.port == at->port && addr_equal(&node->at.addr, &at->addr))) &&
            ((set & NODE_SET_WISH) == 0 || node->wish == command->node_set.wish) &&
-           ((set & NODE_SET_NAME) == 0 || strcmp(node->name, command->node_set.name) == 0);
+           ((set & NODE_SET_NAME) == 0 || text_is(node->name, command->node_set.name));
 }
 
 void apply_node_set(const struct apply *apply)
@@ -226,16 +206,15 @@ void apply_node_set(const struct apply *apply)
     const struct command *command = apply->command;
     int slot = command->node_set.node;
     bool moves = (command->node_set.set & NODE_SET_AT) != 0, renames = (command->node_set.set & NODE_SET_NAME) != 0;
-    struct node *node;
 
     if (!check_node_id(apply, slot, command->node_set.id) ||
         (moves && !check_endpoint(apply, &command->node_set.at, slot)) ||
         (renames && !may_be_called(apply, slot, command->node_set.name))) {
         return;
     }
-    node = &apply->table->nodes[slot];
+    struct node *node = &apply->table->nodes[slot];
     if (node->removing) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "node ", node->name, " is being removed");
+        refuse(apply, OUTCOME_CONFLICT, "node %s is being removed", node->name);
         return;
     }
     if (apply->table->format >= 2 && command_node_is_so(node, command)) {
@@ -245,15 +224,13 @@ void apply_node_set(const struct apply *apply)
         node->at = command->node_set.at;
     }
     if (renames) {
-        memset(node->name, 0, sizeof node->name);
-        memcpy(node->name, command->node_set.name, strlen(command->node_set.name));
+        text_fill(node->name, sizeof node->name, command->node_set.name, strlen(command->node_set.name));
     }
     if ((command->node_set.set & NODE_SET_WISH) != 0) {
         node->wish = command->node_set.wish;
         apply_role(apply->table, slot);
     }
-    apply_history(apply, HISTORY_NODE_SET, REASON_NEW, SLOT_NONE, slot, node->name);
-    apply_changed(apply);
+    apply_node_changed(apply, HISTORY_NODE_SET, REASON_NEW, slot);
 }
 
 /* ------------------------------------------------------------------ a node goes */
@@ -263,8 +240,8 @@ static uint64_t staying(const struct table *table, int without)
 {
     uint64_t nodes = 0;
 
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        if (table->nodes[slot].used && !table->nodes[slot].removing && slot != without) {
+    FOR_EACH_NODE(slot, node, table) {
+        if (!node->removing && slot != without) {
             nodes |= 1ull << slot;
         }
     }
@@ -276,13 +253,9 @@ static bool check_nobodys_only(const struct apply *apply, int node)
 {
     uint64_t nodes = staying(apply->table, node);
 
-    for (int i = 0; i < apply->table->vips_end; i++) {
-        const struct vip *vip = &apply->table->vips[i];
-
-        if (vip->used && !vip->deleted && vip->settings.nodes != 0 && (vip->settings.nodes & nodes) == 0) {
-            detail_say(apply->outcome, OUTCOME_CONFLICT, "VIP ", vip->name,
-                       " may be on that node only: vipctl vip set --nodes changes it");
-            return false;
+    FOR_FIRST(vip, apply->table->vips, apply->table->vips_end) {
+        if (vip_is_there(vip) && vip->settings.nodes != 0 && (vip->settings.nodes & nodes) == 0) {
+            return refuse(apply, OUTCOME_CONFLICT, "VIP %s may be on that node only: vipctl vip set --nodes changes it", vip->name);
         }
     }
     return true;
@@ -291,18 +264,16 @@ static bool check_nobodys_only(const struct apply *apply, int node)
 void apply_node_remove(const struct apply *apply)
 {
     int slot = apply->command->node_remove.node;
-    struct node *node;
 
     if (!check_node_id(apply, slot, apply->command->node_remove.id) || !check_nobodys_only(apply, slot)) {
         return;
     }
-    node = &apply->table->nodes[slot];
+    struct node *node = &apply->table->nodes[slot];
     if (!node->removing) {
         node->removing = node->draining = true;
         apply_drained(apply, node);
         apply_role(apply->table, slot);
-        apply_history(apply, HISTORY_NODE_REMOVE, REASON_DRAIN, SLOT_NONE, slot, node->name);
-        apply_changed(apply);
+        apply_node_changed(apply, HISTORY_NODE_REMOVE, REASON_DRAIN, slot);
     }
 }
 
@@ -310,9 +281,9 @@ static uint8_t forget_prefer(struct prefer *prefers, uint8_t n, int node)
 {
     uint8_t kept = 0;
 
-    for (int i = 0; i < n; i++) {
-        if (prefers[i].node != node) {
-            prefers[kept++] = prefers[i];
+    FOR_FIRST(prefer, prefers, n) {
+        if (prefer->node != node) {
+            prefers[kept++] = *prefer;
         }
     }
     memset(&prefers[kept], 0, (size_t)(n - kept) * sizeof prefers[0]);
@@ -327,9 +298,7 @@ void apply_forget_node(const struct apply *apply, int node)
     if (table->tuned.delay.cause != DELAY_NONE && table->tuned.delay.node == node) {
         table->tuned.delay = (struct delay){0}; /* the next node in its place is another one */
     }
-    for (int i = 0; i < table->vips_end; i++) {
-        struct vip *vip = &table->vips[i];
-
+    FOR_FIRST(vip, table->vips, table->vips_end) {
         if (!vip->used) {
             continue;
         }
@@ -358,16 +327,15 @@ void apply_node_delete(const struct apply *apply)
 {
     int slot = apply->command->node.node;
     struct table *table = apply->table;
-    struct node *node;
     char name[NAME_SIZE];
 
     if (!check_node(apply, slot)) {
         return;
     }
-    node = &table->nodes[slot];
+    struct node *node = &table->nodes[slot];
     if (node->since != apply->command->node.since || (RULE(L5_DELETE) && node->status != NODE_CLEARED) ||
-        node->listed || !node->removing || (table->voters >> slot & 1) != 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the status of node ", node->name, " changed meanwhile");
+        node->listed || !node->removing || has_bit(table->voters, slot)) {
+        refuse(apply, OUTCOME_STALE, "the status of node %s changed meanwhile", node->name);
         return;
     }
     if (!check_nobodys_only(apply, slot)) {

@@ -1,9 +1,6 @@
 /* Services come, change and go; their backends are drained. What a backend was before it is kept by its address and port: a change of the
  * others, or of its weight, neither ends its draining nor makes it a new one. */
 
-#include <stdio.h>
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/service_judge.h"
@@ -19,9 +16,8 @@ static bool vips_of(const struct apply *apply, const struct service *service, st
     for (int i = 0; i < service->n_vips && i < SERVICE_VIPS_MAX; i++) {
         const struct vip *vip = service->vips[i] < VIPS_MAX ? &table->vips[service->vips[i]] : NULL;
 
-        if (vip == NULL || !vip->used || vip->deleted) {
-            detail_say(apply->outcome, OUTCOME_NOT_FOUND, "no such VIP for service ", service->name, "");
-            return false;
+        if (vip == NULL || !vip_is_there(vip)) {
+            return refuse(apply, OUTCOME_NOT_FOUND, "no such VIP for service %s", service->name);
         }
         ret[i] = (struct service_vip){.name = vip->name, .addr = vip->address.addr};
     }
@@ -45,13 +41,8 @@ static bool leads_to(const struct apply *apply, const struct service *from, cons
         char text[ENDPOINT_TEXT_MAX];
 
         if (backend != NULL) {
-            detail_say(apply->outcome, OUTCOME_CONFLICT, "backend ", service_endpoint_text(&backend->at, text), " of service ");
-            detail_text(apply->outcome, from->name);
-            detail_text(apply->outcome, " is VIP ");
-            detail_text(apply->outcome, vip->name);
-            detail_text(apply->outcome, ", where service ");
-            detail_text(apply->outcome, to->name);
-            detail_text(apply->outcome, " has that port: expected the servers themselves");
+            refuse(apply, OUTCOME_CONFLICT, "backend %s of service %s is VIP %s, where service %s has that port: expected the servers themselves",
+                   service_endpoint_text(&backend->at, text), from->name, vip->name, to->name);
             return true;
         }
     }
@@ -81,8 +72,7 @@ static int free_slot(const struct table *table)
 
 static bool say_full(const struct apply *apply, const char *name)
 {
-    detail_say(apply->outcome, OUTCOME_LIMIT, "no room for service ", name, ": there are 256 already");
-    return false;
+    return refuse(apply, OUTCOME_LIMIT, "no room for service %s: there are 256 already", name);
 }
 
 /* ------------------------------------------------------------------ changes */
@@ -90,7 +80,7 @@ static bool say_full(const struct apply *apply, const char *name)
 static void changed(const struct apply *apply, enum history_kind kind, const char *name)
 {
     apply->table->services_index = apply->index;
-    apply_history(apply, kind, REASON_NEW, SLOT_NONE, SLOT_NONE, name);
+    apply_note(apply, kind, name);
 }
 
 static const struct backend *find_backend(const struct service *service, int n, const struct endpoint *at)
@@ -109,15 +99,13 @@ static void give_places(const struct service *was, struct service *service)
 {
     uint32_t taken[2] = {0, 0};
 
-    for (int i = 0; i < service->n_backends; i++) {
-        struct backend *backend = &service->backends[i];
+    FOR_FIRST(backend, service->backends, service->n_backends) {
         const struct backend *before = find_backend(was, was->n_backends, &backend->at);
 
         backend->place = before != NULL ? before->place : BACKENDS_MAX;
         taken[backend->at.addr.family == 6] |= before != NULL ? 1u << before->place : 0;
     }
-    for (int i = 0; i < service->n_backends; i++) {
-        struct backend *backend = &service->backends[i];
+    FOR_FIRST(backend, service->backends, service->n_backends) {
         uint32_t *others = &taken[backend->at.addr.family == 6];
 
         if (backend->place == BACKENDS_MAX) {
@@ -132,9 +120,7 @@ static void give_places(const struct service *was, struct service *service)
 /* What the table knows of a backend by itself. */
 static void keep_backends(const struct apply *apply, const struct service *was, struct service *service)
 {
-    for (int i = 0; i < service->n_backends; i++) {
-        struct backend *backend = &service->backends[i];
-
+    FOR_FIRST(backend, service->backends, service->n_backends) {
         backend->draining = false;
         backend->added = apply->index;
         const struct backend *before = find_backend(was, was->n_backends, &backend->at);
@@ -169,7 +155,7 @@ static void note_changed(const struct apply *apply, const struct service *was, c
     size_t used = 0;
     int n = 0;
 
-    if (strcmp(was->name, now->name) != 0) {
+    if (!text_is(was->name, now->name)) {
         keys[n++] = "name";
     }
     for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
@@ -192,7 +178,7 @@ static void put(const struct apply *apply, int slot, const struct service *wante
     struct service *at = &table->services[slot], service = *wanted, was = *at;
     bool is_new = slot >= table->services_end || at->name[0] == '\0';
 
-    if (!is_new && strcmp(at->name, wanted->name) == 0 && service_equal(at, wanted)) {
+    if (!is_new && text_is(at->name, wanted->name) && service_equal(at, wanted)) {
         return;
     }
     service.created = is_new ? apply->index : at->created;
@@ -229,7 +215,7 @@ static int find(const struct apply *apply, const char *name, uint64_t decided_on
     uint64_t now = slot == SLOT_NONE ? 0 : apply->table->services[slot].changed;
 
     if (RULE(L0) && now != decided_on) {
-        detail_say(apply->outcome, OUTCOME_STALE, "service ", name, " was changed meanwhile");
+        refuse(apply, OUTCOME_STALE, "service %s was changed meanwhile", name);
     }
     return slot;
 }
@@ -244,7 +230,7 @@ void apply_service_set(const struct apply *apply)
     }
     holder = table_service_by_name(apply->table, wanted->name);
     if (holder != SLOT_NONE && holder != slot) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "there is a service ", wanted->name, " already");
+        refuse(apply, OUTCOME_CONFLICT, "there is a service %s already", wanted->name);
         return;
     }
     for (int i = 0; i < apply->table->services_end; i++) {
@@ -271,7 +257,7 @@ void apply_service_delete(const struct apply *apply)
         return;
     }
     if (slot == SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_NOT_FOUND, "there is no service ", apply->command->service.name, "");
+        refuse(apply, OUTCOME_NOT_FOUND, "there is no service %s", apply->command->service.name);
         return;
     }
     drop(apply, slot);
@@ -284,17 +270,16 @@ void apply_service_drain(const struct apply *apply)
     int slot = table_service_by_name(apply->table, name);
     struct service *service = slot == SLOT_NONE ? NULL : &apply->table->services[slot];
     struct backend *backend = NULL;
-    char text[ENDPOINT_TEXT_MAX];
 
     for (int i = 0; service != NULL && i < service->n_backends; i++) {
         const struct endpoint *at = &apply->command->service_drain.at;
 
-        if (addr_equal(&service->backends[i].at.addr, &at->addr) && service->backends[i].at.port == at->port) {
+        if (endpoint_equal(&service->backends[i].at, at)) {
             backend = &service->backends[i];
         }
     }
     if (backend == NULL) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the backend is no more in service ", name, "");
+        refuse(apply, OUTCOME_STALE, "the backend is no more in service %s", name);
         return;
     }
     if (backend->draining == apply->command->service_drain.on) {
@@ -303,7 +288,7 @@ void apply_service_drain(const struct apply *apply)
     backend->draining = apply->command->service_drain.on;
     service->changed = apply->index;
     changed(apply, backend->draining ? HISTORY_SERVICE_DRAIN : HISTORY_SERVICE_UNDRAIN, name);
-    apply_history_of(apply, service_endpoint_text(&backend->at, text));
+    apply_history_of(apply, SERVICE_ENDPOINT_TEXT(&backend->at));
     apply_changed(apply);
 }
 
@@ -312,8 +297,7 @@ bool apply_vip_unserved(const struct apply *apply, int vip)
     const struct service *service = table_service_of_vip(apply->table, vip);
 
     if (service != NULL) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "VIP ", apply->table->vips[vip].name, " is used by service ");
-        detail_text(apply->outcome, service->name);
+        refuse(apply, OUTCOME_CONFLICT, "VIP %s is used by service %s", apply->table->vips[vip].name, service->name);
     }
     return service == NULL;
 }
@@ -322,9 +306,9 @@ bool apply_vip_unserved(const struct apply *apply, int vip)
 
 static const struct service_item *item_of(const struct apply_command *wanted, const char *name)
 {
-    for (uint32_t i = 0; i < wanted->n_services; i++) {
-        if (strcmp(wanted->services[i].spec.name, name) == 0) {
-            return &wanted->services[i];
+    FOR_FIRST(service, wanted->services, wanted->n_services) {
+        if (text_is(service->spec.name, name)) {
+            return service;
         }
     }
     return NULL;
@@ -332,8 +316,8 @@ static const struct service_item *item_of(const struct apply_command *wanted, co
 
 static bool is_deleted(const struct apply_command *wanted, uint16_t vip)
 {
-    for (uint32_t i = 0; i < wanted->n_deletes; i++) {
-        if (wanted->deletes[i].vip == vip) {
+    FOR_FIRST(delete, wanted->deletes, wanted->n_deletes) {
+        if (delete->vip == vip) {
             return true;
         }
     }
@@ -343,11 +327,9 @@ static bool is_deleted(const struct apply_command *wanted, uint16_t vip)
 /* That no VIP of the service goes in this entry. */
 static bool keeps_vips(const struct apply *apply, const struct service *service)
 {
-    for (int i = 0; i < service->n_vips; i++) {
-        if (is_deleted(&apply->command->apply, service->vips[i])) {
-            detail_say(apply->outcome, OUTCOME_CONFLICT, "VIP ", apply->table->vips[service->vips[i]].name, " is used by service ");
-            detail_text(apply->outcome, service->name);
-            return false;
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        if (is_deleted(&apply->command->apply, *vip)) {
+            return refuse(apply, OUTCOME_CONFLICT, "VIP %s is used by service %s", apply->table->vips[*vip].name, service->name);
         }
     }
     return true;
@@ -360,8 +342,7 @@ static bool item_may(const struct apply *apply, uint32_t i)
     int slot = table_service_by_name(apply->table, service->name);
 
     if ((i > 0 && strcmp(wanted->services[i - 1].spec.name, service->name) >= 0) || (wanted->services[i].gone && slot == SLOT_NONE)) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the services were changed meanwhile", "", "");
-        return false;
+        return refuse(apply, OUTCOME_STALE, "the services were changed meanwhile");
     }
     if (wanted->services[i].gone) {
         return true;
@@ -374,9 +355,7 @@ static bool item_may(const struct apply *apply, uint32_t i)
             return false;
         }
     }
-    for (int k = 0; k < apply->table->services_end; k++) {
-        const struct service *other = &apply->table->services[k];
-
+    FOR_FIRST(other, apply->table->services, apply->table->services_end) {
         if (other->name[0] != '\0' && item_of(wanted, other->name) == NULL && !may_be_beside(apply, service, other)) {
             return false;
         }
@@ -390,8 +369,7 @@ bool apply_services_may(const struct apply *apply)
     int n = 0;
 
     if (wanted->n_services > 0 && format_since(COMMAND_SERVICE_SET) > apply->table->format) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "the cluster uses an older format, without services", "", "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "the cluster uses an older format, without services");
     }
     for (uint32_t i = 0; i < wanted->n_services; i++) {
         if (!item_may(apply, i)) {
@@ -399,9 +377,7 @@ bool apply_services_may(const struct apply *apply)
         }
         n += !wanted->services[i].gone;
     }
-    for (int i = 0; i < apply->table->services_end; i++) {
-        const struct service *service = &apply->table->services[i];
-
+    FOR_FIRST(service, apply->table->services, apply->table->services_end) {
         if (service->name[0] != '\0' && item_of(wanted, service->name) == NULL) {
             n++;
             if (!keeps_vips(apply, service)) {
@@ -416,9 +392,9 @@ void apply_services_put(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
 
-    for (uint32_t i = 0; i < wanted->n_services; i++) {
-        if (wanted->services[i].gone) {
-            drop(apply, table_service_by_name(apply->table, wanted->services[i].spec.name));
+    FOR_FIRST(service, wanted->services, wanted->n_services) {
+        if (service->gone) {
+            drop(apply, table_service_by_name(apply->table, service->spec.name));
         }
     }
     for (uint32_t i = 0; i < wanted->n_services; i++) {

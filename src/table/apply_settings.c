@@ -1,7 +1,5 @@
 /* Settings, and the timing, which changes while some nodes still go by the one before (docs/design/leases.md). */
 
-#include <stdio.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/timing.h"
@@ -18,7 +16,7 @@ static void change_timing(const struct apply *apply, const struct timing *timing
     change->open = true;
     table->timing = *timing;
     if (table->format >= 3 && timing_equal(timing, timing_step(timing_step_of(timing->interval_ms)))) {
-        snprintf(text, sizeof text, "%s", timing_step_name(timing->interval_ms));
+        TEXT_COPY(text, timing_step_name(timing->interval_ms));
     } else {
         timing_text(timing, text);
     }
@@ -29,10 +27,9 @@ bool apply_settings_put(const struct apply *apply, const struct settings *settin
 {
     struct table *table = apply->table;
     struct settings next = *settings;
-    bool others;
 
     next.timing = table->timing;
-    others = !settings_equal(&table->settings, &next);
+    bool others = !settings_equal(&table->settings, &next);
     if (next.range.fastest_ms != table->settings.range.fastest_ms || next.range.slowest_ms != table->settings.range.slowest_ms) {
         table->tuned = (struct tuned){0};
     }
@@ -52,7 +49,7 @@ void apply_settings(const struct apply *apply)
         return;
     }
     if (apply_settings_put(apply, settings)) {
-        apply_history(apply, HISTORY_SETTINGS, REASON_NEW, SLOT_NONE, SLOT_NONE, "settings");
+        apply_note(apply, HISTORY_SETTINGS, "settings");
         apply_revised(apply);
     } else if (apply->table->timing_change.index == apply->index) {
         apply_revised(apply);
@@ -68,7 +65,7 @@ void apply_tune(const struct apply *apply)
 
     if (!timing_is_auto(&table->settings) || table->timing_change.index != apply->command->tune.index ||
         timing->interval_ms < range->fastest_ms || timing->interval_ms > range->slowest_ms) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the timing was changed meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "the timing was changed meanwhile");
         return;
     }
     if (!check_timing(apply, timing)) {
@@ -86,7 +83,7 @@ void apply_timing_done(const struct apply *apply)
     struct timing_change *change = &apply->table->timing_change;
 
     if (!change->open || change->index != apply->command->timing_done.index) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the timing was changed again", "", "");
+        refuse(apply, OUTCOME_STALE, "the timing was changed again");
         return;
     }
     change->open = false;

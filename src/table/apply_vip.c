@@ -1,10 +1,7 @@
 /* VIPs come, change and go. An address is unique over all VIPs, tombstones included; a name over those that are not
  * deleted. */
 
-#include <string.h>
-
 #include "table/apply.h"
-#include "table/attribute.h"
 #include "table/detail.h"
 #include "table/lookup.h"
 #include "table/vip_texts.h"
@@ -134,13 +131,11 @@ static struct vip new_vip(const struct apply *apply, const struct vip_spec *spec
 static bool add(const struct apply *apply, const struct vip_spec *spec)
 {
     int slot = free_slot(apply->table);
-    struct vip vip;
 
     if (slot == SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "a cluster has at most ", "16384", " VIPs");
-        return false;
+        return refuse(apply, OUTCOME_LIMIT, "a cluster has at most 16384 VIPs");
     }
-    vip = new_vip(apply, spec);
+    struct vip vip = new_vip(apply, spec);
     if (!check_vip_address(apply, &spec->address) || !set_attributes(apply, &vip, slot, spec, UINT32_MAX)) {
         return false;
     }
@@ -173,10 +168,10 @@ void apply_vip_add(const struct apply *apply)
         apply_vip_take_back(apply);
         return;
     }
-    for (uint32_t i = 0; i < n; i++) {
-        int slot = table_vip_by_addr(apply->table, &command->vip_add.vips[i].address.addr);
+    FOR_FIRST(vip, command->vip_add.vips, n) {
+        int slot = table_vip_by_addr(apply->table, &vip->address.addr);
 
-        apply_history(apply, HISTORY_VIP_ADD, REASON_NEW, SLOT_NONE, SLOT_NONE, apply->table->vips[slot].name);
+        apply_note(apply, HISTORY_VIP_ADD, apply->table->vips[slot].name);
     }
     for (uint32_t i = 0; i < n && i < n_owners; i++) {
         struct move move = {.to = (int8_t)(command->vip_add.owners[i] - 1), .moved = apply->index, .reason = REASON_NEW};
@@ -194,7 +189,7 @@ void apply_vip_add(const struct apply *apply)
 /* What lies apart aside. */
 static bool same_attributes(const struct vip *a, const struct vip *b)
 {
-    return strcmp(a->name, b->name) == 0 && a->address.len == b->address.len && a->group == b->group &&
+    return text_is(a->name, b->name) && a->address.len == b->address.len && a->group == b->group &&
            vip_settings_differ(&a->settings, &b->settings) == 0;
 }
 
@@ -227,7 +222,7 @@ static uint32_t differing(const struct table *table, int slot, const struct vip 
     const struct vip_texts texts = table_vip_texts(table, slot);
 
     return set & (vip_settings_differ(&old->settings, &vip->settings) | vip_texts_differ(&texts, &spec->texts) |
-                  (strcmp(old->name, vip->name) != 0 ? VIP_SET_NAME : 0) | (old->group != vip->group ? VIP_SET_GROUP : 0) |
+                  (!text_is(old->name, vip->name) ? VIP_SET_NAME : 0) | (old->group != vip->group ? VIP_SET_GROUP : 0) |
                   (hooks_equal(table_vip_hooks(table, slot), spec->hooks) ? 0 : VIP_SET_HOOKS));
 }
 
@@ -236,14 +231,13 @@ void apply_vip_set(const struct apply *apply)
     const struct command *command = apply->command;
     struct table *table = apply->table;
     int slot = command->vip_set.vip;
-    struct vip vip;
 
-    if (slot >= VIPS_MAX || !table->vips[slot].used || table->vips[slot].deleted ||
-        strcmp(table->vips[slot].name, command->vip_set.name) != 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "VIP ", command->vip_set.name, " was deleted or renamed meanwhile");
+    if (slot >= VIPS_MAX || !vip_is_there(&table->vips[slot]) ||
+        !text_is(table->vips[slot].name, command->vip_set.name)) {
+        refuse(apply, OUTCOME_STALE, "VIP %s was deleted or renamed meanwhile", command->vip_set.name);
         return;
     }
-    vip = table->vips[slot];
+    struct vip vip = table->vips[slot];
     if (!set_attributes(apply, &vip, slot, &command->vip_set.spec, command->vip_set.set & ~(uint32_t)VIP_SET_LEN)) {
         return;
     }
@@ -363,8 +357,8 @@ void apply_vip_delete(const struct apply *apply)
     const struct command *command = apply->command;
     uint32_t done = 0;
 
-    for (uint32_t i = 0; i < command->vip_del.n_vips; i++) {
-        if (!apply_vip_unserved(apply, command->vip_del.vips[i].vip)) {
+    FOR_FIRST(vip, command->vip_del.vips, command->vip_del.n_vips) {
+        if (!apply_vip_unserved(apply, vip->vip)) {
             return;
         }
     }
@@ -380,7 +374,7 @@ void apply_vip_delete(const struct apply *apply)
         }
     }
     if (done == 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the VIP was moved or deleted meanwhile", "", "");
+        refuse(apply, OUTCOME_STALE, "the VIP was moved or deleted meanwhile");
     } else {
         apply_revised(apply);
     }
@@ -408,9 +402,7 @@ void apply_vip_purge(const struct apply *apply)
     uint64_t purged[VIPS_MAX / 64] = {0};
     uint32_t done = 0;
 
-    for (uint32_t i = 0; i < command->vip_del.n_vips; i++) {
-        const struct move *at = &command->vip_del.vips[i];
-
+    FOR_FIRST(at, command->vip_del.vips, command->vip_del.n_vips) {
         if (is_current(table, at, true)) {
             purged[at->vip / 64] |= 1ull << at->vip % 64;
             forget(table, at->vip);
@@ -418,12 +410,12 @@ void apply_vip_purge(const struct apply *apply)
         }
     }
     if (done == 0) {
-        detail_say(apply->outcome, OUTCOME_STALE, "no such deleted VIP", "", "");
+        refuse(apply, OUTCOME_STALE, "no such deleted VIP");
         return;
     }
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        if (table->vips[slot].used) {
-            forget_apart(&table->vips[slot], purged);
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (vip->used) {
+            forget_apart(vip, purged);
         }
     }
     apply_groups_forget(apply);

@@ -1,7 +1,5 @@
+#include "base/buffer.h"
 #include "table/attribute.h"
-
-#include <stdio.h>
-#include <string.h>
 
 #include "table/format.h"
 #include "table/target.h"
@@ -58,8 +56,8 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "a file in the nodes' hooks-dir that has a cloud send the VIP to its node: it needs no subnet; \"none\" ends that"},
     {"pinned", VIP_SET_PINNED, ATTRIBUTE_PINNED, FIELD(pinned), .help = "where vip move took it"},
 };
-const int VIP_ATTRIBUTES_N = sizeof VIP_ATTRIBUTES / sizeof VIP_ATTRIBUTES[0];
-_Static_assert(sizeof VIP_ATTRIBUTES / sizeof VIP_ATTRIBUTES[0] <= VIP_ATTRIBUTES_MAX, "each has a bit of its own");
+const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);
+_Static_assert(LENGTH(VIP_ATTRIBUTES) <= VIP_ATTRIBUTES_MAX, "each has a bit of its own");
 
 #define CHECK_ROW(from, kind_of_value, member, key, how, ...) {key, 0, how, OF(check_spec, member), from, __VA_ARGS__},
 
@@ -77,7 +75,7 @@ const struct attribute CHECK_ATTRIBUTES[] = {
                     .help = "passes when an echo is answered"},
     CHECK_ROWS(CHECK_ROW)
 };
-const int CHECK_ATTRIBUTES_N = sizeof CHECK_ATTRIBUTES / sizeof CHECK_ATTRIBUTES[0];
+const int CHECK_ATTRIBUTES_N = LENGTH(CHECK_ATTRIBUTES);
 
 const struct attribute GROUP_ATTRIBUTES[] = {
     {"prefer", .type = ATTRIBUTE_PREFERS, LIST_OF(group, prefers, n_prefers), .help = "the nodes that the group would rather be on"},
@@ -85,7 +83,7 @@ const struct attribute GROUP_ATTRIBUTES[] = {
     {"hooks", .type = ATTRIBUTE_HOOKS, .offset = offsetof(struct group, hooks), .help = "programs that are run when one of its VIPs is taken or released"},
     {"failback", 0, ATTRIBUTE_FAILBACK, OF(group, failback), .help = "instead of the cluster's setting"},
 };
-const int GROUP_ATTRIBUTES_N = sizeof GROUP_ATTRIBUTES / sizeof GROUP_ATTRIBUTES[0];
+const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
 
 /* In the order of their names, in which people are told of changes. */
 const struct attribute SETTING_ATTRIBUTES[] = {
@@ -121,7 +119,7 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "whether VIPs are moved to even out the loads"},
     {"timing", .type = ATTRIBUTE_TIMING, .since = 2, .help = "how fast a fault is noticed"},
 };
-const int SETTING_ATTRIBUTES_N = sizeof SETTING_ATTRIBUTES / sizeof SETTING_ATTRIBUTES[0];
+const int SETTING_ATTRIBUTES_N = LENGTH(SETTING_ATTRIBUTES);
 
 #define TIMING_ROW(name, member, text) {name, 0, ATTRIBUTE_TIME, OF(timing, member), .max = 600000, .expected = "a time of at most 10m", .help = (text)}
 
@@ -144,9 +142,9 @@ const struct attribute NODE_CAPACITY = {"capacity", .type = ATTRIBUTE_NUMBER, .s
 
 const struct attribute *attribute_by_bit(uint32_t bit)
 {
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        if (VIP_ATTRIBUTES[i].bit == bit) {
-            return &VIP_ATTRIBUTES[i];
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
+        if (attribute->bit == bit) {
+            return attribute;
         }
     }
     return NULL;
@@ -175,8 +173,8 @@ uint32_t attributes_of_format(uint32_t format)
 {
     uint32_t set = 0;
 
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        set |= VIP_ATTRIBUTES[i].since <= format ? VIP_ATTRIBUTES[i].bit : 0;
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
+        set |= attribute->since <= format ? attribute->bit : 0;
     }
     return set;
 }
@@ -224,8 +222,7 @@ const char *attribute_time(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE])
     while (ms % units[i].ms != 0 || ms < units[i].from) {
         i++;
     }
-    snprintf(ret, ATTRIBUTE_TIME_SIZE, "%u%s", ms / units[i].ms, units[i].name);
-    return ret;
+    return text_format(ret, ATTRIBUTE_TIME_SIZE, "%u%s", ms / units[i].ms, units[i].name);
 }
 
 const char *attribute_expected(const struct attribute *attribute, char ret[ATTRIBUTE_EXPECTED_SIZE])
@@ -280,8 +277,7 @@ static bool same_apart(const struct vip_settings *a, const struct vip_settings *
 
 void vip_settings_assign(struct vip_settings *to, const struct vip_settings *from, uint32_t set)
 {
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        const struct attribute *attribute = &VIP_ATTRIBUTES[i];
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         size_t size = attribute->size;
 
         if ((set & attribute->bit) == 0 || attribute_is_text(attribute) || !attribute_is_setting(attribute)) {
@@ -310,8 +306,8 @@ uint32_t vip_settings_differ(const struct vip_settings *a, const struct vip_sett
 {
     uint32_t set = 0;
 
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        set |= same(&VIP_ATTRIBUTES[i], a, b) ? 0 : VIP_ATTRIBUTES[i].bit;
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
+        set |= same(attribute, a, b) ? 0 : attribute->bit;
     }
     return set;
 }
@@ -320,11 +316,11 @@ uint32_t vip_texts_differ(const struct vip_texts *a, const struct vip_texts *b)
 {
     uint32_t set = 0;
 
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        size_t offset = VIP_ATTRIBUTES[i].offset;
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
+        size_t offset = attribute->offset;
 
-        if (attribute_is_text(&VIP_ATTRIBUTES[i]) && strcmp((const char *)a + offset, (const char *)b + offset) != 0) {
-            set |= VIP_ATTRIBUTES[i].bit;
+        if (attribute_is_text(attribute) && !text_is((const char *)a + offset, (const char *)b + offset)) {
+            set |= attribute->bit;
         }
     }
     return set;
@@ -344,8 +340,8 @@ struct settings table_settings_default(void)
 {
     struct settings settings = {.rebalance = false};
 
-    for (int i = 0; i < SETTING_ATTRIBUTES_N; i++) {
-        attribute_put(&SETTING_ATTRIBUTES[i], &settings, SETTING_ATTRIBUTES[i].standard);
+    FOR_FIRST(setting_attribute, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
+        attribute_put(setting_attribute, &settings, setting_attribute->standard);
     }
     return settings;
 }
@@ -374,7 +370,7 @@ void check_spec_assign(struct check_spec *to, const struct check_spec *from)
 
 bool check_spec_equal(const struct check_spec *a, const struct check_spec *b)
 {
-    bool same = strcmp(a->target, b->target) == 0 && a->kind == b->kind;
+    bool same = text_is(a->target, b->target) && a->kind == b->kind;
 
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
         same &= attribute_number(&CHECK_ATTRIBUTES[i], a) == attribute_number(&CHECK_ATTRIBUTES[i], b);

@@ -10,8 +10,6 @@
  * A new type of value has its functions beside those of the others: check_vip.c (what it may be), wire/table_fields.c,
  * document/cluster_attribute.c and document/cluster_value.c, api/attribute.c, client/attribute.c. */
 
-#include <stddef.h>
-
 #include "table/command.h"
 
 enum attribute_type

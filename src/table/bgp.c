@@ -1,7 +1,5 @@
 #include "table/bgp.h"
 
-#include <string.h>
-
 #include "table/lookup.h"
 
 bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighbor *b, unsigned n_b)
@@ -9,8 +7,8 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
     bool equal = n_a == n_b;
 
     for (unsigned i = 0; i < n_a && equal; i++) {
-        equal = addr_equal(&a[i].at.addr, &b[i].at.addr) && a[i].at.port == b[i].at.port && a[i].as == b[i].as && a[i].up == b[i].up &&
-                strcmp(a[i].dev, b[i].dev) == 0 && strcmp(a[i].why, b[i].why) == 0;
+        equal = endpoint_equal(&a[i].at, &b[i].at) && a[i].as == b[i].as && a[i].up == b[i].up &&
+                text_is(a[i].dev, b[i].dev) && text_is(a[i].why, b[i].why);
     }
     return equal;
 }

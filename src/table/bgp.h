@@ -4,7 +4,6 @@
 /* VIPs that clients reach by a route, which their node announces to its routers (docs/design/routed-vips.md). */
 
 #include "table/route.h"
-#include "table/table.h"
 
 bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighbor *b, unsigned n_b);
 

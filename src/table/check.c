@@ -1,12 +1,9 @@
 /* What may enter the table: names, node sets, preferences, timing, settings. */
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/target.h"
 #include "table/timing.h"
-
 
 static bool name_byte(char c)
 {
@@ -28,9 +25,7 @@ bool check_name(const struct apply *apply, const char *what, const char *name)
             return true;
         }
     }
-    detail_say(apply->outcome, OUTCOME_INVALID, "a name of a ", what,
-               " has 1 to 63 letters, digits, '.', '_', ':' or '-', and no '-' at its beginning");
-    return false;
+    return refuse(apply, OUTCOME_INVALID, "a name of a %s has 1 to 63 letters, digits, '.', '_', ':' or '-', and no '-' at its beginning", what);
 }
 
 bool check_node(const struct apply *apply, int node)
@@ -38,8 +33,7 @@ bool check_node(const struct apply *apply, int node)
     if (node >= 0 && node < NODES_MAX && apply->table->nodes[node].used) {
         return true;
     }
-    detail_say(apply->outcome, OUTCOME_NOT_FOUND, "no such node", "", "");
-    return false;
+    return refuse(apply, OUTCOME_NOT_FOUND, "no such node");
 }
 
 bool check_node_id(const struct apply *apply, int node, uint64_t id)
@@ -48,8 +42,7 @@ bool check_node_id(const struct apply *apply, int node, uint64_t id)
         return false;
     }
     if (apply->table->nodes[node].id != id) {
-        detail_say(apply->outcome, OUTCOME_STALE, "the node was replaced meanwhile", "", "");
-        return false;
+        return refuse(apply, OUTCOME_STALE, "the node was replaced meanwhile");
     }
     return true;
 }
@@ -60,21 +53,18 @@ static bool check_holder(const struct apply *apply, int node)
         return false;
     }
     if (apply->table->nodes[node].removing) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "node ", apply->table->nodes[node].name, " is being removed");
-        return false;
+        return refuse(apply, OUTCOME_CONFLICT, "node %s is being removed", apply->table->nodes[node].name);
     }
     if (apply->table->nodes[node].witness) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "node ", apply->table->nodes[node].name,
-                   " is a witness and never owns a VIP");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "node %s is a witness and never owns a VIP", apply->table->nodes[node].name);
     }
     return true;
 }
 
 bool check_nodes(const struct apply *apply, uint64_t nodes)
 {
-    for (int node = 0; node < NODES_MAX; node++) {
-        if ((nodes >> node & 1) != 0 && !check_holder(apply, node)) {
+    FOR_BITS(node, nodes) {
+        if (!check_holder(apply, node)) {
             return false;
         }
     }
@@ -86,19 +76,16 @@ bool check_prefers(const struct apply *apply, const struct prefer *prefers, unsi
     uint64_t seen = 0;
 
     if (n > PREFERS_MAX) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "at most 8 preferred nodes", "", "");
-        return false;
+        return refuse(apply, OUTCOME_LIMIT, "at most 8 preferred nodes");
     }
-    for (unsigned i = 0; i < n; i++) {
-        if (!check_holder(apply, prefers[i].node)) {
+    FOR_FIRST(prefer, prefers, n) {
+        if (!check_holder(apply, prefer->node)) {
             return false;
         }
-        if ((seen >> prefers[i].node & 1) != 0) {
-            detail_say(apply->outcome, OUTCOME_INVALID, "node ", apply->table->nodes[prefers[i].node].name,
-                       " is preferred twice");
-            return false;
+        if (has_bit(seen, prefer->node)) {
+            return refuse(apply, OUTCOME_INVALID, "node %s is preferred twice", apply->table->nodes[prefer->node].name);
         }
-        seen |= 1ull << prefers[i].node;
+        seen |= 1ull << prefer->node;
     }
     return true;
 }
@@ -106,11 +93,10 @@ bool check_prefers(const struct apply *apply, const struct prefer *prefers, unsi
 bool check_checks(const struct apply *apply, uint64_t checks)
 {
     for (int check = 0; check < CHECKS_MAX; check++) {
-        bool is_there = apply->table->checks[check].spec.name[0] != '\0' || (apply->checks_coming >> check & 1) != 0;
+        bool is_there = apply->table->checks[check].spec.name[0] != '\0' || has_bit(apply->checks_coming, check);
 
-        if ((checks >> check & 1) != 0 && (!is_there || (apply->checks_going >> check & 1) != 0)) {
-            detail_say(apply->outcome, OUTCOME_NOT_FOUND, "no such check", "", "");
-            return false;
+        if (has_bit(checks, check) && (!is_there || has_bit(apply->checks_going, check))) {
+            return refuse(apply, OUTCOME_NOT_FOUND, "no such check");
         }
     }
     return true;
@@ -125,14 +111,11 @@ bool check_hooks(const struct apply *apply, const struct hook hooks[HOOK_POINTS_
             continue;
         }
         if (strnlen(hook->program, HOOK_PROGRAM_SIZE) == HOOK_PROGRAM_SIZE || !target_is_program(hook->program)) {
-            detail_say(apply->outcome, OUTCOME_INVALID, "hook ", hook_point_text((enum hook_point)i),
-                       ": a program's name has 1 to 31 letters, digits, '.', '_' and '-', and begins with neither '.' nor '-'");
-            return false;
+            return refuse(apply, OUTCOME_INVALID, "hook %s: a program's name has 1 to 31 letters, digits, '.', '_' and '-', and begins with neither '.' nor '-'",
+                          hook_point_text((enum hook_point)i));
         }
         if (hook->timeout_ms < HOOK_TIMEOUT_MIN_MS || hook->timeout_ms > HOOK_TIMEOUT_MAX_MS) {
-            detail_say(apply->outcome, OUTCOME_INVALID, "hook ", hook_point_text((enum hook_point)i),
-                       ": its timeout is 10 ms to 60 s");
-            return false;
+            return refuse(apply, OUTCOME_INVALID, "hook %s: its timeout is 10 ms to 60 s", hook_point_text((enum hook_point)i));
         }
     }
     return true;
@@ -150,17 +133,21 @@ bool check_dev(const struct apply *apply, const char *dev)
     if (len < DEV_SIZE) {
         return true;
     }
-    detail_say(apply->outcome, OUTCOME_INVALID,
-               "the name of an interface has at most 15 printable ASCII characters, without '/' and blanks", "", "");
-    return false;
+    return refuse(apply, OUTCOME_INVALID, "the name of an interface has at most 15 printable ASCII characters, without '/' and blanks");
 }
 
 bool check_failback(const struct apply *apply, uint32_t failback)
 {
     if (failback > OWN_FAILBACK_MAX) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "failback is at most a day", "", "");
+        refuse(apply, OUTCOME_INVALID, "failback is at most a day");
     }
     return failback <= OWN_FAILBACK_MAX;
+}
+
+bool check_group(const struct apply *apply, const struct group *group)
+{
+    return check_name(apply, "group", group->name) && check_prefers(apply, group->prefers, group->n_prefers) && check_checks(apply, group->checks) &&
+           check_hooks(apply, group->hooks) && check_failback(apply, group->failback);
 }
 
 bool check_timing(const struct apply *apply, const struct timing *timing)
@@ -169,7 +156,7 @@ bool check_timing(const struct apply *apply, const struct timing *timing)
     bool possible = timing_is_possible(timing, why);
 
     if (!possible) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "timing: ", why, "");
+        refuse(apply, OUTCOME_INVALID, "timing: %s", why);
     }
     return possible;
 }
@@ -194,12 +181,11 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
         wrong = "hold-down: after is at most 1000, no time more than an hour, and first not above max";
     }
     if (wrong != NULL) {
-        detail_say(apply->outcome, OUTCOME_INVALID, wrong, "", "");
+        refuse(apply, OUTCOME_INVALID, "%s", wrong);
     }
     char why[192];
     if (wrong == NULL && !timing_range_is_possible(&settings->range, why)) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "timing: ", why, "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "timing: %s", why);
     }
     return wrong == NULL && (settings->timing.interval_ms == 0 || check_timing(apply, &settings->timing));
 }
@@ -214,7 +200,7 @@ bool check_voting(const struct apply *apply, const struct voting *voting)
         wrong = "replace is 1 s to 24 h";
     }
     if (wrong != NULL) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "voters: ", wrong, "");
+        refuse(apply, OUTCOME_INVALID, "voters: %s", wrong);
     }
     return wrong == NULL;
 }

@@ -1,7 +1,5 @@
 /* What a VIP may be: its address, its name and its attributes, beside the others of the table. */
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/attribute.h"
 #include "table/detail.h"
@@ -19,28 +17,20 @@ static bool mapped(const struct addr *addr)
 
 static bool refuse_own(const struct apply *apply, const struct addr *addr, int node)
 {
-    char text[ADDR_TEXT_MAX];
-
-    detail_say(apply->outcome, OUTCOME_CONFLICT, addr_format(addr, text), " is the own address of node ", apply->table->nodes[node].name);
-    return false;
+    return refuse(apply, OUTCOME_CONFLICT, "%s is the own address of node %s", ADDR_TEXT(addr), apply->table->nodes[node].name);
 }
 
 /* Whether a host can have it. */
 static bool is_hosts(const struct apply *apply, const struct prefix *address)
 {
-    char text[ADDR_TEXT_MAX];
     const struct addr *addr = &address->addr;
     bool known = addr->family == 4 || addr->family == 6;
 
     if (!known || !addr_is_unicast(addr) || mapped(addr)) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "", known ? addr_format(addr, text) : "nothing",
-                   " is not an address that a host can be given");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "%s is not an address that a host can be given", known ? ADDR_TEXT(addr) : "nothing");
     }
     if (address->len < 1 || address->len > addr_bits(addr)) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "the prefix length of ", addr_format(addr, text),
-                   " is out of range");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "the prefix length of %s is out of range", ADDR_TEXT(addr));
     }
     return true;
 }
@@ -53,8 +43,8 @@ bool check_vip_host(const struct apply *apply, const struct prefix *address)
     if (!is_hosts(apply, address)) {
         return false;
     }
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        if (table->nodes[slot].used && addr_equal(&table->nodes[slot].at.addr, addr)) {
+    FOR_EACH_NODE(slot, node, table) {
+        if (addr_equal(&node->at.addr, addr)) {
             return refuse_own(apply, addr, slot);
         }
     }
@@ -77,10 +67,8 @@ bool check_vip_address(const struct apply *apply, const struct prefix *address)
     if (other == SLOT_NONE) {
         return true;
     }
-    detail_say(apply->outcome, OUTCOME_CONFLICT, addr_format(addr, text),
-               table->vips[other].deleted ? " is still being released" : " is the address of VIP ",
-               table->vips[other].deleted ? "" : table->vips[other].name);
-    return false;
+    return refuse(apply, OUTCOME_CONFLICT, "%s%s%s",
+                  addr_format(addr, text), table->vips[other].deleted ? " is still being released" : " is the address of VIP ", table->vips[other].deleted ? "" : table->vips[other].name);
 }
 
 /* Settles the name that `vip` shall have into its `name`. A name that reads as an address must be its own, or
@@ -89,50 +77,41 @@ bool check_vip_name(const struct apply *apply, struct vip *vip, int slot, const 
 {
     char text[ADDR_TEXT_MAX];
     struct addr addr;
-    int other;
 
     addr_format(&vip->address.addr, text);
     if (name[0] == '\0') {
         name = text;
     }
-    if (strcmp(name, text) != 0 && !check_name(apply, "VIP", name)) {
+    if (!text_is(name, text) && !check_name(apply, "VIP", name)) {
         return false;
     }
     if (addr_parse(name, &addr) == 0) {
         if (!addr_equal(&addr, &vip->address.addr)) {
-            detail_say(apply->outcome, OUTCOME_INVALID, "the name ", name, " is another address than the VIP's own");
-            return false;
+            return refuse(apply, OUTCOME_INVALID, "the name %s is another address than the VIP's own", name);
         }
         name = text;
     }
-    other = table_vip_by_name(apply->table, name);
+    int other = table_vip_by_name(apply->table, name);
     if (other != SLOT_NONE && other != slot) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, "the name ", name, " is in use by VIP ");
-        detail_addr(apply->outcome, &apply->table->vips[other].address.addr);
-        return false;
+        return refuse(apply, OUTCOME_CONFLICT, "the name %s is in use by VIP %s", name, ADDR_TEXT(&apply->table->vips[other].address.addr));
     }
-    memset(vip->name, 0, sizeof vip->name);
-    memcpy(vip->name, name, strlen(name));
+    text_fill(vip->name, sizeof vip->name, name, strlen(name));
     return true;
 }
 
 bool check_vip_apart(const struct apply *apply, const struct vip_spec *spec, int slot)
 {
     if (spec->settings.n_apart > APART_MAX) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "a VIP is kept apart from at most 8 others", "", "");
-        return false;
+        return refuse(apply, OUTCOME_LIMIT, "a VIP is kept apart from at most 8 others");
     }
     for (unsigned i = 0; i < spec->settings.n_apart; i++) {
         uint16_t other = spec->settings.apart[i];
 
-        if (other >= VIPS_MAX || !apply->table->vips[other].used || apply->table->vips[other].deleted) {
-            detail_say(apply->outcome, OUTCOME_NOT_FOUND, "no such VIP to be kept apart from", "", "");
-            return false;
+        if (other >= VIPS_MAX || !vip_is_there(&apply->table->vips[other])) {
+            return refuse(apply, OUTCOME_NOT_FOUND, "no such VIP to be kept apart from");
         }
         if (other == slot) {
-            detail_say(apply->outcome, OUTCOME_INVALID, "VIP ", apply->table->vips[other].name,
-                       " cannot be kept apart from itself");
-            return false;
+            return refuse(apply, OUTCOME_INVALID, "VIP %s cannot be kept apart from itself", apply->table->vips[other].name);
         }
     }
     return true;
@@ -149,12 +128,10 @@ static bool check_track(const struct apply *apply, const char *track)
     char names[TRACKED_MAX][DEV_SIZE];
 
     if (!track_is_list(track)) {
-        detail_say(apply->outcome, OUTCOME_INVALID, track, " is no list of interfaces", "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "%s is no list of interfaces", track);
     }
     if (track[0] != '\0' && track_names(apply->table, names) >= TRACKED_MAX) {
-        detail_say(apply->outcome, OUTCOME_LIMIT, "the VIPs of a cluster track at most ", "16", " interfaces");
-        return false;
+        return refuse(apply, OUTCOME_LIMIT, "the VIPs of a cluster track at most 16 interfaces");
     }
     return true;
 }
@@ -162,8 +139,7 @@ static bool check_track(const struct apply *apply, const char *track)
 bool check_routes(const struct apply *apply, const char *routes)
 {
     if (!vip_routes_are(routes, 0)) {
-        detail_say(apply->outcome, OUTCOME_INVALID, routes, " is no list of routes like \"default via 10.0.0.1\"", "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "%s is no list of routes like \"default via 10.0.0.1\"", routes);
     }
     return true;
 }
@@ -171,8 +147,7 @@ bool check_routes(const struct apply *apply, const char *routes)
 bool check_rules(const struct apply *apply, const char *rules)
 {
     if (!vip_rules_are(rules, 0)) {
-        detail_say(apply->outcome, OUTCOME_INVALID, rules, " is no list of rules like \"from 10.0.0.50 table 100\"", "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "%s is no list of rules like \"from 10.0.0.50 table 100\"", rules);
     }
     return true;
 }
@@ -180,8 +155,7 @@ bool check_rules(const struct apply *apply, const char *rules)
 static bool check_attach(const struct apply *apply, const char *program)
 {
     if (program[0] != '\0' && !target_is_program(program)) {
-        detail_say(apply->outcome, OUTCOME_INVALID, program, " is not the name of a program in hooks-dir", "");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "%s is not the name of a program in hooks-dir", program);
     }
     return true;
 }
@@ -207,8 +181,8 @@ static bool attribute_may(const struct apply *apply, const struct vip_spec *spec
 
 bool check_vip_attributes(const struct apply *apply, const struct vip_spec *spec, uint32_t set)
 {
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        if ((set & VIP_ATTRIBUTES[i].bit) != 0 && !attribute_may(apply, spec, VIP_ATTRIBUTES[i].type)) {
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
+        if ((set & attribute->bit) != 0 && !attribute_may(apply, spec, attribute->type)) {
             return false;
         }
     }
@@ -227,14 +201,12 @@ bool check_vip_vmac(const struct apply *apply, const struct vip *vip, int slot, 
     memcpy(after.dev, vip->settings.dev, sizeof after.dev);
     vip_settings_assign(&after, &spec->settings, set & (VIP_SET_VMAC | VIP_SET_DEV));
     if (after.vmac != 0 && vmac_number(&vip->address.addr, after.vmac) == 0) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "the address ends in 0, which is no number of a virtual router: ", "--vmac 1 to 255", " says one");
-        return false;
+        return refuse(apply, OUTCOME_INVALID, "the address ends in 0, which is no number of a virtual router: --vmac 1 to 255 says one");
     }
     int other = vmac_taken(apply->table, slot, &vip->address.addr, &after);
     if (other != SLOT_NONE) {
-        detail_say(apply->outcome, OUTCOME_CONFLICT, vmac_format(&vip->address.addr, after.vmac, text), " is the virtual MAC address of VIP ",
-                   apply->table->vips[other].name);
-        return false;
+        return refuse(apply, OUTCOME_CONFLICT, "%s is the virtual MAC address of VIP %s",
+                      vmac_format(&vip->address.addr, after.vmac, text), apply->table->vips[other].name);
     }
     return true;
 }
@@ -243,15 +215,13 @@ bool check_vip_vmac(const struct apply *apply, const struct vip *vip, int slot, 
 static bool name_may(const struct apply *apply, const struct vip_item *item)
 {
     const char *name = item->spec.name;
-    char text[ADDR_TEXT_MAX];
     struct addr addr;
 
     if (addr_parse(name, &addr) != 0) {
         return check_name(apply, "VIP", name);
     }
-    if (!addr_equal(&addr, &item->spec.address.addr) || strcmp(addr_format(&addr, text), name) != 0) {
-        detail_say(apply->outcome, OUTCOME_INVALID, "the name ", name, " is another address than the VIP's own");
-        return false;
+    if (!addr_equal(&addr, &item->spec.address.addr) || !text_is(ADDR_TEXT(&addr), name)) {
+        return refuse(apply, OUTCOME_INVALID, "the name %s is another address than the VIP's own", name);
     }
     return true;
 }
@@ -262,12 +232,10 @@ bool check_vip_item(const struct apply *apply, const struct vip_item *item)
     uint32_t set = item->set & ~(uint32_t)VIP_SET_APART;
 
     if (item->slot >= VIPS_MAX || vip->deleted || (vip->used && !addr_equal(&vip->address.addr, &item->spec.address.addr))) {
-        detail_say(apply->outcome, OUTCOME_STALE, "VIP ", item->spec.name, " was deleted or replaced meanwhile");
-        return false;
+        return refuse(apply, OUTCOME_STALE, "VIP %s was deleted or replaced meanwhile", item->spec.name);
     }
     if (!vip->used && item->set != attributes_of_format(apply->command->format)) {
-        detail_say(apply->outcome, OUTCOME_STALE, "VIP ", item->spec.name, " was deleted meanwhile");
-        return false;
+        return refuse(apply, OUTCOME_STALE, "VIP %s was deleted meanwhile", item->spec.name);
     }
     return (vip->used || check_vip_address(apply, &item->spec.address)) && check_vip_attributes(apply, &item->spec, set) &&
            ((set & VIP_SET_NAME) == 0 || name_may(apply, item));

@@ -1,7 +1,5 @@
 #include "table/history.h"
 
-#include <string.h>
-
 #define NODE_BIAS 2 /* a node's slot, or none, as a byte that is not zero */
 
 /* Of more than one event: node before, node after, name, zero. */
@@ -116,7 +114,7 @@ bool history_may_name(const struct table *table, uint64_t entry, const char *nam
     const struct history *at = entry_at(table, entry);
     uint64_t begin = at->names_at % HISTORY_NAMES_BYTES;
 
-    return strcmp(at->subject, name) == 0 || begin + at->names_len > HISTORY_NAMES_BYTES || /* the ring's end is in between */
+    return text_is(at->subject, name) || begin + at->names_len > HISTORY_NAMES_BYTES || /* the ring's end is in between */
            memmem(table->history_names + begin, at->names_len, name, strlen(name) + 1) != NULL;
 }
 
@@ -205,7 +203,7 @@ static bool names_hold(const struct table *table, const struct history *entry)
 
 bool history_judge(struct table *table)
 {
-    uint64_t n = table->n_history < HISTORY_MAX ? table->n_history : HISTORY_MAX;
+    uint64_t n = MIN(table->n_history, HISTORY_MAX);
     uint64_t names = table->n_history_names, number = table->n_events;
 
     for (uint64_t i = 0; i < n; i++) {

@@ -5,10 +5,6 @@
  * HISTORY_EACH of them, and a few bytes each; so a node that fails with thousands leaves room for what was before. Events are numbered one
  * by one nevertheless, and are read one by one here. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "table/table.h"
 
 #define HISTORY_EACH 16 /* VIPs of one command that have an entry each */

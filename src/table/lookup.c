@@ -4,9 +4,6 @@
 #include "table/lookup.h"
 #include "table/track.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #define MASK (TABLE_HASH - 1u)
 
 _Static_assert((TABLE_HASH & MASK) == 0 && TABLE_HASH >= 2 * VIPS_MAX, "an index is never nearly full");
@@ -124,7 +121,7 @@ int table_vip_by_name(const struct table *table, const char *name)
     for (uint32_t at = home_of_name(name); table->by_name[at] != 0; at = (at + 1) & MASK) {
         int slot = table->by_name[at] - 1;
 
-        if (strcmp(table->vips[slot].name, name) == 0) {
+        if (text_is(table->vips[slot].name, name)) {
             return slot;
         }
     }
@@ -159,8 +156,8 @@ int table_vip_find(const struct table *table, const char *name_or_addr)
 
 int table_node_by_name(const struct table *table, const char *name)
 {
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        if (table->nodes[slot].used && strcmp(table->nodes[slot].name, name) == 0) {
+    FOR_EACH_NODE(slot, node, table) {
+        if (text_is(node->name, name)) {
             return slot;
         }
     }
@@ -169,8 +166,8 @@ int table_node_by_name(const struct table *table, const char *name)
 
 int table_node_by_id(const struct table *table, uint64_t id)
 {
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        if (table->nodes[slot].used && table->nodes[slot].id == id) {
+    FOR_EACH_NODE(slot, node, table) {
+        if (node->id == id) {
             return slot;
         }
     }
@@ -189,9 +186,9 @@ bool node_may_have(const struct node *node, const uint8_t credential[CREDENTIAL_
 
 static bool links_have(const struct node *node, const struct addr *addr)
 {
-    for (int i = 0; i < node->n_links; i++) {
-        for (int k = 0; k < node->links[i].n_prefixes; k++) {
-            if (addr_equal(&node->links[i].prefixes[k].addr, addr)) {
+    FOR_FIRST(link, node->links, node->n_links) {
+        FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+            if (addr_equal(&prefix->addr, addr)) {
                 return true;
             }
         }
@@ -201,9 +198,8 @@ static bool links_have(const struct node *node, const struct addr *addr)
 
 int table_node_by_addr(const struct table *table, const struct addr *addr)
 {
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &table->nodes[slot];
-        if (node->used && (addr_equal(&node->at.addr, addr) || links_have(node, addr))) {
+    FOR_EACH_NODE(slot, node, table) {
+        if (addr_equal(&node->at.addr, addr) || links_have(node, addr)) {
             return slot;
         }
     }
@@ -212,12 +208,11 @@ int table_node_by_addr(const struct table *table, const struct addr *addr)
 
 int table_node_by_hop(const struct table *table, const struct addr *addr, const char **ret_dev)
 {
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &table->nodes[slot];
-        for (int i = 0; node->used && i < node->n_links; i++) {
-            for (int k = 0; k < node->links[i].n_hops; k++) {
-                if (addr_equal(&node->links[i].hops[k], addr)) {
-                    *ret_dev = node->links[i].name;
+    FOR_EACH_NODE(slot, node, table) {
+        FOR_FIRST(link, node->links, node->n_links) {
+            FOR_FIRST(hop, link->hops, link->n_hops) {
+                if (addr_equal(hop, addr)) {
+                    *ret_dev = link->name;
                     return slot;
                 }
             }
@@ -228,11 +223,9 @@ int table_node_by_hop(const struct table *table, const struct addr *addr, const 
 
 int table_node_by_network(const struct table *table, const struct addr *addr)
 {
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &table->nodes[slot];
-        for (int i = 0; node->used && i < node->n_links; i++) {
-            for (int k = 0; k < node->links[i].n_prefixes; k++) {
-                const struct prefix *own = &node->links[i].prefixes[k];
+    FOR_EACH_NODE(slot, node, table) {
+        FOR_FIRST(link, node->links, node->n_links) {
+            FOR_FIRST(own, link->prefixes, link->n_prefixes) {
                 struct prefix there = { .addr = *addr, .len = own->len };
                 if (prefix_contains(own, addr) && !prefix_is_host(&there)) {
                     return slot;
@@ -248,24 +241,29 @@ bool table_may_have(const struct table *table, uint64_t id)
     return table->cluster_id == 0 || id >= table->next_id || table_node_by_id(table, id) != SLOT_NONE;
 }
 
-int table_group_by_name(const struct table *table, const char *name)
+int slot_named(const void *first, size_t n, size_t size, const char *name)
 {
-    for (int group = 0; group < GROUPS_MAX && name[0] != '\0'; group++) {
-        if (strcmp(table->groups[group].name, name) == 0) {
-            return group;
+    for (size_t slot = 0; slot < n; slot++) {
+        if (text_is((const char *)first + slot * size, name)) {
+            return (int)slot;
         }
     }
     return SLOT_NONE;
 }
 
+int table_receiver_by_name(const struct table *table, const char *name)
+{
+    return SLOT_NAMED(table->receivers, name);
+}
+
+int table_group_by_name(const struct table *table, const char *name)
+{
+    return SLOT_NAMED(table->groups, name);
+}
+
 int table_check_by_name(const struct table *table, const char *name)
 {
-    for (int check = 0; check < CHECKS_MAX && name[0] != '\0'; check++) {
-        if (strcmp(table->checks[check].spec.name, name) == 0) {
-            return check;
-        }
-    }
-    return SLOT_NONE;
+    return SLOT_NAMED(table->checks, name);
 }
 
 void lookup_checks(struct table *table)
@@ -291,8 +289,8 @@ uint64_t table_passing(const struct table *table, const struct vip *vip, uint64_
     nodes = track_passing(table, vip, nodes);
     uint64_t owner = vip->owner == SLOT_NONE ? 0 : nodes & 1ull << vip->owner;
 
-    for (uint64_t left = table_checks_of(table, vip) & table->required; left != 0; left &= left - 1) {
-        const struct check *check = &table->checks[__builtin_ctzll(left)];
+    FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
+        const struct check *check = &table->checks[slot];
 
         nodes &= check->passing;
         owner &= ~check->failing;
@@ -307,8 +305,8 @@ uint64_t table_accepting(const struct vip *vip, uint64_t nodes)
 
 bool link_has_subnet(const struct link *link)
 {
-    for (int i = 0; i < link->n_prefixes; i++) {
-        if (link->prefixes[i].len < addr_bits(&link->prefixes[i].addr)) {
+    FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+        if (prefix_is_subnet(prefix)) {
             return true;
         }
     }
@@ -317,9 +315,9 @@ bool link_has_subnet(const struct link *link)
 
 const struct link *link_named(const struct link *links, unsigned n, const char *name)
 {
-    for (unsigned i = 0; i < n; i++) {
-        if (strcmp(links[i].name, name) == 0) {
-            return &links[i];
+    FOR_FIRST(link, links, n) {
+        if (text_is(link->name, name)) {
+            return link;
         }
     }
     return NULL;
@@ -327,8 +325,8 @@ const struct link *link_named(const struct link *links, unsigned n, const char *
 
 bool link_carries(const struct link *link, const struct addr *addr)
 {
-    for (int i = 0; i < link->n_prefixes; i++) {
-        if (link->prefixes[i].len < addr_bits(addr) && prefix_contains(&link->prefixes[i], addr)) {
+    FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+        if (prefix->len < addr_bits(addr) && prefix_contains(prefix, addr)) {
             return true;
         }
     }
@@ -349,8 +347,8 @@ bool link_address_beside(const struct link *link, const struct addr *addr, struc
 
 bool node_address_beside(const struct node *node, const struct addr *addr, struct addr *ret)
 {
-    for (int i = 0; i < node->n_links; i++) {
-        if (link_address_beside(&node->links[i], addr, ret)) {
+    FOR_FIRST(link, node->links, node->n_links) {
+        if (link_address_beside(link, addr, ret)) {
             return true;
         }
     }
@@ -375,7 +373,7 @@ static enum fit fit_of(const struct link *link, const struct vip *vip)
     if (link->no_ipv6 && address->addr.family == 6) {
         return FITS_NOT;
     }
-    if (vip->settings.dev[0] != '\0' && strcmp(link->name, vip->settings.dev) != 0) {
+    if (vip->settings.dev[0] != '\0' && !text_is(link->name, vip->settings.dev)) {
         return FITS_NOT;
     }
     if (vip->settings.bgp) {
@@ -384,8 +382,8 @@ static enum fit fit_of(const struct link *link, const struct vip *vip)
     if (vip->settings.dev[0] != '\0') {
         return FITS;
     }
-    for (int i = 0; i < link->n_prefixes; i++) {
-        if (link->prefixes[i].len == address->len && address->len < addr_bits(&address->addr) && prefix_contains(&link->prefixes[i], &address->addr)) {
+    FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+        if (prefix->len == address->len && prefix_is_subnet(address) && prefix_contains(prefix, &address->addr)) {
             return FITS;
         }
     }
@@ -425,10 +423,10 @@ const struct link *links_find(const struct link *links, int n_links, const struc
     const struct link *best = NULL;
     enum fit fits = FITS_NOT;
 
-    for (int i = 0; i < n_links; i++) {
-        enum fit fit = fit_of(&links[i], vip);
-        if (fit > fits || (fit == fits && fit != FITS_NOT && links[i].up && !best->up)) {
-            best = &links[i];
+    FOR_FIRST(link, links, n_links) {
+        enum fit fit = fit_of(link, vip);
+        if (fit > fits || (fit == fits && fit != FITS_NOT && link->up && !best->up)) {
+            best = link;
             fits = fit;
         }
     }
@@ -443,15 +441,14 @@ const struct link *table_link_for(const struct table *table, int node, const str
 bool table_may_own(const struct table *table, int node, const struct vip *vip)
 {
     const struct node *at = &table->nodes[node];
-    const struct link *link;
 
     if (!at->used || at->status != NODE_ADMITTED || at->witness || at->draining || at->leaving) {
         return false;
     }
-    if ((vip->settings.nodes != 0 && (vip->settings.nodes >> node & 1) == 0) || (vip_fails_at(vip) >> node & 1) != 0) {
+    if ((vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, node)) || (vip_fails_at(vip) >> node & 1) != 0) {
         return false;
     }
-    link = table_link_for(table, node, vip);
+    const struct link *link = table_link_for(table, node, vip);
     return link != NULL && link->up && table_passing(table, vip, 1ull << node) != 0;
 }
 
@@ -489,8 +486,8 @@ bool hooks_equal(const struct hook a[HOOK_POINTS_N], const struct hook b[HOOK_PO
 
 bool hooks_any(const struct hook hooks[HOOK_POINTS_N])
 {
-    for (int i = 0; i < HOOK_POINTS_N; i++) {
-        if (hooks[i].program[0] != '\0') {
+    FOR_FIRST(hook, hooks, HOOK_POINTS_N) {
+        if (hook->program[0] != '\0') {
             return true;
         }
     }
@@ -501,19 +498,15 @@ const struct hook *table_vip_hooks(const struct table *table, int slot)
 {
     static const struct hook none[HOOK_POINTS_N];
 
-    return (table->hooked[slot / 64] >> slot % 64 & 1) != 0 ? table->vip_hooks[slot] : none;
+    return bits_have(table->hooked, slot) ? table->vip_hooks[slot] : none;
 }
 
 void table_set_vip_hooks(struct table *table, int slot, const struct hook hooks[HOOK_POINTS_N])
 {
-    uint64_t bit = 1ull << slot % 64;
-
     if (hooks_any(hooks)) {
         hooks_set(table->vip_hooks[slot], hooks);
-        table->hooked[slot / 64] |= bit;
-    } else {
-        table->hooked[slot / 64] &= ~bit;
     }
+    bits_put(table->hooked, slot, hooks_any(hooks));
 }
 
 const struct hook *table_hook(const struct table *table, const struct vip *vip, enum hook_point point)

@@ -2,9 +2,6 @@
 
 #include "table/receiver.h"
 
-#include <stddef.h>
-#include <string.h>
-
 #include "base/secret.h"
 #include "base/url.h"
 #include "table/attribute.h"
@@ -50,14 +47,11 @@ static bool is_plain(const char *text, const char *refused)
 static bool is_address(const char *text, size_t len)
 {
     char address[NAME_SIZE * 4];
-    const char *at;
 
-    if (len == 0 || len >= sizeof address) {
+    if (len == 0 || !text_fill(address, sizeof address, text, len)) {
         return false;
     }
-    memcpy(address, text, len);
-    address[len] = '\0';
-    at = strchr(address, '@');
+    const char *at = strchr(address, '@');
     return is_plain(address, "<>()[]\\,;:\"'`|&$!/") && address[0] != '-' && address[0] != '.' &&
            (at == NULL || (at > address && at[1] != '\0' && at[1] != '.' && strchr(at + 1, '@') == NULL));
 }
@@ -94,11 +88,9 @@ bool receiver_next(const char **at, char ret[NAME_SIZE])
 {
     size_t n = strcspn(*at, ",");
 
-    if (n == 0 || n >= NAME_SIZE) {
+    if (n == 0 || !text_fill(ret, NAME_SIZE, *at, n)) {
         return false;
     }
-    memset(ret, 0, NAME_SIZE);
-    memcpy(ret, *at, n);
     *at += n + ((*at)[n] == ',' && (*at)[n + 1] != '\0');
     return true;
 }
@@ -187,12 +179,11 @@ const char *receiver_read(struct receiver *receiver, int key, const char *text)
 {
     bool filters = key >= RECEIVER_KEY_VIPS;
     size_t size = 0, len = strlen(text), used;
-    char *to;
 
     if (key == RECEIVER_KEY_SEVERITY) {
         return read_severity(receiver, text);
     }
-    if (filters && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0 || strcmp(text, "*") == 0)) {
+    if (filters && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0 || text_is(text, "*"))) {
         return NULL;
     }
     if (key == RECEIVER_KEY_EXEC ? len > HOOK_PROGRAM_MAX_LEN || !target_is_program(text)
@@ -207,7 +198,7 @@ const char *receiver_read(struct receiver *receiver, int key, const char *text)
         receiver->way = (enum receiver_way)key;
         receiver_empty(receiver, key);
     }
-    to = text_of(receiver, key, &size);
+    char *to = text_of(receiver, key, &size);
     used = (RECEIVER_ATTRIBUTES[key].type == ATTRIBUTE_RECEIVER_LIST) ? strlen(to) : 0;
     if (used + (used > 0) + len >= size) {
         return key == RECEIVER_KEY_WEBHOOK ? "is too long: it has at most 511 bytes" : filters ? "makes the list longer than 255 characters" : "makes the list longer than 511 characters";
@@ -215,8 +206,7 @@ const char *receiver_read(struct receiver *receiver, int key, const char *text)
     if (used > 0) {
         to[used++] = ',';
     }
-    memcpy(to + used, text, len);
-    memset(to + used + len, 0, size - used - len);
+    text_fill(to + used, size - used, text, len);
     return NULL;
 }
 
@@ -241,15 +231,15 @@ bool receiver_is_hidden(const struct receiver *receiver)
 {
     const char *host = receiver->way == RECEIVER_WEBHOOK ? behind_scheme(receiver->target) : NULL;
 
-    return host != NULL && strcmp(host + strcspn(host, "/?#"), "/" RECEIVER_HIDDEN) == 0;
+    return host != NULL && text_is(host + strcspn(host, "/?#"), "/" RECEIVER_HIDDEN);
 }
 
 /* ------------------------------------------------------------------ comparing */
 
 bool receiver_equal(const struct receiver *a, const struct receiver *b)
 {
-    return a->way == b->way && a->severity == b->severity && strcmp(a->target, b->target) == 0 && strcmp(a->vips, b->vips) == 0 &&
-           strcmp(a->groups, b->groups) == 0 && strcmp(a->nodes, b->nodes) == 0;
+    return a->way == b->way && a->severity == b->severity && text_is(a->target, b->target) && text_is(a->vips, b->vips) &&
+           text_is(a->groups, b->groups) && text_is(a->nodes, b->nodes);
 }
 
 /* Goes back to the last star only, so it takes at most as many steps as both lengths multiplied. */

@@ -4,9 +4,6 @@
  * the leases that they had have ended with them. The new cluster id keeps them out: heartbeats and connections of
  * another cluster are not listened to, and who says that it is of the old one is told that it is gone. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "table/apply.h"
 
 static void leave_out(const struct apply *apply, int node)
@@ -25,10 +22,8 @@ static void leave_out(const struct apply *apply, int node)
 /* A VIP that might be on lost nodes only would be one that may be anywhere. */
 static void disable_orphans(const struct apply *apply, int self)
 {
-    for (int i = 0; i < apply->table->vips_end; i++) {
-        struct vip *vip = &apply->table->vips[i];
-
-        if (vip->used && vip->settings.nodes != 0 && (vip->settings.nodes >> self & 1) == 0) {
+    FOR_FIRST(vip, apply->table->vips, apply->table->vips_end) {
+        if (vip->used && vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, self)) {
             vip->settings.nodes = 1ull << self;
             vip->settings.enabled = false;
             apply_history_set(apply, REASON_DISABLED, vip, vip->name, VIP_SET_NODES | VIP_SET_ENABLED);

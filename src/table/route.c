@@ -1,7 +1,5 @@
 #include "table/route.h"
 
-#include <string.h>
-
 #include "table/route_words.h"
 
 #define KINDS "unicast blackhole unreachable prohibit throw"
@@ -53,24 +51,6 @@ static int read_hop_word(struct route_words *words, struct vip_route *route, str
     return 0;
 }
 
-static bool read_scope(struct route_words *words, uint8_t *ret)
-{
-    static const uint8_t SCOPES[] = {0, 0, 200, 253, 254, 255};
-    struct route_words next = *words;
-    uint32_t number;
-
-    (void)route_words_next(&next);
-    int named = route_word_among(&next, "global universe site link host nowhere");
-    if (named >= 0) {
-        *words = next;
-        *ret = SCOPES[named];
-        return true;
-    }
-    bool good = route_take_number(words, 0, 255, "global, site, link or host", &number);
-    *ret = good ? (uint8_t)number : *ret;
-    return good;
-}
-
 static bool read_metric(struct route_words *words, uint32_t *ret)
 {
     struct route_words next = *words;
@@ -85,7 +65,6 @@ static bool read_metric(struct route_words *words, uint32_t *ret)
 static bool read_option(struct route_words *words, struct vip_route *route)
 {
     int metric = route_word_among(words, METRICS);
-    uint32_t tos = 0;
 
     if (metric >= 0) {
         return read_metric(words, &route->metrics[metric]);
@@ -103,12 +82,11 @@ static bool read_option(struct route_words *words, struct vip_route *route)
         return route_take_addr(words, route->to.addr.family, &route->source) && see_family(route, route->source.family);
     }
     if (route_word_is(words, "scope")) {
-        return read_scope(words, &route->scope);
+        return route_take_named(words, "global universe site link host nowhere", (const uint8_t[]){0, 0, 200, 253, 254, 255}, &route->scope) ||
+               route_take_byte(words, 0, "global, site, link or host", &route->scope);
     }
     if (route_word_among(words, "tos dsfield") >= 0) {
-        bool good = route_take_number(words, 0, 255, "a number up to 255", &tos);
-        route->tos = (uint8_t)tos;
-        return good;
+        return route_take_byte(words, 0, "a number up to 255", &route->tos);
     }
     return route_refuse(words, "one of via, dev, src, table, vrf, metric, scope, onlink, mtu or nexthop");
 }

@@ -1,7 +1,5 @@
 /* One rule of policy routing, as ip-rule(8) and keepalived.conf(5) have it. */
 
-#include <string.h>
-
 #include "table/route_words.h"
 
 static bool read_side(struct route_words *words, struct vip_rule *rule, struct prefix *ret)
@@ -64,25 +62,6 @@ static bool read_uids(struct route_words *words, struct vip_rule *rule)
     return rule->has_uids || route_refuse(words, "numbers of users, like 1000-1999");
 }
 
-static bool read_protocol(struct route_words *words, uint8_t *ret)
-{
-    static const uint8_t NUMBERS[] = {6, 17, 1, 58, 132};
-    struct route_words next = *words;
-    uint32_t number;
-
-    (void)route_words_next(&next);
-    int named = route_word_among(&next, "tcp udp icmp icmpv6 sctp");
-    named = named >= 0 ? named : route_word_among(&next, "TCP UDP ICMP ICMPV6 SCTP");
-    if (named >= 0) {
-        *words = next;
-        *ret = NUMBERS[named];
-        return true;
-    }
-    bool good = route_take_number(words, 1, 255, "tcp, udp or the number of a protocol", &number);
-    *ret = good ? (uint8_t)number : *ret;
-    return good;
-}
-
 static bool read_word(struct route_words *words, struct vip_rule *rule)
 {
     int act = route_word_among(words, "blackhole unreachable prohibit");
@@ -126,12 +105,11 @@ static bool read_word(struct route_words *words, struct vip_rule *rule)
         return read_mark(words, rule);
     }
     if (route_word_among(words, "tos dsfield") >= 0) {
-        bool good = route_take_number(words, 0, 255, "a number up to 255", &number);
-        rule->tos = (uint8_t)number;
-        return good;
+        return route_take_byte(words, 0, "a number up to 255", &rule->tos);
     }
     if (route_word_among(words, "ipproto ip_proto") >= 0) {
-        return read_protocol(words, &rule->protocol);
+        return route_take_named(words, "tcp udp icmp icmpv6 sctp TCP UDP ICMP ICMPV6 SCTP", (const uint8_t[]){6, 17, 1, 58, 132, 6, 17, 1, 58, 132}, &rule->protocol) ||
+               route_take_byte(words, 1, "tcp, udp or the number of a protocol", &rule->protocol);
     }
     if (route_word_is(words, "sport") || route_word_is(words, "dport")) {
         return read_ports(words, route_word_is(words, "sport") ? &rule->sport : &rule->dport);

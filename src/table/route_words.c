@@ -1,8 +1,5 @@
 #include "table/route_words.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #define BLANKS " \t"
 
 struct route_words route_words_begin(const char *item)
@@ -31,7 +28,7 @@ bool route_words_next(struct route_words *words)
 
 bool route_word_is(const struct route_words *words, const char *word)
 {
-    return strcmp(words->word, word) == 0;
+    return text_is(words->word, word);
 }
 
 int route_word_among(const struct route_words *words, const char *list)
@@ -54,8 +51,7 @@ bool route_refuse(struct route_words *words, const char *expected)
     if (words->error != NULL) {
         size_t n = strnlen(words->word, sizeof words->error->word - 1);
 
-        memset(words->error->word, 0, sizeof words->error->word);
-        memcpy(words->error->word, words->word, n);
+        text_fill(words->error->word, sizeof words->error->word, words->word, n);
         words->error->expected = expected;
     }
     return false;
@@ -76,32 +72,46 @@ bool route_take_number(struct route_words *words, uint32_t min, uint32_t max, co
     return true;
 }
 
-bool route_take_table(struct route_words *words, uint32_t *ret)
+bool route_take_named(struct route_words *words, const char *names, const uint8_t numbers[], uint8_t *ret)
 {
-    static const uint32_t NUMBERS[] = {253, 254};
     struct route_words next = *words;
 
     (void)route_words_next(&next);
-    int named = route_word_among(&next, "default main");
+    int named = route_word_among(&next, names);
+
     if (named >= 0) {
         *words = next;
-        *ret = NUMBERS[named];
-        return true;
+        *ret = numbers[named];
     }
-    return route_take_number(words, 1, UINT32_MAX, "the number of a table (names are in /etc/iproute2/rt_tables), or main", ret);
+    return named >= 0;
+}
+
+bool route_take_byte(struct route_words *words, uint8_t min, const char *expected, uint8_t *ret)
+{
+    uint32_t number = 0;
+    bool good = route_take_number(words, min, UINT8_MAX, expected, &number);
+
+    *ret = (uint8_t)number;
+    return good;
+}
+
+bool route_take_table(struct route_words *words, uint32_t *ret)
+{
+    uint8_t named = 0;
+    bool is_named = route_take_named(words, "default main", (const uint8_t[]){253, 254}, &named);
+
+    *ret = named;
+    return is_named || route_take_number(words, 1, UINT32_MAX, "the number of a table (names are in /etc/iproute2/rt_tables), or main", ret);
 }
 
 bool route_take_dev(struct route_words *words, char ret[DEV_SIZE])
 {
-    size_t n;
-
     (void)route_words_next(words);
-    n = strlen(words->word);
+    size_t n = strlen(words->word);
     if (n == 0 || n >= DEV_SIZE || strchr(words->word, '/') != NULL) {
         return route_refuse(words, "the name of an interface");
     }
-    memset(ret, 0, DEV_SIZE);
-    memcpy(ret, words->word, n);
+    text_fill(ret, DEV_SIZE, words->word, n);
     return true;
 }
 
@@ -134,12 +144,6 @@ bool route_read_prefix(struct route_words *words, uint8_t family, struct prefix 
     if (family != 0 && prefix.addr.family != family) {
         return route_refuse(words, family == 4 ? "an IPv4 network, as the others" : "an IPv6 network, as the others");
     }
-    for (unsigned bit = prefix.len; bit < addr_bits(&prefix.addr); bit++) {
-        prefix.addr.bytes[bit / 8] &= (uint8_t)~(0x80u >> bit % 8);
-    }
-    memset(ret, 0, sizeof *ret);
-    ret->addr.family = prefix.addr.family;
-    memcpy(ret->addr.bytes, prefix.addr.bytes, sizeof ret->addr.bytes);
-    ret->len = prefix.len;
+    *ret = prefix_network(prefix);
     return true;
 }

@@ -27,6 +27,8 @@ bool route_refuse(struct route_words *words, const char *expected);
 /* The value behind a word: moves to it, and reads it. */
 bool route_take_number(struct route_words *words, uint32_t min, uint32_t max, const char *expected, uint32_t *ret);
 bool route_take_table(struct route_words *words, uint32_t *ret);
+bool route_take_byte(struct route_words *words, uint8_t min, const char *expected, uint8_t *ret);
+bool route_take_named(struct route_words *words, const char *names, const uint8_t numbers[], uint8_t *ret); /* false: nothing is taken or refused */
 bool route_take_dev(struct route_words *words, char ret[DEV_SIZE]);
 bool route_take_addr(struct route_words *words, uint8_t family, struct addr *ret);
 /* The current word as a prefix, "default" and "all" included: then its family is the one given, or 0. */

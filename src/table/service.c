@@ -2,16 +2,13 @@
 
 #include "table/service.h"
 
-#include <stddef.h>
-#include <string.h>
-
 #include "table/service_pool.h"
 #include "table/table.h"
 
 int table_service_by_name(const struct table *table, const char *name)
 {
     for (int i = 0; i < table->services_end && name[0] != '\0'; i++) {
-        if (strcmp(table->services[i].name, name) == 0) {
+        if (text_is(table->services[i].name, name)) {
             return i;
         }
     }
@@ -20,10 +17,10 @@ int table_service_by_name(const struct table *table, const char *name)
 
 const struct service *table_service_of_vip(const struct table *table, int vip)
 {
-    for (int i = 0; i < table->services_end; i++) {
-        for (int k = 0; k < table->services[i].n_vips; k++) {
-            if (table->services[i].vips[k] == vip) {
-                return &table->services[i];
+    FOR_FIRST(service, table->services, table->services_end) {
+        for (int k = 0; k < service->n_vips; k++) {
+            if (service->vips[k] == vip) {
+                return service;
             }
         }
     }
@@ -98,8 +95,8 @@ uint32_t service_kept(const struct service *service, const struct service_health
 
     for (int i = 0; i < service_n_known(service); i++) {
         uint32_t of = service_of_family(service, service->backends[i].at.addr.family);
-        bool leaves = service->protocol == SERVICE_UDP && (others & of) != 0 && (others >> i & 1) == 0; /* a sender may never pause */
-        bool keeps = service->keep || (!leaves && ((health->failing >> i & 1) == 0 || (of & ~health->failing) == 0));
+        bool leaves = service->protocol == SERVICE_UDP && (others & of) != 0 && !has_bit(others, i); /* a sender may never pause */
+        bool keeps = service->keep || (!leaves && (!has_bit(health->failing, i) || (of & ~health->failing) == 0));
 
         kept |= (uint32_t)keeps << i;
     }
@@ -111,12 +108,12 @@ static const struct backend *find_server(const struct service *service, const st
 {
     const struct backend *found = NULL;
 
-    for (int i = 0; i < service->n_backends; i++) {
-        if (addr_equal(&service->backends[i].at.addr, addr)) {
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (addr_equal(&backend->at.addr, addr)) {
             if (found != NULL) {
                 return NULL;
             }
-            found = &service->backends[i];
+            found = backend;
         }
     }
     return found;

@@ -4,9 +4,6 @@
 /* Services: the traffic to some ports of some VIPs is distributed over backends. The table has what users ask for; how a backend is
  * doing each node finds out for itself (struct service_health), and nothing of that is replicated. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "base/addr.h"
 #include "table/limits.h"
 

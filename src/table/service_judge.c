@@ -1,25 +1,17 @@
 #include "table/service_judge.h"
 
-#include <string.h>
-
 #include "table/detail.h"
 #include "table/service_text.h"
 #include "table/target.h"
 
 static bool say(struct outcome *outcome, const char *before, const char *name, const char *after)
 {
-    detail_say(outcome, OUTCOME_INVALID, before, name, after);
-    return false;
+    return detail_say(outcome, OUTCOME_INVALID, "%s%s%s", before, name, after);
 }
 
 static bool say_backend(struct outcome *outcome, const struct backend *backend, const char *what, const char *name, const char *after)
 {
-    char text[ENDPOINT_TEXT_MAX];
-
-    detail_say(outcome, OUTCOME_INVALID, "backend ", service_endpoint_text(&backend->at, text), what);
-    detail_text(outcome, name);
-    detail_text(outcome, after);
-    return false;
+    return detail_say(outcome, OUTCOME_INVALID, "backend %s%s%s%s", SERVICE_ENDPOINT_TEXT(&backend->at), what, name, after);
 }
 
 /* Lists as service_read() makes them. */
@@ -30,8 +22,7 @@ static bool lists_sound(const struct service *service, struct outcome *outcome)
     }
     if (service->n_vips > SERVICE_VIPS_MAX || service->n_ports > SERVICE_PORTS_MAX || service->n_backends > BACKENDS_MAX ||
         service->n_allow > SERVICE_ALLOW_MAX) {
-        detail_say(outcome, OUTCOME_LIMIT, "a service has at most 16 VIPs, 16 ports, 32 backends and 16 allowed networks", "", "");
-        return false;
+        return detail_say(outcome, OUTCOME_LIMIT, "a service has at most 16 VIPs, 16 ports, 32 backends and 16 allowed networks");
     }
     for (int i = 1; i < service->n_vips; i++) {
         if (service->vips[i - 1] >= service->vips[i]) {
@@ -87,11 +78,11 @@ static bool backend_sound(const struct service *service, int i, const struct ser
             return say_backend(outcome, backend, " is given twice", "", "");
         }
     }
-    for (int k = 0; k < service->n_vips; k++) {
-        if (addr_equal(&vips[k].addr, &backend->at.addr)) {
-            return say_backend(outcome, backend, " is the VIP ", vips[k].name, " itself: expected the address of a server");
+    FOR_FIRST(vip, vips, service->n_vips) {
+        if (addr_equal(&vip->addr, &backend->at.addr)) {
+            return say_backend(outcome, backend, " is the VIP ", vip->name, " itself: expected the address of a server");
         }
-        has_family |= vips[k].addr.family == backend->at.addr.family;
+        has_family |= vip->addr.family == backend->at.addr.family;
     }
     if (!has_family) {
         return say_backend(outcome, backend, backend->at.addr.family == 6 ? " has an IPv6 address, and VIP " : " has an IPv4 address, and VIP ",
@@ -107,8 +98,8 @@ static bool backend_sound(const struct service *service, int i, const struct ser
 static bool allows_some(const struct service *service, const struct service_vip *vips, struct outcome *outcome)
 {
     for (int i = 0; i < service->n_allow; i++) {
-        for (int k = 0; k < service->n_vips; k++) {
-            if (service->allow[i].addr.family == vips[k].addr.family) {
+        FOR_FIRST(vip, vips, service->n_vips) {
+            if (service->allow[i].addr.family == vip->addr.family) {
                 return true;
             }
         }
@@ -126,15 +117,15 @@ bool service_sound(const struct service *service, const struct service_vip *vips
             return false;
         }
     }
-    for (int i = 0; i < service->n_vips; i++) {
+    FOR_FIRST(vip, vips, service->n_vips) {
         bool has_backend = false;
 
-        for (int k = 0; k < service->n_backends; k++) {
-            has_backend |= service->backends[k].at.addr.family == vips[i].addr.family;
+        FOR_FIRST(backend, service->backends, service->n_backends) {
+            has_backend |= backend->at.addr.family == vip->addr.family;
         }
         if (!has_backend) {
-            return say(outcome, "VIP ", vips[i].name,
-                vips[i].addr.family == 6 ? " has an IPv6 address, and no backend has one: they are not translated"
+            return say(outcome, "VIP ", vip->name,
+                vip->addr.family == 6 ? " has an IPv6 address, and no backend has one: they are not translated"
                                          : " has an IPv4 address, and no backend has one: they are not translated");
         }
     }
@@ -144,10 +135,10 @@ bool service_sound(const struct service *service, const struct service_vip *vips
 uint16_t service_clash(const struct service *a, const struct service *b, int *ret_vip)
 {
     for (int i = 0; i < a->n_vips && a->protocol == b->protocol; i++) {
-        for (int k = 0; k < b->n_vips; k++) {
-            for (int n = 0; a->vips[i] == b->vips[k] && n < a->n_ports; n++) {
-                for (int m = 0; m < b->n_ports; m++) {
-                    if (a->ports[n] == b->ports[m]) {
+        FOR_FIRST(vip, b->vips, b->n_vips) {
+            for (int n = 0; a->vips[i] == *vip && n < a->n_ports; n++) {
+                FOR_FIRST(port, b->ports, b->n_ports) {
+                    if (a->ports[n] == *port) {
                         *ret_vip = i;
                         return a->ports[n];
                     }
@@ -186,10 +177,6 @@ const struct backend *service_leads_to(const struct service *a, const struct ser
 
 void service_say_clash(struct outcome *outcome, const struct service *other, uint16_t port, const char *vip)
 {
-    detail_say(outcome, OUTCOME_CONFLICT, "port ", "", "");
-    detail_number(outcome, port);
-    detail_text(outcome, other->protocol == SERVICE_UDP ? "/udp of VIP " : "/tcp of VIP ");
-    detail_text(outcome, vip);
-    detail_text(outcome, " is used by service ");
-    detail_text(outcome, other->name);
+    detail_say(outcome, OUTCOME_CONFLICT, "port %ju%s%s is used by service %s",
+               (uintmax_t)port, other->protocol == SERVICE_UDP ? "/udp of VIP " : "/tcp of VIP ", vip, other->name);
 }

@@ -3,7 +3,6 @@
 
 /* Whether a service may be: by itself and its VIPs, and beside others. Both the table and a document ask. */
 
-#include "table/service.h"
 #include "table/table.h"
 
 /* A VIP that a service is for. */

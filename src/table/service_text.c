@@ -1,8 +1,5 @@
 #include "table/service_text.h"
 
-#include <stddef.h>
-#include <stdio.h>
-#include <string.h>
 #include <strings.h>
 
 #include "base/duration.h"
@@ -49,8 +46,8 @@ int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b
 void service_default(struct service *service)
 {
     memset(service, 0, sizeof *service);
-    for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        attribute_put(&SERVICE_ATTRIBUTES[i], service, SERVICE_ATTRIBUTES[i].standard);
+    FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
+        attribute_put(attribute, service, attribute->standard);
     }
 }
 
@@ -58,15 +55,10 @@ void service_default(struct service *service)
 static bool number(const char *text, const char *unit, uint64_t *ret)
 {
     size_t digits = strspn(text, "0123456789");
-    uint64_t n = 0;
-
-    if (digits == 0 || digits > 9 || strcmp(text + digits, unit) != 0) {
+    if (digits == 0 || digits > 9 || !text_is(text + digits, unit)) {
         return false;
     }
-    for (size_t i = 0; i < digits; i++) {
-        n = n * 10 + (uint64_t)(text[i] - '0');
-    }
-    *ret = n;
+    *ret = strtoul(text, NULL, 10);
     return true;
 }
 
@@ -146,13 +138,9 @@ bool service_endpoint(const char *text, struct endpoint *ret)
         *ret = at;
         return true;
     }
-    if (len < 2 || len >= sizeof host) {
-        return false;
-    }
-    bool bracket = text[0] == '[' && text[len - 1] == ']';
-    memcpy(host, text + bracket, len - 2u * bracket);
-    host[len - 2u * bracket] = '\0';
-    if (addr_parse(host, &at.addr) != 0) {
+    bool bracket = len >= 2 && text[0] == '[' && text[len - 1] == ']';
+
+    if (!text_fill(host, sizeof host, text + bracket, len - 2u * bracket) || addr_parse(host, &at.addr) != 0) {
         return false;
     }
     *ret = at;
@@ -161,13 +149,7 @@ bool service_endpoint(const char *text, struct endpoint *ret)
 
 const char *service_endpoint_text(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX])
 {
-    char text[ADDR_TEXT_MAX];
-
-    if (at->port != 0) {
-        return endpoint_format(at, ret);
-    }
-    memcpy(ret, addr_format(&at->addr, text), sizeof text);
-    return ret;
+    return at->port != 0 ? endpoint_format(at, ret) : addr_format(&at->addr, ret);
 }
 
 /* "10.0.0.11:8443", and "10.0.0.11:8443=50" with a weight. */
@@ -179,11 +161,9 @@ static const char *add_backend(struct service *service, const char *text)
     uint64_t weight = BACKEND_WEIGHT_DEFAULT;
     unsigned place = 0;
 
-    if (len >= sizeof host) {
+    if (!text_fill(host, sizeof host, text, len)) {
         return "is no backend: expected ADDRESS or ADDRESS:PORT";
     }
-    memcpy(host, text, len);
-    host[len] = '\0';
     if (!service_endpoint(host, &at)) {
         return "is no backend: expected ADDRESS or ADDRESS:PORT, like 10.0.0.11:8443 or [2001:db8::11]:8443; names are not looked up";
     }
@@ -215,9 +195,7 @@ static const char *add_allowed(struct service *service, const char *text)
     if (prefix_parse(text, &prefix, NULL) != 0) {
         return "is no network: expected ADDRESS/LENGTH, like 10.0.0.0/8";
     }
-    for (unsigned bit = prefix.len; bit < addr_bits(&prefix.addr); bit++) {
-        prefix.addr.bytes[bit / 8] &= (uint8_t)~(0x80u >> bit % 8);
-    }
+    prefix = prefix_network(prefix);
     for (; at < service->n_allow; at++) {
         order = addr_compare(&service->allow[at].addr, &prefix.addr);
         order = order != 0 ? order : (int)service->allow[at].len - (int)prefix.len;
@@ -273,11 +251,9 @@ static const char *read_list(struct service *service, int attribute, const char 
         size_t len = strcspn(text, ",");
 
         *ret_wrong = text;
-        if (len >= sizeof item - 4) {
+        if (!text_fill(item, sizeof item - 4, text, len)) {
             return SERVICE_ATTRIBUTES[attribute].expected;
         }
-        memcpy(item, text, len);
-        item[len] = '\0';
         if (udp && strchr(item, '/') == NULL) {
             memcpy(item + len, "/udp", 5);
         }
@@ -302,7 +278,7 @@ static const char *read_check(struct service *service, int attribute, const char
     if (attribute == SERVICE_EXEC && (len >= sizeof check->target || !target_is_program(text))) {
         return "is no program's name: expected one in the nodes' checks-dir, without a path";
     }
-    if (attribute == SERVICE_CONNECT && strcmp(text, "true") != 0 && text[0] != '\0') {
+    if (attribute == SERVICE_CONNECT && !text_is(text, "true") && text[0] != '\0') {
         return "is not expected here: tcp asks the backend's port; 'port' asks another one";
     }
     memset(check->target, 0, sizeof check->target);

@@ -45,6 +45,7 @@ void service_settle(struct service *service, bool every_given, bool timeout_give
 bool service_endpoint(const char *text, struct endpoint *ret);
 /* Its text, without a port where it has none. */
 const char *service_endpoint_text(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX]);
+#define SERVICE_ENDPOINT_TEXT(at) service_endpoint_text(at, (char[ENDPOINT_TEXT_MAX]){0})
 /* Below, at or above 0: the order in which a service has its backends. */
 int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b);
 /* The backend of that address and, if one is given, port; SLOT_NONE: there is none; -2: there are several. */

@@ -1,110 +1,64 @@
 /* A service as text, and two of them compared. */
 
-#include <stdio.h>
-#include <string.h>
-
+#include "base/buffer.h"
 #include "table/service_text.h"
 
 /* ------------------------------------------------------------------ writing */
 
-struct writing
-{
-    char *text;
-    size_t used;
-};
-
-static void write_text(struct writing *to, const char *text)
-{
-    size_t len = strlen(text);
-
-    len = len < SERVICE_VALUE_SIZE - 1 - to->used ? len : SERVICE_VALUE_SIZE - 1 - to->used;
-    memcpy(to->text + to->used, text, len);
-    to->used += len;
-    to->text[to->used] = '\0';
-}
-
 /* In quotes where YAML would take it for something else. */
-static void write_quoted(struct writing *to, const char *text)
+static void write_quoted(struct buffer *to, const char *text)
 {
-    bool quoted = text[strcspn(text, ":[]")] != '\0';
-
-    write_text(to, quoted ? "\"" : "");
-    write_text(to, text);
-    write_text(to, quoted ? "\"" : "");
+    buffer_print(to, text[strcspn(text, ":[]")] != '\0' ? "\"%s\"" : "%s", text);
 }
 
-static void write_ports(const struct service *service, struct writing *to)
+static void write_ports(const struct service *service, struct buffer *to)
 {
-    char port[16];
-
-    write_text(to, "[");
+    buffer_put(to, "[");
     for (int i = 0; i < service->n_ports; i++) {
-        snprintf(port, sizeof port, "%s%u%s", i > 0 ? ", " : "", service->ports[i], service->protocol == SERVICE_UDP ? "/udp" : "");
-        write_text(to, port);
+        buffer_print(to, "%s%u%s", i > 0 ? ", " : "", service->ports[i], service->protocol == SERVICE_UDP ? "/udp" : "");
     }
-    write_text(to, "]");
+    buffer_put(to, "]");
 }
 
-static void write_backends(const struct service *service, struct writing *to)
+static void write_backends(const struct service *service, struct buffer *to)
 {
-    char text[ENDPOINT_TEXT_MAX], weight[24];
-
-    write_text(to, "{");
-    for (int i = 0; i < service->n_backends; i++) {
-        const struct backend *backend = &service->backends[i];
-
-        write_text(to, i > 0 ? ", " : "");
-        write_quoted(to, service_endpoint_text(&backend->at, text));
-        snprintf(weight, sizeof weight, ": {weight: %u}", backend->weight);
-        write_text(to, backend->weight != BACKEND_WEIGHT_DEFAULT ? weight : ": {}");
+    buffer_put(to, "{");
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        buffer_put(to, backend > service->backends ? ", " : "");
+        write_quoted(to, SERVICE_ENDPOINT_TEXT(&backend->at));
+        buffer_print(to, backend->weight != BACKEND_WEIGHT_DEFAULT ? ": {weight: %u}" : ": {}", backend->weight);
     }
-    write_text(to, "}");
+    buffer_put(to, "}");
 }
 
-static void write_allowed(const struct service *service, struct writing *to)
+static void write_allowed(const struct service *service, struct buffer *to)
 {
-    char text[PREFIX_TEXT_MAX];
-
     for (int i = 0; i < service->n_allow; i++) {
-        write_text(to, i > 0 ? ", " : "[");
-        write_quoted(to, prefix_format(&service->allow[i], text));
+        buffer_put(to, i > 0 ? ", " : "[");
+        write_quoted(to, PREFIX_TEXT(&service->allow[i]));
     }
-    write_text(to, service->n_allow > 0 ? "]" : "");
-}
-
-static void write_check(const struct service *service, int attribute, struct writing *to)
-{
-    static const int attributes[SERVICE_CHECK_KINDS_N] = {-1, SERVICE_CONNECT, SERVICE_HTTP, SERVICE_EXEC};
-
-    if (attributes[service->check.kind] == attribute) {
-        write_text(to, attribute == SERVICE_CONNECT ? "true" : service->check.target);
-    }
+    buffer_put(to, service->n_allow > 0 ? "]" : "");
 }
 
 void service_write(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE])
 {
+    static const int PROBES[SERVICE_CHECK_KINDS_N] = {-1, SERVICE_CONNECT, SERVICE_HTTP, SERVICE_EXEC};
     const struct attribute *at = &SERVICE_ATTRIBUTES[attribute];
-    struct writing to = {.text = ret};
-    char text[24];
+    struct buffer to = buffer_of(ret, SERVICE_VALUE_SIZE);
+    uint32_t n = (uint32_t)attribute_number(at, service);
 
-    ret[0] = '\0';
     if (attribute == SERVICE_PORTS) {
         write_ports(service, &to);
     } else if (attribute == SERVICE_TO) {
         write_backends(service, &to);
     } else if (attribute == SERVICE_ALLOW) {
         write_allowed(service, &to);
-    } else if (at->type == ATTRIBUTE_SERVICE_PROBE) {
-        write_check(service, attribute, &to);
-    } else if (attribute_number(at, service) != at->standard) {
-        uint32_t n = (uint32_t)attribute_number(at, service);
-
-        if (at->type == ATTRIBUTE_SERVICE_TIME) {
-            snprintf(text, sizeof text, n % 1000 == 0 ? "%us" : "%ums", n % 1000 == 0 ? n / 1000 : n);
-        } else {
-            snprintf(text, sizeof text, "%u", n);
-        }
-        write_text(&to, at->type == ATTRIBUTE_SERVICE_WORD ? at->words[n] : text);
+    } else if (PROBES[service->check.kind] == attribute) {
+        buffer_put(&to, attribute == SERVICE_CONNECT ? "true" : service->check.target);
+    } else if (n != at->standard && at->type == ATTRIBUTE_SERVICE_TIME) {
+        buffer_print(&to, n % 1000 == 0 ? "%us" : "%ums", n % 1000 == 0 ? n / 1000 : n);
+    } else if (n != at->standard) {
+        buffer_put(&to, at->type == ATTRIBUTE_SERVICE_WORD ? at->words[n] : PHRASE("%u", n));
     }
 }
 
@@ -113,7 +67,7 @@ void service_write(const struct service *service, int attribute, char ret[SERVIC
 static bool same_backends(const struct service *a, const struct service *b)
 {
     for (int i = 0; i < a->n_backends && a->n_backends == b->n_backends; i++) {
-        if (service_compare_endpoints(&a->backends[i].at, &b->backends[i].at) != 0 || a->backends[i].weight != b->backends[i].weight) {
+        if (!endpoint_equal(&a->backends[i].at, &b->backends[i].at) || a->backends[i].weight != b->backends[i].weight) {
             return false;
         }
     }
@@ -145,7 +99,7 @@ bool service_same(const struct service *a, const struct service *b, int attribut
         return same_allowed(a, b);
     }
     if (SERVICE_ATTRIBUTES[attribute].type == ATTRIBUTE_SERVICE_PROBE) {
-        return a->check.kind == b->check.kind && strcmp(a->check.target, b->check.target) == 0;
+        return a->check.kind == b->check.kind && text_is(a->check.target, b->check.target);
     }
     return attribute_number(&SERVICE_ATTRIBUTES[attribute], a) == attribute_number(&SERVICE_ATTRIBUTES[attribute], b);
 }

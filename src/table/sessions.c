@@ -1,8 +1,5 @@
 #include "table/sessions.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #define SERIAL_BITS 16
 #define MASK (SESSIONS_HASH - 1u)
 
@@ -125,8 +122,8 @@ void sessions_remember(struct sessions *sessions, uint64_t request, int code, ui
     sessions->list[slot - 1] = (struct session){.request = request, .index = index, .at = at, .code = (uint8_t)code,
                                                 .answer_at = sessions->answered, .answer_size = answer_size};
     link_newest(sessions, slot);
-    for (uint32_t i = 0; i < answer_size; i++) {
-        sessions->answers[sessions->answered++ % SESSIONS_ANSWERS_BYTES] = bytes[i];
+    FOR_FIRST(byte, bytes, answer_size) {
+        sessions->answers[sessions->answered++ % SESSIONS_ANSWERS_BYTES] = *byte;
     }
 }
 

@@ -8,10 +8,7 @@
  * forgotten, and `forgotten` says up to which entry that is so: a request that was first sent before it, and is not
  * found, may have been done. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 #include "table/limits.h"
 
 struct table;

@@ -7,20 +7,11 @@
  * log; nothing of it depends on clocks, on this node, or on order in memory. Words are those of the ownership
  * protocol (docs/safety.md): owner, prev, moved, gen, fence, clear, admit. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/addr.h"
-#include "base/err.h"
 #include "table/history_entry.h"
-#include "table/limits.h"
-#include "table/link.h"
 #include "table/maintenance.h"
 #include "table/receiver.h"
 #include "table/sessions.h"
 #include "table/service.h"
-#include "table/vip.h"
 
 enum node_status
 {
@@ -171,7 +162,7 @@ static inline uint32_t own_failback(uint32_t failback_ms)
     return failback_ms + 1;
 }
 
-/* Results of applying a command; also what a client is told (ownership/request.h maps them to exit codes). */
+/* Results of applying a command; also what a client is told (api/api.c maps them to exit codes). */
 enum outcome_code
 {
     OUTCOME_DONE = 0,
@@ -330,6 +321,13 @@ void table_index(struct table *table);
 #define FOR_VIPS(slot, vip, table)                                                                                                         \
     for (int slot = 0, slot##_once = 1; slot##_once; slot##_once = 0)                                                                      \
         for (const struct vip *vip; (vip = table_next_vip(table, &slot)) != NULL; slot++)
+/* ... over all VIPs, with those that are deleted and not yet released; over the nodes, with a pointer. */
+#define FOR_USED_VIPS(slot, item, table) FOR_SLOTS(slot, const struct vip *item, item, (table)->vips, (table)->vips_end)
+#define FOR_EACH_NODE(slot, item, table) FOR_SLOTS(slot, const struct node *item, item, (table)->nodes, NODES_MAX)
+#define FOR_SLOTS(slot, declaration, item, array, end) \
+    for (int slot = 0, slot##_once = 1; slot##_once; slot##_once = 0) \
+        for (declaration = (array); slot < (end); slot++, (item)++) \
+            if ((item)->used)
 #define FOR_NODES(slot, table) for (int slot = table_next_node(table, 0); slot < NODES_MAX; slot = table_next_node(table, slot + 1))
 
 static inline const struct vip *table_next_vip(const struct table *table, int *slot)
@@ -423,9 +421,6 @@ const struct hook *table_hook(const struct table *table, const struct vip *vip, 
 /* Majority of `set`'s size: 1 of 1, 2 of 2 or 3, 3 of 4 or 5, ... 0 for an empty set. */
 int majority_of(uint64_t set);
 
-/* 64-bit FNV-1a over everything that is replicated: equal tables at equal index (used by tests and `doctor`). */
-uint64_t table_digest(const struct table *table);
-
 /* Stable texts, as in JSON: "new", "crash", ...; "admitted", ...; "voter", ... Never NULL. */
 const char *reason_text(enum reason reason);
 const char *node_status_text(enum node_status status);
@@ -435,6 +430,7 @@ const char *history_kind_text(enum history_kind kind);
 #define MAC_TEXT_SIZE 18
 /* "02:00:5e:10:00:01"; returns ret. */
 const char *mac_format(const uint8_t mac[MAC_SIZE], char ret[MAC_TEXT_SIZE]);
+#define MAC_TEXT(mac) mac_format(mac, (char[MAC_TEXT_SIZE]){0})
 const char *check_kind_text(enum check_kind kind); /* "http", ... */
 const char *hook_point_text(enum hook_point point); /* "before-take", ... */
 const char *conflict_kind_text(enum conflict_kind kind); /* "none", "taken", "defended", "yielded" */

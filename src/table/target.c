@@ -1,7 +1,5 @@
 #include "table/target.h"
 
-#include <stdio.h>
-#include <string.h>
 #include <strings.h>
 
 #include "base/utf8.h"
@@ -108,7 +106,7 @@ const char *target_parse(enum check_kind kind, const char *text, struct target *
         wrong = text[0] == '/' && utf8_is_word(text) ? NULL : "an absolute path, without blanks";
         break;
     case CHECK_PING:
-        wrong = strcmp(text, "gateway") == 0 || addr_parse(text, &target.at.addr) == 0 ? NULL : "an address, or gateway";
+        wrong = text_is(text, "gateway") || addr_parse(text, &target.at.addr) == 0 ? NULL : "an address, or gateway";
         break;
     }
     if (wrong == NULL) {

@@ -1,5 +1,6 @@
 /* Stable texts of the table's enumerations: JSON and scripts rely on them. */
 
+#include "base/buffer.h"
 #include "table/table.h"
 
 const char *reason_text(enum reason reason)
@@ -294,12 +295,5 @@ const char *maintenance_state_text(enum maintenance_state state)
 
 const char *mac_format(const uint8_t mac[MAC_SIZE], char ret[MAC_TEXT_SIZE])
 {
-    static const char DIGITS[] = "0123456789abcdef";
-
-    for (int i = 0; i < MAC_SIZE; i++) {
-        ret[3 * i] = DIGITS[mac[i] >> 4];
-        ret[3 * i + 1] = DIGITS[mac[i] & 15];
-        ret[3 * i + 2] = i < MAC_SIZE - 1 ? ':' : '\0';
-    }
-    return ret;
+    return text_format(ret, MAC_TEXT_SIZE, "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
 }

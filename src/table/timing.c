@@ -1,7 +1,5 @@
+#include "base/buffer.h"
 #include "table/timing.h"
-
-#include <stdio.h>
-#include <string.h>
 
 #include "table/attribute.h"
 
@@ -38,9 +36,7 @@ int timing_step_of(uint32_t interval_ms)
 uint32_t timing_step_named(const char *name)
 {
     for (int i = 0; i < TIMING_STEPS_N; i++) {
-        char plain[16];
-        snprintf(plain, sizeof plain, "%ums", STEPS[i].interval_ms);
-        if (strcmp(name, STEP_NAMES[i]) == 0 || strcmp(name, plain) == 0) {
+        if (text_is(name, STEP_NAMES[i]) || text_is(name, PHRASE("%ums", STEPS[i].interval_ms))) {
             return STEPS[i].interval_ms;
         }
     }
@@ -94,7 +90,7 @@ uint32_t timing_bears_ms(const struct timing *timing)
 const struct timing *timing_profile(const char *name)
 {
     for (int i = 0; i < TIMING_PROFILES_N; i++) {
-        if (strcmp(TIMING_PROFILES[i], name) == 0) {
+        if (text_is(TIMING_PROFILES[i], name)) {
             return TIMINGS[i];
         }
     }
@@ -115,7 +111,7 @@ void timing_text(const struct timing *timing, char ret[TIMING_TEXT_SIZE])
 
 static uint32_t longer(uint32_t a, uint32_t b)
 {
-    return a > b ? a : b;
+    return MAX(a, b);
 }
 
 bool timing_is_possible(const struct timing *t, char ret_why[192])
@@ -150,7 +146,7 @@ bool timing_equal(const struct timing *a, const struct timing *b)
 struct timing timing_lenient(const struct timing *a, const struct timing *b)
 {
     return (struct timing){
-        .interval_ms = a->interval_ms < b->interval_ms ? a->interval_ms : b->interval_ms,
+        .interval_ms = MIN(a->interval_ms, b->interval_ms),
         .suspect_ms = longer(a->suspect_ms, b->suspect_ms),
         .promise_ms = longer(a->promise_ms, b->promise_ms),
         .margin_ms = longer(a->margin_ms, b->margin_ms),
@@ -168,8 +164,8 @@ bool settings_equal(const struct settings *a, const struct settings *b)
     bool same = a->range.fastest_ms == b->range.fastest_ms && a->range.slowest_ms == b->range.slowest_ms &&
                 (timing_is_auto(a) || timing_equal(&a->timing, &b->timing));
 
-    for (int i = 0; i < SETTING_ATTRIBUTES_N; i++) {
-        same &= attribute_number(&SETTING_ATTRIBUTES[i], a) == attribute_number(&SETTING_ATTRIBUTES[i], b);
+    FOR_FIRST(setting_attribute, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
+        same &= attribute_number(setting_attribute, a) == attribute_number(setting_attribute, b);
     }
     return same;
 }

@@ -1,8 +1,6 @@
 #include "table/track.h"
 #include "table/vip_texts.h"
 
-#include <string.h>
-
 bool track_next(const char **at, char ret[DEV_SIZE])
 {
     size_t n = **at == '\0' ? 0 : strcspn(*at, ",");
@@ -10,8 +8,7 @@ bool track_next(const char **at, char ret[DEV_SIZE])
     if (n == 0 || n >= DEV_SIZE) {
         return false;
     }
-    memset(ret, 0, DEV_SIZE);
-    memcpy(ret, *at, n);
+    text_fill(ret, DEV_SIZE, *at, n);
     *at += n + ((*at)[n] == ',');
     return true;
 }
@@ -21,7 +18,7 @@ static bool is_listed(const char *track, const char *end, const char *name)
     char other[DEV_SIZE];
 
     while (track < end && track_next(&track, other)) {
-        if (track <= end && strcmp(other, name) == 0) {
+        if (track <= end && text_is(other, name)) {
             return true;
         }
     }
@@ -55,7 +52,7 @@ static unsigned insert(char names[TRACKED_MAX][DEV_SIZE], unsigned n, const char
     while (at < n && strcmp(names[at], name) < 0) {
         at++;
     }
-    if (at < n && strcmp(names[at], name) == 0) {
+    if (at < n && text_is(names[at], name)) {
         return n;
     }
     if (n == TRACKED_MAX) {
@@ -75,7 +72,7 @@ unsigned track_names(const struct table *table, char ret[TRACKED_MAX][DEV_SIZE])
         const char *at = table_vip_text(table, vip, VIP_SET_TRACK);
         char name[DEV_SIZE];
 
-        while (vip->used && !vip->deleted && n <= TRACKED_MAX && track_next(&at, name)) {
+        while (vip_is_there(vip) && n <= TRACKED_MAX && track_next(&at, name)) {
             n = insert(ret, n, name);
         }
     }
@@ -87,7 +84,7 @@ bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct trac
     bool equal = n_a == n_b;
 
     for (unsigned i = 0; i < n_a && equal; i++) {
-        equal = a[i].up == b[i].up && strcmp(a[i].name, b[i].name) == 0;
+        equal = a[i].up == b[i].up && text_is(a[i].name, b[i].name);
     }
     return equal;
 }
@@ -95,7 +92,7 @@ bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct trac
 static const struct tracked_link *find(const struct node *node, const char *name)
 {
     for (unsigned i = 0; i < node->n_tracked; i++) {
-        if (strcmp(node->tracked[i].name, name) == 0) {
+        if (text_is(node->tracked[i].name, name)) {
             return &node->tracked[i];
         }
     }
@@ -120,9 +117,8 @@ static bool is_nowhere(const struct table *table, const struct vip *vip, const c
 {
     bool any = false;
 
-    for (int node = 0; node < NODES_MAX; node++) {
-        const struct node *at = &table->nodes[node];
-        if (!at->used || at->witness || (vip->settings.nodes != 0 && (vip->settings.nodes >> node & 1) == 0)) {
+    FOR_EACH_NODE(node, at, table) {
+        if (at->witness || (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, node))) {
             continue;
         }
         const struct tracked_link *tracked = find(at, name);
@@ -153,9 +149,7 @@ uint64_t track_passing(const struct table *table, const struct vip *vip, uint64_
     if (table_vip_text(table, vip, VIP_SET_TRACK)[0] == '\0') {
         return nodes;
     }
-    for (uint64_t left = nodes; left != 0; left &= left - 1) {
-        int node = __builtin_ctzll(left);
-
+    FOR_BITS(node, nodes) {
         if (track_fails(table, vip, node, node == vip->owner, name)) {
             nodes &= ~(1ull << node);
         }

@@ -2,8 +2,6 @@
 
 #include "table/upgrade.h"
 
-#include <stdio.h>
-
 uint32_t format_since(enum command_type type)
 {
 #if VIPD_PRETEND_FORMAT
@@ -19,9 +17,9 @@ uint32_t format_common(const struct table *table, int *ret_node)
     uint32_t common = UINT32_MAX;
 
     *ret_node = SLOT_NONE;
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        if (table->nodes[slot].used && table->nodes[slot].reads_last < common) {
-            common = table->nodes[slot].reads_last;
+    FOR_EACH_NODE(slot, node, table) {
+        if (node->reads_last < common) {
+            common = node->reads_last;
             *ret_node = slot;
         }
     }

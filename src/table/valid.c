@@ -2,17 +2,13 @@
 
 #include "table/valid.h"
 
-#include <string.h>
-
 #include "table/apply.h"
 #include "table/track.h"
 #include "table/vip_texts.h"
 
 static bool nodes_valid(const struct apply *apply)
 {
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        const struct node *node = &apply->table->nodes[slot];
-
+    FOR_FIRST(node, apply->table->nodes, NODES_MAX) {
         if (node->name[0] != '\0' && !check_name(apply, "node", node->name)) { /* of those that were deleted, too */
             return false;
         }
@@ -22,9 +18,7 @@ static bool nodes_valid(const struct apply *apply)
 
 static bool groups_valid(const struct apply *apply)
 {
-    for (int i = 0; i < GROUPS_MAX; i++) {
-        const struct group *group = &apply->table->groups[i];
-
+    FOR_FIRST(group, apply->table->groups, GROUPS_MAX) {
         if (group->name[0] != '\0' &&
             (!check_name(apply, "group", group->name) || !check_hooks(apply, group->hooks) || !check_failback(apply, group->failback))) {
             return false;
@@ -35,8 +29,8 @@ static bool groups_valid(const struct apply *apply)
 
 static bool checks_valid(const struct apply *apply)
 {
-    for (int i = 0; i < CHECKS_MAX; i++) {
-        const struct check_spec *spec = &apply->table->checks[i].spec;
+    FOR_FIRST(check, apply->table->checks, CHECKS_MAX) {
+        const struct check_spec *spec = &check->spec;
 
         if (spec->name[0] != '\0' && (!check_name(apply, "check", spec->name) || !apply_check_may(apply, spec))) {
             return false;
@@ -62,8 +56,8 @@ static bool vips_valid(const struct apply *apply)
 
 static bool services_valid(const struct apply *apply)
 {
-    for (int i = 0; i < apply->table->services_end; i++) {
-        if (apply->table->services[i].name[0] != '\0' && !apply_service_may(apply, &apply->table->services[i])) {
+    FOR_FIRST(service, apply->table->services, apply->table->services_end) {
+        if (service->name[0] != '\0' && !apply_service_may(apply, service)) {
             return false;
         }
     }
@@ -72,8 +66,8 @@ static bool services_valid(const struct apply *apply)
 
 static bool receivers_valid(const struct apply *apply)
 {
-    for (int i = 0; i < RECEIVERS_MAX; i++) {
-        if (apply->table->receivers[i].name[0] != '\0' && !apply_receiver_may(apply, &apply->table->receivers[i])) {
+    FOR_FIRST(receiver, apply->table->receivers, RECEIVERS_MAX) {
+        if (receiver->name[0] != '\0' && !apply_receiver_may(apply, receiver)) {
             return false;
         }
     }

@@ -1,8 +1,6 @@
 #ifndef VIPD_TABLE_VALID_H
 #define VIPD_TABLE_VALID_H
 
-#include <stdbool.h>
-
 #include "table/table.h"
 
 /* Whether everything that people and nodes say in the table is what a command could have brought there: names, interfaces, hooks,

@@ -3,8 +3,6 @@
 
 #include "table/vip_texts.h"
 
-#include <string.h>
-
 #define FIRST 1u      /* offset of the first record: 0 says that there is none */
 #define SPARE 4096u   /* bytes of replaced records that are worth no moving */
 

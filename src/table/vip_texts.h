@@ -5,7 +5,6 @@
  * has, in one place (docs/design/process.md). They are found by offsets: a copy of the whole table has them, too. */
 
 #include "table/attribute.h"
-#include "table/table.h"
 
 /* A text of the VIP, by its row's bit: VIP_SET_TRACK, ...; "" where it has none, and for a VIP that is not the table's. It is there until
  * the next change of the table. */

@@ -1,8 +1,6 @@
+#include "base/buffer.h"
 #include "table/vmac.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <strings.h>
 
 static const char *const PREFIXES[] = {"00:00:5e:00:01:", "00:00:5e:00:02:"};
@@ -55,13 +53,12 @@ void vmac_make(const struct addr *addr, uint16_t vmac, uint8_t ret[MAC_SIZE])
 
 const char *vmac_format(const struct addr *addr, uint16_t vmac, char ret[VMAC_TEXT_SIZE])
 {
-    snprintf(ret, VMAC_TEXT_SIZE, "%s%02x", PREFIXES[addr->family != 4], vmac_number(addr, vmac));
-    return ret;
+    return text_format(ret, VMAC_TEXT_SIZE, "%s%02x", PREFIXES[addr->family != 4], vmac_number(addr, vmac));
 }
 
 bool vmac_clash(const struct addr *a, const struct vip_settings *of_a, const struct addr *b, const struct vip_settings *of_b)
 {
-    bool apart = of_a->dev[0] != '\0' && of_b->dev[0] != '\0' && strcmp(of_a->dev, of_b->dev) != 0;
+    bool apart = of_a->dev[0] != '\0' && of_b->dev[0] != '\0' && !text_is(of_a->dev, of_b->dev);
 
     return of_a->vmac != 0 && of_b->vmac != 0 && a->family == b->family && !apart && vmac_number(a, of_a->vmac) == vmac_number(b, of_b->vmac);
 }
@@ -76,4 +73,15 @@ int vmac_taken(const struct table *table, int slot, const struct addr *addr, con
         }
     }
     return SLOT_NONE;
+}
+
+bool vmac_is(const struct vip *vip, const uint8_t mac[MAC_SIZE])
+{
+    uint8_t own[MAC_SIZE];
+
+    if (vip->settings.vmac == 0) {
+        return false;
+    }
+    vmac_make(&vip->address.addr, vip->settings.vmac, own);
+    return memcmp(own, mac, MAC_SIZE) == 0;
 }

@@ -24,4 +24,7 @@ bool vmac_clash(const struct addr *a, const struct vip_settings *of_a, const str
 /* Another VIP of the table that has it, or SLOT_NONE. */
 int vmac_taken(const struct table *table, int slot, const struct addr *addr, const struct vip_settings *settings);
 
+/* Whether the VIP has a virtual MAC address, and it is that one. */
+bool vmac_is(const struct vip *vip, const uint8_t mac[MAC_SIZE]);
+
 #endif

@@ -1,7 +1,4 @@
 #include <crypt.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/addr.h"
 #include "web/access.h"
@@ -19,7 +16,7 @@ bool access_host(const char *host)
     if (n >= sizeof name || n > strlen(host)) {
         return false;
     }
-    snprintf(name, sizeof name, "%.*s", (int)n, host);
+    TEXT_PRINT(name, "%.*s", (int)n, host);
     if (name[0] == '[') {
         name[n - 1] = '\0';
         return addr_parse(name + 1, &addr) == 0;
@@ -82,11 +79,11 @@ static struct failure *failure_of(struct users *users, uint64_t client)
 {
     struct failure *oldest = &users->failures[0];
 
-    for (unsigned i = 0; i < ACCESS_FAILED_CLIENTS; i++) {
-        if (users->failures[i].at_us != 0 && users->failures[i].client == client) {
-            return &users->failures[i];
+    FOR_FIRST(failure, users->failures, ACCESS_FAILED_CLIENTS) {
+        if (failure->at_us != 0 && failure->client == client) {
+            return failure;
         }
-        oldest = users->failures[i].at_us < oldest->at_us ? &users->failures[i] : oldest;
+        oldest = failure->at_us < oldest->at_us ? failure : oldest;
     }
     return oldest;
 }
@@ -96,10 +93,10 @@ enum access users_check(struct users *users, uint64_t client, const char *header
     struct user *user = NULL;
 
     for (unsigned i = 0; i < users->n; i++) {
-        if (header != NULL && users->user[i].header[0] != '\0' && strcmp(users->user[i].header, header) == 0) {
+        if (header != NULL && users->user[i].header[0] != '\0' && text_is(users->user[i].header, header)) {
             return ACCESS_GRANTED;
         }
-        user = name != NULL && strcmp(users->user[i].name, name) == 0 ? &users->user[i] : user;
+        user = name != NULL && text_is(users->user[i].name, name) ? &users->user[i] : user;
     }
     if (header == NULL || name == NULL || password == NULL) {
         return ACCESS_REFUSED;
@@ -114,7 +111,7 @@ enum access users_check(struct users *users, uint64_t client, const char *header
         return ACCESS_REFUSED;
     }
     if (strlen(header) < sizeof user->header) {
-        snprintf(user->header, sizeof user->header, "%s", header);
+        TEXT_COPY(user->header, header);
     }
     return ACCESS_GRANTED;
 }

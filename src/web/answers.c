@@ -1,10 +1,8 @@
 /* Happy path: a request needs an answer (answers_want()), its connection is suspended, the command thread runs the command, and the answer
  * resumes all connections that wait for it. If the daemon hangs, they all share one timeout. */
 
-#include <errno.h>
+#include "base/base.h"
 #include <malloc.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "vipd/client.h"
 #include "web/answers.h"
@@ -67,8 +65,7 @@ static struct answer *find(struct answers *answers, const struct route *route)
 {
     struct answer *unused = NULL;
 
-    for (size_t i = 0; i < ANSWERS_MAX; i++) {
-        struct answer *answer = &answers->all[i];
+    FOR_FIRST(answer, answers->all, ANSWERS_MAX) {
         if (answer->used && route_equal(&answer->route, route)) {
             return answer;
         }
@@ -133,7 +130,7 @@ void answers_watch(struct answers *answers, const struct route *route)
 static unsigned status_of(const struct asked *asked, const struct route *route)
 {
     if (!asked->refused) {
-        return strcmp(route->command, "health") == 0 && asked->code != 0 ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
+        return text_is(route->command, "health") && asked->code != 0 ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
     }
     switch (asked->code) {
     case VIPD_USAGE:
@@ -152,7 +149,7 @@ static unsigned status_of(const struct asked *asked, const struct route *route)
 
 static struct MHD_Response *response_of(const struct asked *asked, const struct route *route)
 {
-    bool text = strcmp(route->options, ROUTE_TEXT) == 0;
+    bool text = text_is(route->options, ROUTE_TEXT);
     struct MHD_Response *response = MHD_create_response_from_buffer(asked->len, asked->text, MHD_RESPMEM_MUST_FREE);
 
     if (response == NULL) {
@@ -187,8 +184,7 @@ static void resume(struct answer *answer, bool all)
 /* The refusal for those as well who wait for something else of a daemon that does not answer. */
 static void share(struct answers *answers, const struct answer *refusal, const struct asked *asked)
 {
-    for (size_t i = 0; i < ANSWERS_MAX; i++) {
-        struct answer *answer = &answers->all[i];
+    FOR_FIRST(answer, answers->all, ANSWERS_MAX) {
         char *text = answer != refusal && answer->waiting != NULL ? strndup(asked->text, asked->len) : NULL;
         struct asked copy = *asked;
         copy.text = text;
@@ -239,8 +235,7 @@ static struct answer *next_wanted(struct answers *answers, uint64_t now_us)
 {
     struct answer *next = NULL;
 
-    for (size_t i = 0; i < ANSWERS_MAX; i++) {
-        struct answer *answer = &answers->all[i];
+    FOR_FIRST(answer, answers->all, ANSWERS_MAX) {
         if (answer->wanted_us != 0 && (next == NULL || answer->wanted_us < next->wanted_us)) {
             next = answer;
         } else if (answer->used && answer->users == 0 && answer->wanted_us == 0 && answer->used_us + KEPT_US < now_us) {

@@ -3,10 +3,6 @@
 
 /* Clients that request the same at the same time share one answer, and so one request to the daemon. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include <microhttpd.h>
 
 #include "web/command_thread.h"

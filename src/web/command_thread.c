@@ -1,16 +1,11 @@
 /* Commands write to `cli->out`, which is the answer's memory here, and complain to `stderr`, a variable in glibc. That is discarded, because the answer
  * contains the error. So no other code in this process may use it while the thread runs. */
 
-#include <errno.h>
 #include <pthread.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
 #include "web/command_thread.h"
 #include "web/health.h"
 #include "web/vips.h"
@@ -36,9 +31,9 @@ uint64_t command_now_us(void)
 
 static const struct command *command_of(const char *words)
 {
-    for (size_t i = 0; i < commands_n; i++) {
-        if (strcmp(commands[i].words, words) == 0 && !commands[i].changes) {
-            return &commands[i];
+    FOR_FIRST(command, commands, commands_n) {
+        if (text_is(command->words, words) && !command->changes) {
+            return command;
         }
     }
     return NULL;
@@ -48,13 +43,13 @@ static const struct command *command_of(const char *words)
 static int run(struct cli *cli, const struct route *route)
 {
     const char *args[ROUTE_ARGS_MAX + 1] = { NULL };
-    bool health = strcmp(route->command, HEALTH_COMMAND) == 0;
+    bool health = text_is(route->command, HEALTH_COMMAND);
 
     cli->command = health ? NULL : command_of(route->command);
     cli->args = args;
     cli->n_args = route->n_args;
     cli->n_given = 0;
-    cli->format = strcmp(route->command, "metrics") == 0 && strcmp(route->options, ROUTE_TEXT) == 0 ? FORMAT_TABLE : FORMAT_JSON;
+    cli->format = text_is(route->command, "metrics") && text_is(route->options, ROUTE_TEXT) ? FORMAT_TABLE : FORMAT_JSON;
     cli->options = (struct vipd_options){ .timeout_ms = COMMAND_TIMEOUT_MS, .dry_run = true }; /* whoever runs the page, its visitors change nothing, and see no more than readers */
     cli->local = cli->quiet = false;
     cli->depth = 0;

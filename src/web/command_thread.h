@@ -4,8 +4,6 @@
 /* A thread that runs commands of vipctl within this process, one after the other: what they print is the answer. It alone speaks to the
  * daemon, over one connection, and may wait for it. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "web/route.h"

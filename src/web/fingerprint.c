@@ -33,5 +33,5 @@ void fingerprint_of(const char *status, char ret[FINGERPRINT_SIZE])
             quoted = false;
         }
     }
-    snprintf(ret, FINGERPRINT_SIZE, "%016" PRIx64, hash);
+    snprintf(ret, FINGERPRINT_SIZE, "%016jx", hash);
 }

@@ -1,4 +1,3 @@
-#include <string.h>
 
 #include "web/health.h"
 
@@ -9,15 +8,15 @@ static const char *const grave[] = { "founding", "quorum", "leader", "address", 
 /* The first finding of `vipctl doctor` that is grave, and not another node's; NULL: none is. */
 static const struct vipd_value *find_grave(const struct vipd_value *result)
 {
-    const char *self = vipd_text(vipd_get(result, "node"), "");
+    const char *self = get_text(result, "node");
 
-    for (const struct vipd_value *row = vipd_first(vipd_get(result, "rows")); row != NULL; row = vipd_next(row)) {
-        const char *check = vipd_text(vipd_get(row, "check"), "");
-        if (strcmp(vipd_text(vipd_get(row, "node"), self), self) != 0) {
+    FOR_EACH (row, vipd_get(result, "rows")) {
+        const char *check = get_text(row, "check");
+        if (!text_is(vipd_text(vipd_get(row, "node"), self), self)) {
             continue;
         }
-        for (size_t i = 0; i < sizeof grave / sizeof grave[0] && !vipd_bool(vipd_get(row, "ok"), true); i++) {
-            if (strcmp(grave[i], check) == 0) {
+        for (size_t i = 0; i < LENGTH(grave) && !vipd_bool(vipd_get(row, "ok"), true); i++) {
+            if (text_is(grave[i], check)) {
                 return row;
             }
         }
@@ -28,7 +27,7 @@ static const struct vipd_value *find_grave(const struct vipd_value *result)
 int health_run(struct cli *cli)
 {
     char said[TEXT_SIZE] = "the daemon does not answer", clean[1024];
-    struct vipd_reply *reply = NULL;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
     cli->quiet = true;
     cli->said = said;
@@ -41,6 +40,5 @@ int health_run(struct cli *cli)
     }
     const struct vipd_value *row = find_grave(vipd_reply_result(reply));
     say(cli, "%s\n", row == NULL ? "ok" : text_clean(vipd_text(vipd_get(row, "text"), "?"), clean, sizeof clean));
-    vipd_reply_free(reply);
     return row == NULL ? 0 : VIPD_FAILED;
 }

@@ -1,17 +1,15 @@
 /* vipd-web, which `vipctl web` executes: a separate program, so that vipctl needs no libraries for a web server and TLS. */
 
-#include <errno.h>
 #include <getopt.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <netinet/in.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "base/file.h"
 #include "base/file_text.h"
+#include "base/socket_address.h"
 #include "cli/cli.h"
 #include "web/rights.h"
 #include "web/server.h"
@@ -28,56 +26,45 @@ static int fail(int code, const char *error, const char *hint)
 /* All of a file; NULL, after the complaint. */
 static char *read_file(const char *path, size_t max)
 {
-    char error[512];
     int r = 0;
     char *text = file_text(path, max, NULL, &r);
 
     if (text != NULL && text[0] != '\0') {
         return text;
     }
-    snprintf(error, sizeof error, "%.400s: %s", path, text != NULL ? "it is empty" : r == -EFBIG ? "it is too long" : file_error(-r));
-    (void)fail(VIPD_FAILED, error, "vipctl web --help says what it is for");
+    (void)fail(VIPD_FAILED, PHRASE("%.400s: %s", path, text != NULL ? "it is empty" : r == -EFBIG ? "it is too long" : file_error(-r)), "vipctl web --help says what it is for");
     free(text);
     return NULL;
 }
 
 static int open_listener(const struct endpoint *listen_at, int *ret)
 {
-    struct sockaddr_in6 six = { .sin6_family = AF_INET6, .sin6_port = htons(listen_at->port) };
-    struct sockaddr_in four = { .sin_family = AF_INET, .sin_port = htons(listen_at->port) };
-    bool is_four = listen_at->addr.family == 4;
+    struct sockaddr_storage at;
+    socklen_t len = sockaddr_from(listen_at, &at);
     const int on = 1, off = 0;
+    AUTO_CLOSE int fd = socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-    memcpy(&six.sin6_addr, listen_at->addr.bytes, sizeof six.sin6_addr);
-    memcpy(&four.sin_addr, listen_at->addr.bytes, sizeof four.sin_addr);
-    int fd = socket(is_four ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) {
         return -errno;
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (!is_four) {
-        (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off); /* which one of IPv4 refuses */
+    if (bind(fd, (const struct sockaddr *)&at, len) < 0 || listen(fd, 64) < 0) {
+        return -errno;
     }
-    if (bind(fd, is_four ? (const struct sockaddr *)&four : (const struct sockaddr *)&six, is_four ? sizeof four : sizeof six) < 0 || listen(fd, 64) < 0) {
-        int error = errno;
-        close(fd);
-        return -error;
-    }
-    *ret = fd;
+    *ret = fd_take(&fd);
     return 0;
 }
 
 static int listen_there(const struct settings *settings, int *ret)
 {
-    char where[ENDPOINT_TEXT_MAX], error[256];
     int r = open_listener(&settings->listen, ret);
 
     if (r == 0) {
         return 0;
     }
-    snprintf(error, sizeof error, "cannot listen at %s: %s", endpoint_format(&settings->listen, where),
-             r == -EADDRINUSE ? "another program does" : r == -EADDRNOTAVAIL ? "this host does not have the address" : strerror(-r));
-    return fail(VIPD_FAILED, error,
+    return fail(VIPD_FAILED, PHRASE("cannot listen at %s: %s", ENDPOINT_TEXT(&settings->listen),
+             r == -EADDRINUSE ? "another program does" : r == -EADDRNOTAVAIL ? "this host does not have the address" : strerror(-r)),
                 r == -EADDRINUSE      ? "stop it, or take another port: --listen 127.0.0.1:7481"
                 : r == -EADDRNOTAVAIL ? "ip address shows what it has"
                 : r == -EACCES        ? "ports below 1024 are root's: take a higher one"
@@ -87,7 +74,7 @@ static int listen_there(const struct settings *settings, int *ret)
 static int read_users(const char *path, struct users **ret)
 {
     static struct users users;
-    char *text = read_file(path, PASSWORDS_BYTES_MAX), error[512];
+    char *text = read_file(path, PASSWORDS_BYTES_MAX);
 
     if (text == NULL) {
         return VIPD_FAILED;
@@ -95,8 +82,7 @@ static int read_users(const char *path, struct users **ret)
     unsigned line = users_read(text, &users);
     free(text);
     if (line != 0) {
-        snprintf(error, sizeof error, "%.400s:%u: expected NAME:HASH, with a hash that this host can check", path, line);
-        return fail(VIPD_USAGE, error, "htpasswd -nB NAME (apache2-utils) makes such a line; so does mkpasswd (whois) behind NAME:");
+        return fail(VIPD_USAGE, PHRASE("%.400s:%u: expected NAME:HASH, with a hash that this host can check", path, line), "htpasswd -nB NAME (apache2-utils) makes such a line; so does mkpasswd (whois) behind NAME:");
     }
     *ret = &users;
     return 0;
@@ -145,7 +131,6 @@ int main(int argc, char **argv)
     };
     struct settings settings = { .socket = NULL };
     const char *at = SETTINGS_LISTEN;
-    char error[512];
     int option;
 
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
@@ -173,8 +158,7 @@ int main(int argc, char **argv)
         }
     }
     if (!settings_listen(at, &settings.listen)) {
-        snprintf(error, sizeof error, "\"%.400s\" is no address to listen at", at);
-        return fail(VIPD_USAGE, error, "ADDRESS:PORT, as in 127.0.0.1:7480 or [::1]:7480");
+        return fail(VIPD_USAGE, PHRASE("\"%.400s\" is no address to listen at", at), "ADDRESS:PORT, as in 127.0.0.1:7480 or [::1]:7480");
     }
     commands_prepare();
     (void)signal(SIGPIPE, SIG_IGN);

@@ -1,5 +1,4 @@
-#include <stdio.h>
-#include <string.h>
+#include "base/base.h"
 
 #include "page_html.h"
 #include "web/page.h"
@@ -39,7 +38,7 @@ const char *page_policy(void)
     if (policy[0] == '\0') {
         base64_of(PAGE_STYLE_SHA256, style);
         base64_of(PAGE_SCRIPT_SHA256, script);
-        snprintf(policy, sizeof policy, "default-src 'none'; style-src 'sha256-%s'; script-src 'sha256-%s'; connect-src 'self'; img-src data:; "
+        TEXT_PRINT(policy, "default-src 'none'; style-src 'sha256-%s'; script-src 'sha256-%s'; connect-src 'self'; img-src data:; "
                                         "base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
                  style, script);
     }

@@ -1,5 +1,4 @@
-#include <stdio.h>
-#include <string.h>
+#include "base/base.h"
 
 #include "web/route.h"
 
@@ -40,12 +39,7 @@ static const struct
 /* An argument: "" when it is too long, which no name is. */
 static void add_arg(struct route *route, const char *text, size_t len)
 {
-    char *to = route->args[route->n_args++];
-
-    if (len < ROUTE_TEXT_SIZE) {
-        memcpy(to, text, len);
-        to[len] = '\0';
-    }
+    (void)text_fill(route->args[route->n_args++], ROUTE_TEXT_SIZE, text, len);
 }
 
 /* Whether the path is as the pattern, whose last part may be "*": a name may have slashes in it, as an address with its length has. */
@@ -68,7 +62,7 @@ static bool match(const char *pattern, const char *path, struct route *ret)
 
 bool route_find(const char *path, struct route *ret)
 {
-    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
+    for (size_t i = 0; i < LENGTH(routes); i++) {
         struct route route = { .command = routes[i].command, .options = routes[i].options };
         if (match(routes[i].path, path, &route)) {
             *ret = route;
@@ -87,24 +81,24 @@ bool route_option(struct route *route, const char *name, const char *value)
         route->n_options == ROUTE_OPTIONS_MAX || n >= sizeof route->given[0].name || strlen(value) >= ROUTE_TEXT_SIZE) {
         return false;
     }
-    snprintf(route->given[route->n_options].name, sizeof route->given[0].name, "%s", name);
-    snprintf(route->given[route->n_options].value, ROUTE_TEXT_SIZE, "%s", value);
+    TEXT_COPY(route->given[route->n_options].name, name);
+    TEXT_COPY(route->given[route->n_options].value, value);
     route->n_options++;
     return true;
 }
 
 bool route_equal(const struct route *a, const struct route *b)
 {
-    if (strcmp(a->command, b->command) != 0 || strcmp(a->options, b->options) != 0 || a->n_args != b->n_args || a->n_options != b->n_options) {
+    if (!text_is(a->command, b->command) || !text_is(a->options, b->options) || a->n_args != b->n_args || a->n_options != b->n_options) {
         return false;
     }
     for (int i = 0; i < a->n_args; i++) {
-        if (strcmp(a->args[i], b->args[i]) != 0) {
+        if (!text_is(a->args[i], b->args[i])) {
             return false;
         }
     }
     for (int i = 0; i < a->n_options; i++) {
-        if (strcmp(a->given[i].name, b->given[i].name) != 0 || strcmp(a->given[i].value, b->given[i].value) != 0) {
+        if (!text_is(a->given[i].name, b->given[i].name) || !text_is(a->given[i].value, b->given[i].value)) {
             return false;
         }
     }
@@ -113,7 +107,7 @@ bool route_equal(const struct route *a, const struct route *b)
 
 const char *route_path(unsigned i, const char **ret_command, const char **ret_options)
 {
-    if (i >= sizeof routes / sizeof routes[0]) {
+    if (i >= LENGTH(routes)) {
         return NULL;
     }
     *ret_command = routes[i].command;

@@ -1,18 +1,12 @@
 /* One thread serves all connections. A request that needs the daemon is suspended until the command thread has an answer, so neither a slow
  * client nor a slow daemon delays other clients. */
 
-#include <errno.h>
-#include <netinet/in.h>
 #include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
 
 #define MHD_NO_DEPRECATION 1
-#include <microhttpd.h>
 
 #include "base/buffer.h"
+#include "base/socket_address.h"
 #include "vipd/client.h"
 #include "web/answers.h"
 #include "web/fingerprint.h"
@@ -58,7 +52,7 @@ static enum MHD_Result refuse(struct MHD_Connection *connection, unsigned status
                               const char *name, const char *value)
 {
     char text[1024];
-    int n = snprintf(text, sizeof text, "{\"error\": \"%s\", \"hint\": \"%s\", \"code\": %d}\n", error, hint, code);
+    int n = TEXT_PRINT(text, "{\"error\": \"%s\", \"hint\": \"%s\", \"code\": %d}\n", error, hint, code);
     struct MHD_Response *response = MHD_create_response_from_buffer((size_t)n, text, MHD_RESPMEM_MUST_COPY);
 
     if (response == NULL) {
@@ -143,11 +137,10 @@ struct query
 static enum MHD_Result on_option(void *context, enum MHD_ValueKind kind, const char *name, const char *value)
 {
     struct query *query = context;
-    (void)kind;
 
     if (!route_option(query->route, name, value != NULL ? value : "") && query->unknown[0] == '\0') {
         size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
-        snprintf(query->unknown, sizeof query->unknown, "%.*s", n == 0 ? 4 : (int)n, n == 0 ? "that" : name);
+        TEXT_PRINT(query->unknown, "%.*s", n == 0 ? 4 : (int)n, n == 0 ? "that" : name);
         return MHD_NO;
     }
     return MHD_YES;
@@ -161,7 +154,7 @@ static uint64_t since_of(const struct server *server, struct MHD_Connection *con
     uint64_t age_us = age == NULL ? 0 : strtoul(age + strlen("max-age="), NULL, 10) * SECOND_US;
     uint64_t oldest_us = age_us < now_us ? now_us - age_us : 0;
 
-    return age_us == 0 || server->changed_us == 0 ? now_us : oldest_us > server->changed_us ? oldest_us : server->changed_us;
+    return age_us == 0 || server->changed_us == 0 ? now_us : MAX(oldest_us, server->changed_us);
 }
 
 static enum MHD_Result ask(struct server *server, struct request *request, const struct route *route)
@@ -179,14 +172,14 @@ static enum MHD_Result answer(struct server *server, struct request *request, co
     struct route route = { .command = "metrics", .options = ROUTE_TEXT };
     struct query query = { .route = &route };
 
-    if (strcmp(path, "/metrics") == 0) {
+    if (text_is(path, "/metrics")) {
         return ask(server, request, &route);
     }
-    if (strcmp(path, "/healthz") == 0) {
+    if (text_is(path, "/healthz")) {
         route.command = HEALTH_COMMAND;
         return ask(server, request, &route);
     }
-    if (strcmp(path, "/api") == 0 || strcmp(path, "/api/") == 0) {
+    if (text_is(path, "/api") || text_is(path, "/api/")) {
         return send_paths(request->connection);
     }
     if (!route_find(path, &route)) {
@@ -195,10 +188,9 @@ static enum MHD_Result answer(struct server *server, struct request *request, co
     }
     (void)MHD_get_connection_values(request->connection, MHD_GET_ARGUMENT_KIND, on_option, &query);
     if (query.unknown[0] != '\0') {
-        char error[128], hint[128];
-        snprintf(error, sizeof error, "%.60s is not asked for so, or too long", query.unknown);
-        snprintf(hint, sizeof hint, route.options[0] == '\0' ? "this path takes no options%s" : "it takes: %s", route.options);
-        return refuse(request->connection, MHD_HTTP_BAD_REQUEST, VIPD_USAGE, error, hint, NULL, NULL);
+        char error[128];
+        TEXT_PRINT(error, "%.60s is not asked for so, or too long", query.unknown);
+        return refuse(request->connection, MHD_HTTP_BAD_REQUEST, VIPD_USAGE, error, PHRASE(route.options[0] == '\0' ? "this path takes no options%s" : "it takes: %s", route.options), NULL, NULL);
     }
     return ask(server, request, &route);
 }
@@ -207,14 +199,11 @@ static enum MHD_Result answer(struct server *server, struct request *request, co
 static uint64_t client_of(struct MHD_Connection *connection)
 {
     const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+    struct endpoint from;
     uint64_t network = 0;
 
-    if (info != NULL && info->client_addr->sa_family == AF_INET) {
-        network = ((const struct sockaddr_in *)(const void *)info->client_addr)->sin_addr.s_addr;
-    } else if (info != NULL && info->client_addr->sa_family == AF_INET6) {
-        const struct in6_addr *from = &((const struct sockaddr_in6 *)(const void *)info->client_addr)->sin6_addr;
-        bool mapped = IN6_IS_ADDR_V4MAPPED(from); /* an IPv4 client of a page that listens at an IPv6 address */
-        memcpy(&network, mapped ? &from->s6_addr[12] : from->s6_addr, mapped ? 4 : sizeof network);
+    if (info != NULL && sockaddr_to(info->client_addr, &from)) {
+        memcpy(&network, from.addr.bytes, from.addr.family == 4 ? 4 : sizeof network);
     }
     return network;
 }
@@ -254,9 +243,6 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct server *server = context;
     struct request *request = *of_request;
     enum MHD_Result r = MHD_NO;
-    (void)version;
-    (void)data;
-    (void)data_size;
 
     if (request != NULL) {
         return request->answer != NULL ? answers_queue(request) : answer(server, request, path);
@@ -267,14 +253,14 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     if (!let_in(server, connection, &r)) {
         return r;
     }
-    if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
+    if (!text_is(method, MHD_HTTP_METHOD_GET) && !text_is(method, MHD_HTTP_METHOD_HEAD)) {
         return refuse(connection, MHD_HTTP_METHOD_NOT_ALLOWED, VIPD_USAGE, "this only shows, and changes nothing", "use GET, or vipctl for changes",
                       MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     }
-    if (strcmp(path, "/") == 0) {
+    if (text_is(path, "/")) {
         return send_page(connection);
     }
-    if (strcmp(path, "/events") == 0) {
+    if (text_is(path, "/events")) {
         return send_events(server, connection, client);
     }
     request = calloc(1, sizeof *request);
@@ -290,8 +276,6 @@ static void on_completed(void *context, struct MHD_Connection *connection, void 
 {
     const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
     struct client *client = info == NULL ? NULL : info->socket_context;
-    (void)context;
-    (void)code;
 
     if (client != NULL) {
         client->answering = client->follows = false;
@@ -350,7 +334,7 @@ static void on_status(void *context, const struct asked *asked)
     size_t len = asked->text == NULL ? 0 : strcspn(asked->text, "\n");
 
     fingerprint_of(asked->text == NULL ? "" : asked->text, fingerprint);
-    if (strcmp(fingerprint, server->fingerprint) != 0) {
+    if (!text_is(fingerprint, server->fingerprint)) {
         memcpy(server->fingerprint, fingerprint, sizeof fingerprint);
         server->changed_us = asked->begun_us;
     }

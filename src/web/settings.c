@@ -1,8 +1,6 @@
 #include <ctype.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
+#include "base/buffer.h"
 #include "web/settings.h"
 
 static bool port_parse(const char *text, uint16_t *ret)
@@ -35,7 +33,7 @@ bool settings_listen(const char *text, struct endpoint *ret)
     } else if (text[text[0] == '*'] == ':' && port_parse(text + 1 + (text[0] == '*'), &endpoint.port)) { /* ":80", "*:80" */
         (void)!addr_parse("::", &endpoint.addr);
     } else if (n > 2 && n < sizeof bare && text[0] == '[' && text[n - 1] == ']') {
-        snprintf(bare, sizeof bare, "%.*s", (int)n - 2, text + 1);
+        TEXT_PRINT(bare, "%.*s", (int)n - 2, text + 1);
         if (addr_parse(bare, &endpoint.addr) != 0) {
             return false;
         }
@@ -55,15 +53,13 @@ bool settings_is_loopback(const struct endpoint *listen)
 
 static bool refuse(struct settings_fault *ret, const char *error, const char *hint)
 {
-    snprintf(ret->error, sizeof ret->error, "%s", error);
-    snprintf(ret->hint, sizeof ret->hint, "%s", hint);
+    TEXT_COPY(ret->error, error);
+    TEXT_COPY(ret->hint, hint);
     return false;
 }
 
 bool settings_allow(const struct settings *settings, struct settings_fault *ret)
 {
-    char where[ENDPOINT_TEXT_MAX], error[sizeof ret->error];
-
     if ((settings->certificate == NULL) != (settings->key == NULL)) {
         return refuse(ret, settings->key == NULL ? "--certificate needs its private key" : "--key needs its certificate",
                       settings->key == NULL ? "add --key FILE" : "add --certificate FILE");
@@ -74,8 +70,7 @@ bool settings_allow(const struct settings *settings, struct settings_fault *ret)
     if (settings->certificate != NULL && settings->passwords != NULL) {
         return true;
     }
-    snprintf(error, sizeof error, "%s is reached by other hosts, so the page needs %s", endpoint_format(&settings->listen, where),
-             settings->certificate != NULL ? "a password file" : settings->passwords != NULL ? "a certificate" : "a certificate and a password file");
-    return refuse(ret, error, "add --certificate FILE --key FILE --passwords FILE; or --behind-proxy when a proxy encrypts and asks for the "
+    return refuse(ret, PHRASE("%s is reached by other hosts, so the page needs %s", ENDPOINT_TEXT(&settings->listen),
+             settings->certificate != NULL ? "a password file" : settings->passwords != NULL ? "a certificate" : "a certificate and a password file"), "add --certificate FILE --key FILE --passwords FILE; or --behind-proxy when a proxy encrypts and asks for the "
                               "password; or listen on 127.0.0.1 and use ssh -L 7480:127.0.0.1:7480");
 }

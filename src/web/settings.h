@@ -3,8 +3,6 @@
 
 /* The options of `vipctl web`, and whether they are permitted together: for other hosts, the page needs encryption and a password. */
 
-#include <stdbool.h>
-
 #include "base/addr.h"
 
 #define SETTINGS_LISTEN "127.0.0.1:7480"

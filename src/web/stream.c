@@ -1,7 +1,4 @@
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "base/base.h"
 
 #include "web/stream.h"
 
@@ -54,7 +51,6 @@ static ssize_t read_stream(void *context, uint64_t at, char *buf, size_t max)
 {
     struct stream *stream = context;
     struct streams *streams = stream->streams;
-    (void)at;
 
     if (stream->event == NULL && streams->latest != NULL && streams->number != stream->seen) {
         stream->event = streams->latest;
@@ -67,7 +63,7 @@ static ssize_t read_stream(void *context, uint64_t at, char *buf, size_t max)
         MHD_suspend_connection(stream->connection);
         return 0;
     }
-    size_t left = stream->event->len - stream->sent, n = left < max ? left : max;
+    size_t left = stream->event->len - stream->sent, n = MIN(left, max);
     memcpy(buf, stream->event->text + stream->sent, n);
     stream->sent += n;
     if (stream->sent == stream->event->len) {

@@ -1,4 +1,3 @@
-#include <stdio.h>
 
 #include "web/vips.h"
 
@@ -16,7 +15,7 @@ static struct vipd_args *args_of(const struct cli *cli, const struct vipd_value 
     struct vipd_args *args = vipd_args_new();
 
     for (int i = 0; i < cli->n_given; i++) {
-        vipd_put(args, vipd_args_root(args), cli->given[i].option->name, vipd_new_text(args, cli->given[i].value));
+        args_text(args, cli->given[i].option->name, cli->given[i].value);
     }
     put_next(args, next);
     return args;
@@ -29,10 +28,8 @@ int vips_run(struct cli *cli)
 
     print_open(cli, NULL, '[');
     do {
-        struct vipd_args *args = args_of(cli, next);
         struct vipd_reply *reply = NULL;
-        int r = cli_ask(cli, "vip.list", args, &reply);
-        vipd_args_free(args);
+        int r = cli_ask(cli, "vip.list", args_of(cli, next), &reply);
         vipd_reply_free(page);
         if (r < 0 || vipd_reply_code(reply) != VIPD_DONE) {
             (void)fseek(cli->out, 0, SEEK_SET); /* the refusal takes the place of what was written */
@@ -40,9 +37,7 @@ int vips_run(struct cli *cli)
             return cli_failed(cli, r, reply);
         }
         page = reply;
-        for (const struct vipd_value *row = vipd_first(vipd_get(vipd_reply_result(page), "rows")); row != NULL; row = vipd_next(row)) {
-            print_value(cli, NULL, row);
-        }
+        print_items(cli, vipd_get(result_of(page), "rows"), NULL);
         next = vipd_get(vipd_reply_result(page), "next");
     } while (next != NULL);
     vipd_reply_free(page);

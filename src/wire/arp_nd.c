@@ -33,7 +33,6 @@
 #define ND_HOP_LIMIT 255u
 
 static const uint8_t all_nodes[16] = {0xff, 0x02, [15] = 0x01};
-static const uint8_t all_nodes_mac[ARP_ND_MAC_SIZE] = {0x33, 0x33, 0x00, 0x00, 0x00, 0x01};
 static const uint8_t solicited_node[13] = {0xff, 0x02, [11] = 0x01, [12] = 0xff};
 static const uint8_t unspecified[16];
 
@@ -225,57 +224,29 @@ size_t arp_nd_build_arp(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_
     return ETH_MINIMUM;
 }
 
-size_t arp_nd_build_na(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *addr,
-                       bool router)
+/* Of a solicitation or an advertisement, with this host's hardware address as an option if it has a source. */
+static size_t build_nd(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *from, const uint8_t group[16], uint8_t type, uint8_t flags,
+                       const struct addr *target)
 {
-    if (addr->family != 6) {
-        abort();
-    }
-    const size_t nd_size = ND_HEADER + ND_OPTION_UNIT;
-    memset(ret, 0, ARP_ND_FRAME_MAX);
-    memcpy(ret, all_nodes_mac, ARP_ND_MAC_SIZE);
-    memcpy(ret + 6, mac, ARP_ND_MAC_SIZE);
-    put16(ret + 12, ETHERTYPE_IPV6);
-    uint8_t *ip = ret + ETH_HEADER;
-    ip[0] = 0x60;
-    put16(ip + 4, (unsigned)nd_size);
-    ip[6] = IPV6_NEXT_ICMP;
-    ip[7] = ND_HOP_LIMIT;
-    memcpy(ip + 8, addr->bytes, 16);
-    memcpy(ip + 24, all_nodes, 16);
-    uint8_t *nd = ip + IPV6_HEADER;
-    nd[0] = ND_ADVERTISEMENT;
-    nd[4] = (uint8_t)(ND_OVERRIDE | (router ? ND_ROUTER : 0));
-    memcpy(nd + 8, addr->bytes, 16);
-    nd[ND_HEADER] = ND_OPTION_TARGET;
-    nd[ND_HEADER + 1] = 1;
-    memcpy(nd + ND_HEADER + 2, mac, ARP_ND_MAC_SIZE);
-    put16(nd + 2, checksum_with_addresses(ip + 8, ip + 24, IPV6_NEXT_ICMP, nd, nd_size));
-    return ETH_HEADER + IPV6_HEADER + nd_size;
-}
-
-static size_t build_solicitation(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *from, const struct addr *of)
-{
-    const uint8_t *low = of->bytes + 13; /* the group is made of the last 24 bits */
-    const uint8_t group_mac[ARP_ND_MAC_SIZE] = {0x33, 0x33, 0xff, low[0], low[1], low[2]};
     const size_t nd_size = from->family == 6 ? ND_HEADER + ND_OPTION_UNIT : ND_HEADER;
+    uint8_t *ip = ret + ETH_HEADER, *nd = ip + IPV6_HEADER;
+
     memset(ret, 0, ARP_ND_FRAME_MAX);
-    memcpy(ret, group_mac, ARP_ND_MAC_SIZE);
+    put16(ret, 0x3333); /* RFC 2464, 7 */
+    memcpy(ret + 2, group + 12, 4);
     memcpy(ret + 6, mac, ARP_ND_MAC_SIZE);
     put16(ret + 12, ETHERTYPE_IPV6);
-    uint8_t *ip = ret + ETH_HEADER;
     ip[0] = 0x60;
     put16(ip + 4, (unsigned)nd_size);
     ip[6] = IPV6_NEXT_ICMP;
     ip[7] = ND_HOP_LIMIT;
-    memcpy(ip + 24, solicited_node, sizeof(solicited_node));
-    memcpy(ip + 24 + sizeof(solicited_node), low, 3);
-    uint8_t *nd = ip + IPV6_HEADER;
-    nd[0] = ND_SOLICITATION;
-    memcpy(nd + 8, of->bytes, 16);
+    memcpy(ip + 24, group, 16);
+    nd[0] = type;
+    nd[4] = flags;
+    memcpy(nd + 8, target->bytes, 16);
     if (from->family == 6) {
         memcpy(ip + 8, from->bytes, 16);
-        nd[ND_HEADER] = ND_OPTION_SOURCE;
+        nd[ND_HEADER] = type == ND_SOLICITATION ? ND_OPTION_SOURCE : ND_OPTION_TARGET;
         nd[ND_HEADER + 1] = 1;
         memcpy(nd + ND_HEADER + 2, mac, ARP_ND_MAC_SIZE);
     }
@@ -283,10 +254,21 @@ static size_t build_solicitation(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t ma
     return ETH_HEADER + IPV6_HEADER + nd_size;
 }
 
+size_t arp_nd_build_na(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *addr, bool router)
+{
+    if (addr->family != 6) {
+        abort();
+    }
+    return build_nd(ret, mac, addr, all_nodes, ND_ADVERTISEMENT, router ? ND_OVERRIDE | ND_ROUTER : ND_OVERRIDE, addr);
+}
+
 size_t arp_nd_build_question(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *from, const struct addr *of)
 {
     if (of->family == 6) {
-        return build_solicitation(ret, mac, from, of);
+        uint8_t group[16];
+        memcpy(group, of->bytes, sizeof group); /* it is made of the last 24 bits */
+        memcpy(group, solicited_node, sizeof solicited_node);
+        return build_nd(ret, mac, from, group, ND_SOLICITATION, 0, of);
     }
     size_t size = arp_nd_build_arp(ret, mac, of, false);
     memcpy(ret + ETH_HEADER + 14, from->family == 4 ? from->bytes : unspecified, 4); /* whoever hears a probe must not learn anything from it */

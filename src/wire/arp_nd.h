@@ -4,12 +4,7 @@
 /* ARP and IPv6 neighbour discovery inside Ethernet frames: the announcements that a VIP has moved, and a parser for
  * those of others. Bytes to structs and back, nothing else. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "base/addr.h"
-#include "base/err.h"
 
 #define ARP_ND_MAC_SIZE 6
 #define ARP_ND_FRAME_MAX 86 /* bytes of the longest frame built here: Ethernet, IPv6, NA, one option */

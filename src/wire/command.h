@@ -4,10 +4,6 @@
 /* The log's commands (table/command.h) as the bytes of a Raft entry: MessagePack, an array of format, type, at_ms,
  * request, who, since format 2 the answer's bytes, and an array of the type's own fields. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "base/err.h"
 #include "table/command.h"
 
 /* No encoded command is larger, and none of format 1 than a quarter of it. That has room for the moves of every VIP that a cluster can have; a COMMAND_VIP_ADD

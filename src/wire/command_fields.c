@@ -5,272 +5,189 @@
 #include "wire/table_fields.h"
 
 /* Without an array of its own: there may be one for each VIP. */
-static const struct field MOVE[] = {
-    {VIP(move, vip)},
-    {NODE_OR_NONE(move, to)},
-    {UINT_UPTO(move, reason, REASONS_N - 1)},
-    {UINT(move, moved)},
-    {0},
-};
+static FIELDS(MOVE,
+    VIP(move, vip),
+    NODE_OR_NONE(move, to),
+    UINT_UPTO(move, reason, REASONS_N - 1),
+    UINT(move, moved));
 
 /* ------------------------------------------------------------------ members */
 
-static const struct field FOUNDER[] = {
-    {UINT(found_node, id)},
-    {TEXT(found_node, name)},
-    {ENDPOINT(found_node, at)},
-    {UINT_UPTO(found_node, role, ROLE_SPARE)},
-    {0},
-};
+static FIELDS(FOUNDER,
+    UINT(found_node, id),
+    TEXT(found_node, name),
+    ENDPOINT(found_node, at),
+    UINT_UPTO(found_node, role, ROLE_SPARE));
 
-static const struct field FOUND[] = {
-    {TEXT(command, found.cluster)},
-    {UINT(command, found.cluster_id)},
-    {STRUCT(command, found.timing, TIMING_FIELDS)},
-    {STRUCT(command, found.settings, SETTINGS_FIELDS)},
-    {POINTER(command, found.nodes, found.n_nodes, NODES_MAX, FOUNDER)},
-    {0},
-};
+static FIELDS(FOUND,
+    TEXT(command, found.cluster),
+    UINT(command, found.cluster_id),
+    STRUCT(command, found.timing, TIMING_FIELDS),
+    STRUCT(command, found.settings, SETTINGS_FIELDS),
+    POINTER(command, found.nodes, found.n_nodes, NODES_MAX, FOUNDER));
 
-static const struct field FENCE[] = {
-    {NODE(command, fence.node)},
-    {UINT(command, fence.gen)},
-    {POINTER(command, fence.moves, fence.n_moves, VIPS_MAX, MOVE)},
-    {0},
-};
+static FIELDS(FENCE,
+    NODE(command, fence.node),
+    UINT(command, fence.gen),
+    POINTER(command, fence.moves, fence.n_moves, VIPS_MAX, MOVE));
 
 /* Clear, admit and delete. */
-static const struct field MEMBER_STATE[] = {
-    {NODE(command, node.node)},
-    {UINT(command, node.fence)},
-    {UINT(command, node.since)},
-    {0},
-};
+static FIELDS(MEMBER_STATE,
+    NODE(command, node.node),
+    UINT(command, node.fence),
+    UINT(command, node.since));
 
-static const struct field NODE_REPORT[] = {
-    {NODE(command, report.node)},
-    {UINT(command, report.id)},
-    {UINT(command, report.identity)},
-    {UINT(command, report.run)},
-    {BOOL(command, report.witness)},
-    {LIST(command, report.links, report.n_links, LINKS_MAX, LINK_ITEM_FIELDS)},
-    {TEXT(command, report.version)},
-    {UINT(command, report.reads_first)},
-    {UINT(command, report.reads_last)},
-    {LIST(command, report.tracked, report.n_tracked, TRACKED_MAX, TRACKED_FIELDS), .since = 2},
-    {OTHER(command, report.credential, credential), .since = 2},
-    {LIST(command, report.neighbors, report.n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS), .since = 3},
-    {0},
-};
+static FIELDS(NODE_REPORT,
+    NODE(command, report.node),
+    UINT(command, report.id),
+    UINT(command, report.identity),
+    UINT(command, report.run),
+    BOOL(command, report.witness),
+    LIST(command, report.links, report.n_links, LINKS_MAX, LINK_ITEM_FIELDS),
+    TEXT(command, report.version),
+    UINT(command, report.reads_first),
+    UINT(command, report.reads_last),
+    LIST(command, report.tracked, report.n_tracked, TRACKED_MAX, TRACKED_FIELDS, .since = 2),
+    OTHER(command, report.credential, credential, .since = 2),
+    LIST(command, report.neighbors, report.n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3));
 
-static const struct field DRAIN[] = {
-    {NODE(command, drain.node)},
-    {UINT(command, drain.id)},
-    {BOOL(command, drain.on)},
-    {0},
-};
+static FIELDS(DRAIN,
+    NODE(command, drain.node),
+    UINT(command, drain.id),
+    BOOL(command, drain.on));
 
-static const struct field LEAVE[] = {
-    {NODE(command, leave.node)},
-    {UINT(command, leave.id)},
-    {UINT(command, leave.run)},
-    {0},
-};
+static FIELDS(LEAVE,
+    NODE(command, leave.node),
+    UINT(command, leave.id),
+    UINT(command, leave.run));
 
-static const struct field NODE_ADD[] = {
-    {TEXT(command, node_add.name)},
-    {ENDPOINT(command, node_add.at)},
-    {OTHER(command, node_add.credential, credential), .since = 2},
-    {0},
-};
+static FIELDS(NODE_ADD,
+    TEXT(command, node_add.name),
+    ENDPOINT(command, node_add.at),
+    OTHER(command, node_add.credential, credential, .since = 2));
 
-static const struct field NODE_SET[] = {
-    {NODE(command, node_set.node)},
-    {UINT(command, node_set.id)},
-    {UINT_UPTO(command, node_set.set, NODE_SET_NAME * 2 - 1)},
-    {ENDPOINT(command, node_set.at)},
-    {UINT_UPTO(command, node_set.wish, WISH_SPARE)},
-    {TEXT(command, node_set.name), .since = 2},
-    {0},
-};
+static FIELDS(NODE_SET,
+    NODE(command, node_set.node),
+    UINT(command, node_set.id),
+    UINT_UPTO(command, node_set.set, NODE_SET_NAME * 2 - 1),
+    ENDPOINT(command, node_set.at),
+    UINT_UPTO(command, node_set.wish, WISH_SPARE),
+    TEXT(command, node_set.name, .since = 2));
 
-static const struct field NODE_REMOVE[] = {
-    {NODE(command, node_remove.node)},
-    {UINT(command, node_remove.id)},
-    {0},
-};
+static FIELDS(NODE_REMOVE,
+    NODE(command, node_remove.node),
+    UINT(command, node_remove.id));
 
-static const struct field VOTERS[] = {
-    {UINT(command, voters.index)},
-    {UINT(command, voters.leader), .since = 2},
-    {0},
-};
+static FIELDS(VOTERS,
+    UINT(command, voters.index),
+    UINT(command, voters.leader, .since = 2));
 
-static const struct field VOTING[] = {
-    {PART(command, voting, VOTING_FIELDS)},
-    {0},
-};
+static FIELDS(VOTING, PART(command, voting, VOTING_FIELDS));
 
 /* ------------------------------------------------------------------ VIPs */
 
-static const struct field MOVES[] = {
-    {POINTER(command, move.moves, move.n_moves, VIPS_MAX, MOVE)},
-    {0},
-};
+static FIELDS(MOVES, POINTER(command, move.moves, move.n_moves, VIPS_MAX, MOVE));
 
-static const struct field SPEC_ITEM[] = {
-    {ITEM_OTHER(spec)},
-    {0},
-};
+static FIELDS(SPEC_ITEM, ITEM_OTHER(spec));
 
-static const struct field VIP_ADD[] = {
-    {POINTER(command, vip_add.vips, vip_add.n_vips, VIPS_MAX, SPEC_ITEM)},
-    {UINT(command, vip_add.planned), .since = 5},
-    {BYTES(command, vip_add.owners, vip_add.n_owners), .since = 5},
-    {0},
-};
+static FIELDS(VIP_ADD,
+    POINTER(command, vip_add.vips, vip_add.n_vips, VIPS_MAX, SPEC_ITEM),
+    UINT(command, vip_add.planned, .since = 5),
+    BYTES(command, vip_add.owners, vip_add.n_owners, .since = 5));
 
-static const struct field VIP_SET[] = {
-    {VIP(command, vip_set.vip)},
-    {TEXT(command, vip_set.name)},
-    {OTHER(command, vip_set.set, attributes)},
-    {OTHER(command, vip_set.spec, spec)},
-    {0},
-};
+static FIELDS(VIP_SET,
+    VIP(command, vip_set.vip),
+    TEXT(command, vip_set.name),
+    OTHER(command, vip_set.set, attributes),
+    OTHER(command, vip_set.spec, spec));
 
-static const struct field VIP_DELETE[] = {
-    {POINTER(command, vip_del.vips, vip_del.n_vips, VIPS_MAX, MOVE)},
-    {0},
-};
+static FIELDS(VIP_DELETE, POINTER(command, vip_del.vips, vip_del.n_vips, VIPS_MAX, MOVE));
 
-static const struct field GROUP_SET[] = {
-    {PART(command, group, GROUP_FIELDS)},
-    {0},
-};
+static FIELDS(GROUP_SET, PART(command, group, GROUP_FIELDS));
 
-static const struct field CONFLICT[] = {
-    {NODE(command, conflict.node)},
-    {UINT(command, conflict.id)},
-    {POINTER(command, conflict.items, conflict.n_items, CONFLICTS_MAX, CONFLICT_FIELDS)},
-    {0},
-};
+static FIELDS(CONFLICT,
+    NODE(command, conflict.node),
+    UINT(command, conflict.id),
+    POINTER(command, conflict.items, conflict.n_items, CONFLICTS_MAX, CONFLICT_FIELDS));
 
-static const struct field REACHED_ITEM[] = {
-    {VIP(reached_item, vip)},
-    {UINT(reached_item, moved)},
-    {UINT_UPTO(reached_item, silence, SILENCE_LAST)},
-    {UINT(reached_item, unreached)},
-    {0},
-};
+static FIELDS(REACHED_ITEM,
+    VIP(reached_item, vip),
+    UINT(reached_item, moved),
+    UINT_UPTO(reached_item, silence, SILENCE_LAST),
+    UINT(reached_item, unreached));
 
-static const struct field REACHED[] = {
-    {POINTER(command, reached.items, reached.n_items, REACHED_MAX, REACHED_ITEM)},
-    {0},
-};
+static FIELDS(REACHED, POINTER(command, reached.items, reached.n_items, REACHED_MAX, REACHED_ITEM));
 
-static const struct field REBALANCE[] = {
-    {UINT(command, rebalance.done)},
-    {0},
-};
+static FIELDS(REBALANCE, UINT(command, rebalance.done));
 
 /* ------------------------------------------------------------------ settings, checks, services, notifications */
 
-static const struct field SETTINGS[] = {
-    {STRUCT(command, settings, SETTINGS_FIELDS)},
-    {0},
-};
+static FIELDS(SETTINGS, STRUCT(command, settings, SETTINGS_FIELDS));
 
-static const struct field TIMING_DONE[] = {
-    {UINT(command, timing_done.index)},
-    {0},
-};
+static FIELDS(TIMING_DONE, UINT(command, timing_done.index));
 
-static const struct field TUNE[] = {
-    {UINT(command, tune.index)},
-    {STRUCT(command, tune.timing, TIMING_FIELDS)},
-    {STRUCT(command, tune.tuned, TUNED_FIELDS)},
-    {0},
-};
+static FIELDS(TUNE,
+    UINT(command, tune.index),
+    STRUCT(command, tune.timing, TIMING_FIELDS),
+    STRUCT(command, tune.tuned, TUNED_FIELDS));
 
-static const struct field OUTAGE[] = {
-    {INT64(command, outage.from_ms)},
-    {INT64(command, outage.until_ms)},
-    {BOOL(command, outage.no_majority)},
-    {POINTER(command, outage.vips, outage.n_vips, VIPS_MAX, VIP_SLOT_FIELDS)},
-    {0},
-};
+static FIELDS(OUTAGE,
+    INT64(command, outage.from_ms),
+    INT64(command, outage.until_ms),
+    BOOL(command, outage.no_majority),
+    POINTER(command, outage.vips, outage.n_vips, VIPS_MAX, VIP_SLOT_FIELDS));
 
-static const struct field FORMAT[] = {
-    {UINT(command, upgrade.was)},
-    {UINT(command, upgrade.format)},
-    {0},
-};
+static FIELDS(FORMAT,
+    UINT(command, upgrade.was),
+    UINT(command, upgrade.format));
 
 /* Set and delete. */
-static const struct field CHECK[] = {
-    {UINT(command, check.changed)},
-    {STRUCT(command, check.spec, CHECK_FIELDS)},
-    {0},
-};
+static FIELDS(CHECK,
+    UINT(command, check.changed),
+    STRUCT(command, check.spec, CHECK_FIELDS));
 
-static const struct field HEALTH[] = {
-    {NODE(command, health.node)},
-    {UINT(command, health.id)},
-    {UINT(command, health.checks)},
-    {UINT(command, health.passing)},
-    {UINT(command, health.failing)},
-    {0},
-};
+static FIELDS(HEALTH,
+    NODE(command, health.node),
+    UINT(command, health.id),
+    UINT(command, health.checks),
+    UINT(command, health.passing),
+    UINT(command, health.failing));
 
-static const struct field SERVICE_SET[] = {
-    {UINT(command, service.changed)},
-    {TEXT(command, service.name)},
-    {STRUCT(command, service.spec, SERVICE_FIELDS)},
-    {0},
-};
+static FIELDS(SERVICE_SET,
+    UINT(command, service.changed),
+    TEXT(command, service.name),
+    STRUCT(command, service.spec, SERVICE_FIELDS));
 
-static const struct field SERVICE_DELETE[] = {
-    {UINT(command, service.changed)},
-    {TEXT(command, service.name)},
-    {0},
-};
+static FIELDS(SERVICE_DELETE,
+    UINT(command, service.changed),
+    TEXT(command, service.name));
 
-static const struct field SERVICE_DRAIN[] = {
-    {TEXT(command, service_drain.name)},
-    {ENDPOINT(command, service_drain.at)},
-    {BOOL(command, service_drain.on)},
-    {0},
-};
+static FIELDS(SERVICE_DRAIN,
+    TEXT(command, service_drain.name),
+    ENDPOINT(command, service_drain.at),
+    BOOL(command, service_drain.on));
 
-static const struct field NOTIFY_SET[] = {
-    {UINT(command, notify.changed)},
-    {TEXT(command, notify.name)},
-    {STRUCT(command, notify.spec, RECEIVER_FIELDS)},
-    {0},
-};
+static FIELDS(NOTIFY_SET,
+    UINT(command, notify.changed),
+    TEXT(command, notify.name),
+    STRUCT(command, notify.spec, RECEIVER_FIELDS));
 
 /* Delete and test. */
-static const struct field NOTIFY_NAME[] = {
-    {UINT(command, notify.changed)},
-    {TEXT(command, notify.name)},
-    {0},
-};
+static FIELDS(NOTIFY_NAME,
+    UINT(command, notify.changed),
+    TEXT(command, notify.name));
 
-static const struct field DELIVERY_ITEM[] = {
-    {TEXT(delivery_item, name)},
-    {UINT(delivery_item, created)},
-    {UINT_UPTO(delivery_item, what, DELIVERIES_N - 1)},
-    {UINT(delivery_item, end)},
-    {UINT_UPTO(delivery_item, unheld, VIPS_MAX)},
-    {TEXT(delivery_item, why)},
-    {0},
-};
+static FIELDS(DELIVERY_ITEM,
+    TEXT(delivery_item, name),
+    UINT(delivery_item, created),
+    UINT_UPTO(delivery_item, what, DELIVERIES_N - 1),
+    UINT(delivery_item, end),
+    UINT_UPTO(delivery_item, unheld, VIPS_MAX),
+    TEXT(delivery_item, why));
 
-static const struct field DELIVERY[] = {
-    {UINT(command, delivery.sender)},
-    {LIST(command, delivery.items, delivery.n_items, RECEIVERS_MAX, DELIVERY_ITEM)},
-    {0},
-};
+static FIELDS(DELIVERY,
+    UINT(command, delivery.sender),
+    LIST(command, delivery.items, delivery.n_items, RECEIVERS_MAX, DELIVERY_ITEM));
 
 /* ------------------------------------------------------------------ maintenance */
 
@@ -294,7 +211,7 @@ static void unpack_turns(struct unpacker *unpacker, void *ret)
     uint32_t values = unpack_array(unpacker, 0, NODES_MAX * 2);
     struct maintenance_command *m = ret;
 
-    unpacker->failed = unpacker->failed || values % 2 != 0;
+    unpacker->failed |= values % 2 != 0;
     m->n_nodes = (uint8_t)(values / 2);
     for (int i = 0; i < m->n_nodes; i++) {
         m->nodes[i] = (int8_t)unpack_int(unpacker, 0, NODES_MAX - 1);
@@ -302,72 +219,54 @@ static void unpack_turns(struct unpacker *unpacker, void *ret)
     }
 }
 
-static const struct field MAINTENANCE_FIELDS[] = {
-    {UINT_UPTO(maintenance_command, op, MAINTENANCE_OPS_N - 1)},
-    {UINT(maintenance_command, run)},
-    {UINT_UPTO(maintenance_command, step, NODES_MAX - 1)},
-    {UINT_UPTO(maintenance_command, from, STEP_STATES_N - 1)},
-    {UINT_UPTO(maintenance_command, to, STEP_STATES_N - 1)},
-    {UINT(maintenance_command, runner)},
-    {UINT(maintenance_command, node_run)},
-    {INT_FROM(maintenance_command, status, INT32_MIN, INT32_MAX)},
-    {UINT_UPTO(maintenance_command, again, MAINTENANCE_AGAINS_N - 1)},
-    {TEXT(maintenance_command, why)},
-    {TEXT(maintenance_command, tail)},
-    {BOOL(maintenance_command, restart)},
-    {BOOL(maintenance_command, force)},
-    {UINT(maintenance_command, settle_ms)},
-    {UINT(maintenance_command, drain_ms)},
-    {UINT(maintenance_command, return_ms)},
-    {BYTES(maintenance_command, words, words_size)},
-    {ITEM_OTHER(turns)},
-    {0},
-};
+static FIELDS(MAINTENANCE_FIELDS,
+    UINT_UPTO(maintenance_command, op, MAINTENANCE_OPS_N - 1),
+    UINT(maintenance_command, run),
+    UINT_UPTO(maintenance_command, step, NODES_MAX - 1),
+    UINT_UPTO(maintenance_command, from, STEP_STATES_N - 1),
+    UINT_UPTO(maintenance_command, to, STEP_STATES_N - 1),
+    UINT(maintenance_command, runner),
+    UINT(maintenance_command, node_run),
+    INT_FROM(maintenance_command, status, INT32_MIN, INT32_MAX),
+    UINT_UPTO(maintenance_command, again, MAINTENANCE_AGAINS_N - 1),
+    TEXT(maintenance_command, why),
+    TEXT(maintenance_command, tail),
+    BOOL(maintenance_command, restart),
+    BOOL(maintenance_command, force),
+    UINT(maintenance_command, settle_ms),
+    UINT(maintenance_command, drain_ms),
+    UINT(maintenance_command, return_ms),
+    BYTES(maintenance_command, words, words_size),
+    ITEM_OTHER(turns));
 
-static const struct field MAINTENANCE[] = {
-    {PART(command, maintenance, MAINTENANCE_FIELDS)},
-    {0},
-};
+static FIELDS(MAINTENANCE, PART(command, maintenance, MAINTENANCE_FIELDS));
 
 /* ------------------------------------------------------------------ a cluster document */
 
-static const struct field APPLY_SETTINGS[] = {
-    {ITEM_STRUCT(SETTINGS_FIELDS)},
-    {0},
-};
+static FIELDS(APPLY_SETTINGS, ITEM_STRUCT(SETTINGS_FIELDS));
 
-static const struct field APPLY_CHECK[] = {
-    {UINT_UPTO(check_item, slot, CHECKS_MAX - 1)},
-    {BOOL(check_item, gone)},
-    {STRUCT(check_item, spec, CHECK_FIELDS)},
-    {0},
-};
+static FIELDS(APPLY_CHECK,
+    UINT_UPTO(check_item, slot, CHECKS_MAX - 1),
+    BOOL(check_item, gone),
+    STRUCT(check_item, spec, CHECK_FIELDS));
 
-static const struct field APPLY_VIP[] = {
-    {VIP(vip_item, slot)},
-    {OTHER(vip_item, set, attributes)},
-    {OTHER(vip_item, spec, spec)},
-    {0},
-};
+static FIELDS(APPLY_VIP,
+    VIP(vip_item, slot),
+    OTHER(vip_item, set, attributes),
+    OTHER(vip_item, spec, spec));
 
-static const struct field APPLY_NODE[] = {
-    {NODE(node_item, node)},
-    {UINT(node_item, id)},
-    {UINT_UPTO(node_item, capacity, CAPACITY_MAX)},
-    {0},
-};
+static FIELDS(APPLY_NODE,
+    NODE(node_item, node),
+    UINT(node_item, id),
+    UINT_UPTO(node_item, capacity, CAPACITY_MAX));
 
-static const struct field APPLY_SERVICE[] = {
-    {BOOL(service_item, gone)},
-    {STRUCT(service_item, spec, SERVICE_FIELDS)},
-    {0},
-};
+static FIELDS(APPLY_SERVICE,
+    BOOL(service_item, gone),
+    STRUCT(service_item, spec, SERVICE_FIELDS));
 
-static const struct field APPLY_RECEIVER[] = {
-    {BOOL(receiver_item, gone)},
-    {STRUCT(receiver_item, spec, RECEIVER_FIELDS)},
-    {0},
-};
+static FIELDS(APPLY_RECEIVER,
+    BOOL(receiver_item, gone),
+    STRUCT(receiver_item, spec, RECEIVER_FIELDS));
 
 static void pack_kept(struct packer *packer, const void *from)
 {
@@ -386,39 +285,31 @@ static void unpack_kept(struct unpacker *unpacker, void *ret)
     apply->kept = unpack_bytes(unpacker, KEPT_BYTES_MAX, &apply->kept_size);
 }
 
-static const struct field APPLY_FIELDS[] = {
-    {UINT(apply_command, revision)},
-    {TEXT(apply_command, source)},
-    {OPTIONAL(apply_command, settings, has_settings, APPLY_SETTINGS)},
-    {OPTIONAL(apply_command, voting, has_voting, VOTING_FIELDS)},
-    {POINTER(apply_command, checks, n_checks, CHECKS_MAX, APPLY_CHECK)},
-    {POINTER(apply_command, vips, n_vips, VIPS_MAX, APPLY_VIP)},
-    {POINTER(apply_command, deletes, n_deletes, VIPS_MAX, MOVE)},
-    {POINTER(apply_command, groups, n_groups, GROUPS_MAX, GROUP_FIELDS)},
-    {POINTER(apply_command, nodes, n_nodes, NODES_MAX, APPLY_NODE)},
-    {ITEM_OTHER(kept)},
-    {POINTER(apply_command, services, n_services, 2 * SERVICES_MAX, APPLY_SERVICE), .since = 2},
-    {POINTER(apply_command, receivers, n_receivers, 2 * RECEIVERS_MAX, APPLY_RECEIVER), .since = 2},
-    {0},
-};
+static FIELDS(APPLY_FIELDS,
+    UINT(apply_command, revision),
+    TEXT(apply_command, source),
+    OPTIONAL(apply_command, settings, has_settings, APPLY_SETTINGS),
+    OPTIONAL(apply_command, voting, has_voting, VOTING_FIELDS),
+    POINTER(apply_command, checks, n_checks, CHECKS_MAX, APPLY_CHECK),
+    POINTER(apply_command, vips, n_vips, VIPS_MAX, APPLY_VIP),
+    POINTER(apply_command, deletes, n_deletes, VIPS_MAX, MOVE),
+    POINTER(apply_command, groups, n_groups, GROUPS_MAX, GROUP_FIELDS),
+    POINTER(apply_command, nodes, n_nodes, NODES_MAX, APPLY_NODE),
+    ITEM_OTHER(kept),
+    POINTER(apply_command, services, n_services, 2 * SERVICES_MAX, APPLY_SERVICE, .since = 2),
+    POINTER(apply_command, receivers, n_receivers, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2));
 
-static const struct field APPLY[] = {
-    {PART(command, apply, APPLY_FIELDS)},
-    {0},
-};
+static FIELDS(APPLY, PART(command, apply, APPLY_FIELDS));
 
 #if VIPD_PRETEND_FORMAT
-static const struct field MARK[] = {
-    {TEXT(command, mark)},
-    {0},
-};
+static FIELDS(MARK, TEXT(command, mark));
 #endif
 
 /* ------------------------------------------------------------------ types */
 
 const struct field *command_fields(uint64_t type)
 {
-    static const struct field *const FIELDS[] = {
+    static const struct field *const OF_TYPE[] = {
         [COMMAND_FOUND] = FOUND,
         [COMMAND_FENCE] = FENCE,
         [COMMAND_CLEAR] = MEMBER_STATE,
@@ -463,5 +354,5 @@ const struct field *command_fields(uint64_t type)
 #endif
     };
 
-    return type < sizeof FIELDS / sizeof *FIELDS ? FIELDS[type] : NULL;
+    return type < LENGTH(OF_TYPE) ? OF_TYPE[type] : NULL;
 }

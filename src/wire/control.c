@@ -1,9 +1,5 @@
 #include "wire/control.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/big_endian.h"
 
 #define ENVELOPE_MAX ((size_t)64 << 10) /* arena for the envelope's own few values */
@@ -23,46 +19,28 @@ static int encode(struct value_arena *arena, const struct value *envelope, size_
     return r;
 }
 
-/* Puts a tree of another arena at the end of the envelope. The tree stays as it was; only its root is copied. */
-static void graft(struct value_arena *arena, struct value *envelope, const char *key, const struct value *tree)
+/* A tree of another arena stays as it was: only its root is copied. */
+static void *graft(struct value_arena *arena, const struct value *tree)
 {
-    struct value *root = value_nil(arena);
+    struct value *root = tree != NULL ? value_nil(arena) : NULL;
 
-    if (root == NULL) {
-        return;
+    if (root != NULL) {
+        *root = *tree;
+        root->next = NULL;
     }
-    *root = *tree;
-    root->next = NULL;
-    value_put(arena, envelope, key, root);
+    return root;
 }
 
 int control_request_encode(const struct control_request *request, void **ret, size_t *ret_len)
 {
-    struct value_arena arena;
+    AUTO_ARENA(arena, ENVELOPE_MAX);
+    struct value *envelope = value_row(&arena, "v %u, id %ju, op %s, args %p?, force %d?, dry_run %d?, timeout_ms %u?", CONTROL_VERSION, request->id, request->op,
+                                       graft(&arena, request->args), request->force, request->dry_run, request->timeout_ms);
 
-    value_arena_init(&arena, ENVELOPE_MAX);
-    struct value *envelope = value_map(&arena);
-    value_put_uint(&arena, envelope, "v", CONTROL_VERSION);
-    value_put_uint(&arena, envelope, "id", request->id);
-    value_put_string(&arena, envelope, "op", request->op);
-    if (request->args != NULL) {
-        graft(&arena, envelope, "args", request->args);
-    }
-    if (request->force) {
-        value_put_bool(&arena, envelope, "force", true);
-    }
-    if (request->dry_run) {
-        value_put_bool(&arena, envelope, "dry_run", true);
-    }
-    if (request->timeout_ms > 0) {
-        value_put_uint(&arena, envelope, "timeout_ms", request->timeout_ms);
-    }
     if (request->has_since) {
         value_put_uint(&arena, envelope, "since", request->since);
     }
-    int r = encode(&arena, envelope, CONTROL_REQUEST_MAX, ret, ret_len);
-    value_arena_close(&arena);
-    return r;
+    return encode(&arena, envelope, CONTROL_REQUEST_MAX, ret, ret_len);
 }
 
 int control_request_date(uint8_t **bytes, size_t *len, uint64_t since)
@@ -87,46 +65,24 @@ int control_request_date(uint8_t **bytes, size_t *len, uint64_t since)
 
 int control_reply_encode(const struct control_reply *reply, void **ret, size_t *ret_len)
 {
-    struct value_arena arena;
+    AUTO_ARENA(arena, ENVELOPE_MAX * 4);
 
-    value_arena_init(&arena, ENVELOPE_MAX * 4);
-    struct value *envelope = value_map(&arena);
-    value_put_uint(&arena, envelope, "v", CONTROL_VERSION);
-    value_put_uint(&arena, envelope, "code", reply->code);
-    if (reply->error != NULL) {
-        value_put_string(&arena, envelope, "error", reply->error);
-    }
-    if (reply->hint != NULL) {
-        value_put_string(&arena, envelope, "hint", reply->hint);
-    }
-    value_put_uint(&arena, envelope, "index", reply->index);
-    if (reply->retry) {
-        value_put_bool(&arena, envelope, "retry", true);
-    }
-    if (reply->unknown) {
-        value_put_bool(&arena, envelope, "unknown", true);
-    }
-    if (reply->local) {
-        value_put_bool(&arena, envelope, "local", true);
-    }
-    if (reply->result != NULL) {
-        graft(&arena, envelope, "result", reply->result);
-    }
-    int r = encode(&arena, envelope, CONTROL_REPLY_MAX, ret, ret_len);
-    value_arena_close(&arena);
-    return r;
+    return encode(&arena,
+                  value_row(&arena, "v %u, code %u, error %s?, hint %s?, index %ju, retry %d?, unknown %d?, local %d?, result %p?", CONTROL_VERSION, reply->code,
+                            reply->error, reply->hint, reply->index, reply->retry, reply->unknown, reply->local, graft(&arena, reply->result)),
+                  CONTROL_REPLY_MAX, ret, ret_len);
 }
 
 static const char *request_read(const struct value *envelope, const struct value *nothing, struct control_request *ret)
 {
     const struct value *args = value_get(envelope, "args");
-    const char *op = value_as_string(value_get(envelope, "op"), NULL);
-    uint64_t timeout_ms = value_as_uint(value_get(envelope, "timeout_ms"), 0);
+    const char *op = value_get_string(envelope, "op", NULL);
+    uint64_t timeout_ms = value_get_uint(envelope, "timeout_ms", 0);
 
     if (!value_is(envelope, VALUE_MAP)) {
         return "the request is not a map";
     }
-    if (value_as_uint(value_get(envelope, "v"), 0) != CONTROL_VERSION) {
+    if (value_get_uint(envelope, "v", 0) != CONTROL_VERSION) {
         return "the request is of another version of the control protocol (this daemon speaks version 1)";
     }
     if (op == NULL || op[0] == '\0' || strlen(op) >= CONTROL_OP_SIZE) {
@@ -136,14 +92,14 @@ static const char *request_read(const struct value *envelope, const struct value
         return "the request's arguments are not a map";
     }
     *ret = (struct control_request){
-        .id = value_as_uint(value_get(envelope, "id"), 0),
+        .id = value_get_uint(envelope, "id", 0),
         .args = args != NULL ? args : nothing,
-        .force = value_as_bool(value_get(envelope, "force"), false),
-        .dry_run = value_as_bool(value_get(envelope, "dry_run"), false),
-        .timeout_ms = (uint32_t)(timeout_ms > CONTROL_TIMEOUT_MAX_MS ? CONTROL_TIMEOUT_MAX_MS : timeout_ms),
+        .force = value_get_bool(envelope, "force", false),
+        .dry_run = value_get_bool(envelope, "dry_run", false),
+        .timeout_ms = (uint32_t)MIN(timeout_ms, CONTROL_TIMEOUT_MAX_MS),
     };
     ret->has_since = value_is(value_get(envelope, "since"), VALUE_UINT);
-    ret->since = value_as_uint(value_get(envelope, "since"), 0);
+    ret->since = value_get_uint(envelope, "since", 0);
     strcpy(ret->op, op);
     return NULL;
 }
@@ -175,19 +131,24 @@ int control_reply_decode(struct value_arena *arena, const void *bytes, size_t le
     if (r < 0) {
         return r;
     }
-    uint64_t code = value_as_uint(value_get(envelope, "code"), UINT64_MAX);
-    if (value_as_uint(value_get(envelope, "v"), 0) != CONTROL_VERSION || code == UINT64_MAX) {
+    uint64_t code = value_get_uint(envelope, "code", UINT64_MAX);
+    if (value_get_uint(envelope, "v", 0) != CONTROL_VERSION || code == UINT64_MAX) {
         return -EBADMSG;
     }
     *ret = (struct control_reply){
         .code = code < CONTROL_CODES_N ? (enum control_code)code : CONTROL_FAILED,
-        .error = value_as_string(value_get(envelope, "error"), NULL),
-        .hint = value_as_string(value_get(envelope, "hint"), NULL),
-        .index = value_as_uint(value_get(envelope, "index"), 0),
-        .retry = value_as_bool(value_get(envelope, "retry"), false),
-        .unknown = value_as_bool(value_get(envelope, "unknown"), false),
-        .local = value_as_bool(value_get(envelope, "local"), false),
+        .error = value_get_string(envelope, "error", NULL),
+        .hint = value_get_string(envelope, "hint", NULL),
+        .index = value_get_uint(envelope, "index", 0),
+        .retry = value_get_bool(envelope, "retry", false),
+        .unknown = value_get_bool(envelope, "unknown", false),
+        .local = value_get_bool(envelope, "local", false),
         .result = value_get(envelope, "result"),
     };
     return 0;
+}
+
+int control_reply_decode_frame(struct value_arena *arena, const void *frame, size_t len, struct control_reply *ret)
+{
+    return len <= CONTROL_FRAME_SIZE ? -EBADMSG : control_reply_decode(arena, (const uint8_t *)frame + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE, ret);
 }

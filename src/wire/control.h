@@ -9,11 +9,6 @@
  *
  * Unknown keys are ignored, so that either side may be the newer one; an unknown v is refused. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
 #include "wire/value.h"
 
 #define CONTROL_VERSION 1
@@ -75,6 +70,9 @@ NODISCARD int control_request_decode(struct value_arena *arena, const void *byte
                                      struct control_request *ret, const char **ret_why);
 NODISCARD int control_reply_decode(struct value_arena *arena, const void *bytes, size_t len,
                                    struct control_reply *ret);
+
+/* The same for a reply that has its length in front. */
+NODISCARD int control_reply_decode_frame(struct value_arena *arena, const void *frame, size_t len, struct control_reply *ret);
 
 /* Encode with the length in front, into memory that the caller frees. -E2BIG: over the limit; -ENOMEM. */
 NODISCARD int control_request_encode(const struct control_request *request, void **ret, size_t *ret_len);

@@ -1,7 +1,5 @@
 #include "wire/fields.h"
 
-#include <string.h>
-
 #define ALIGNMENT _Alignof(max_align_t)
 
 uint32_t fields_n(const struct field *fields, uint32_t format)
@@ -27,7 +25,7 @@ uint32_t fields_n(const struct field *fields, uint32_t format)
 
 /* ------------------------------------------------------------------ writing */
 
-static uint64_t load_uint(const void *at, size_t size)
+uint64_t field_load(const void *at, size_t size)
 {
     switch (size) {
     case 1:
@@ -43,16 +41,8 @@ static uint64_t load_uint(const void *at, size_t size)
 
 static int64_t load_int(const void *at, size_t size)
 {
-    switch (size) {
-    case 1:
-        return *(const int8_t *)at;
-    case 2:
-        return *(const int16_t *)at;
-    case 4:
-        return *(const int32_t *)at;
-    default:
-        return *(const int64_t *)at;
-    }
+    const uint64_t sign = 1ull << (8 * size - 1);
+    return (int64_t)((field_load(at, size) ^ sign) - sign);
 }
 
 static void pack_items(struct packer *packer, const struct field *field, const char *items, uint64_t n)
@@ -64,7 +54,7 @@ static void pack_items(struct packer *packer, const struct field *field, const c
 
 static void pack_counted(struct packer *packer, const struct field *field, const void *from, const char *at)
 {
-    uint64_t n = load_uint((const char *)from + field->n_offset, field->n_size);
+    uint64_t n = field_load((const char *)from + field->n_offset, field->n_size);
     const char *items = at;
 
     if (!packer_allows(packer, n, field->max)) {
@@ -91,7 +81,7 @@ void pack_fields(struct packer *packer, const struct field *fields, const void *
         }
         switch (field->type) {
         case FIELD_UINT:
-            pack_uint(packer, load_uint(at, field->size));
+            pack_uint(packer, field_load(at, field->size));
             break;
         case FIELD_INT:
             pack_int(packer, load_int(at, field->size));
@@ -139,7 +129,7 @@ void pack_struct(struct packer *packer, const struct field *fields, const void *
 
 /* ------------------------------------------------------------------ reading */
 
-static void store(void *at, size_t size, uint64_t value)
+void field_store(void *at, size_t size, uint64_t value)
 {
     switch (size) {
     case 1:
@@ -189,7 +179,7 @@ static void unpack_byte_array(struct unpacker *unpacker, const struct field *fie
     if (bytes != NULL) {
         memcpy(at, bytes, len);
     }
-    store((char *)from + field->n_offset, field->n_size, len);
+    field_store((char *)from + field->n_offset, field->n_size, len);
 }
 
 static void unpack_list(struct unpacker *unpacker, const struct field *field, void *from, char *at)
@@ -204,8 +194,8 @@ static void unpack_list(struct unpacker *unpacker, const struct field *field, vo
         step = unpacker->scratch->only_check ? 0 : step;
         memcpy(at, &items, sizeof items);
     }
-    unpacker->failed = unpacker->failed || n * values != all || items == NULL;
-    store((char *)from + field->n_offset, field->n_size, n);
+    unpacker->failed |= n * values != all || items == NULL;
+    field_store((char *)from + field->n_offset, field->n_size, n);
     unpack_items(unpacker, field, items, n, step);
 }
 
@@ -219,10 +209,10 @@ void unpack_fields(struct unpacker *unpacker, const struct field *fields, void *
         }
         switch (field->type) {
         case FIELD_UINT:
-            store(at, field->size, unpack_uint(unpacker, field->max));
+            field_store(at, field->size, unpack_uint(unpacker, field->max));
             break;
         case FIELD_INT:
-            store(at, field->size, (uint64_t)unpack_int(unpacker, field->min, (int64_t)field->max));
+            field_store(at, field->size, (uint64_t)unpack_int(unpacker, field->min, (int64_t)field->max));
             break;
         case FIELD_BOOL:
             *(bool *)at = unpack_bool(unpacker);

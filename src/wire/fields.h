@@ -4,16 +4,12 @@
 /* How a struct becomes MessagePack, and back: a row for each of its members, in the order in which they are written. Writing and reading use the
  * same rows. A new member of a stored struct is a new row at the end, with the format that it comes with:
  *
- *     static const struct field PREFER[] = {
- *         {NODE(prefer, node)},
- *         {UINT(prefer, weight)},
- *         {UINT(prefer, delay_ms), .since = 3},
- *         {0},
- *     };
+ *     static FIELDS(PREFER,
+ *         NODE(prefer, node),
+ *         UINT(prefer, weight),
+ *         UINT(prefer, delay_ms, .since = 3));
  *
  * Reading checks every value against the range in its row. Members of a later format than the one that is read keep their value. */
-
-#include <stddef.h>
 
 #include "table/limits.h"
 #include "wire/pack.h"
@@ -51,31 +47,32 @@ struct field
     void (*unpack)(struct unpacker *unpacker, void *ret);
 };
 
-/* What a row begins with. The first argument is the struct's tag. */
-#define MEMBER(tag, member) .offset = offsetof(struct tag, member), .size = sizeof((struct tag *)0)->member
-#define COUNTED(tag, member, n) \
-    .offset = offsetof(struct tag, member), .size = sizeof((struct tag *)0)->member[0], .n_offset = offsetof(struct tag, n), \
-    .n_size = sizeof((struct tag *)0)->n
+/* Defines rows, and the end behind them. */
+#define FIELDS(name, ...) const struct field name[] = {__VA_ARGS__, {0}}
 
-#define UINT_UPTO(tag, member, last) .type = FIELD_UINT, MEMBER(tag, member), .max = (last)
-#define UINT(tag, member) UINT_UPTO(tag, member, UINT64_MAX >> (64 - 8 * sizeof((struct tag *)0)->member))
-#define INT_FROM(tag, member, first, last) .type = FIELD_INT, MEMBER(tag, member), .min = (first), .max = (last)
-#define INT64(tag, member) INT_FROM(tag, member, INT64_MIN, INT64_MAX)
-#define BOOL(tag, member) .type = FIELD_BOOL, MEMBER(tag, member)
-#define TEXT(tag, member) .type = FIELD_TEXT, MEMBER(tag, member)
-#define PREFIX(tag, member) .type = FIELD_PREFIX, MEMBER(tag, member)
-#define ENDPOINT(tag, member) .type = FIELD_ENDPOINT, MEMBER(tag, member)
-#define BYTES(tag, member, n) .type = FIELD_BYTES, COUNTED(tag, member, n), .max = sizeof((struct tag *)0)->member
-#define OTHER(tag, member, name) .type = FIELD_OTHER, MEMBER(tag, member), .pack = pack_##name, .unpack = unpack_##name
-#define STRUCT(tag, member, rows) .type = FIELD_STRUCT, MEMBER(tag, member), .fields = (rows)
-#define PART(tag, member, rows) .type = FIELD_PART, MEMBER(tag, member), .fields = (rows)
-#define ARRAY(tag, member, number, rows) \
-    .type = FIELD_ARRAY, .offset = offsetof(struct tag, member), .size = sizeof((struct tag *)0)->member[0], .max = (number), .fields = (rows)
-#define LIST(tag, member, n, most, rows) .type = FIELD_LIST, COUNTED(tag, member, n), .max = (most), .fields = (rows)
-#define POINTER(tag, member, n, most, rows) .type = FIELD_POINTER, COUNTED(tag, member, n), .max = (most), .fields = (rows)
+#define MEMBER(tag, member) .offset = offsetof(struct tag, member), .size = sizeof((struct tag *)0)->member
+#define ITEMS(tag, member) .offset = offsetof(struct tag, member), .size = sizeof((struct tag *)0)->member[0]
+#define COUNTED(tag, n) .n_offset = offsetof(struct tag, n), .n_size = sizeof((struct tag *)0)->n
+
+/* The rows. The first argument is the struct's tag; behind the last one `.since` may follow. */
+#define UINT_UPTO(tag, member, last, ...) {FIELD_UINT, MEMBER(tag, member), .max = (last), __VA_ARGS__}
+#define UINT(tag, member, ...) UINT_UPTO(tag, member, UINT64_MAX >> (64 - 8 * sizeof((struct tag *)0)->member), __VA_ARGS__)
+#define INT_FROM(tag, member, first, last, ...) {FIELD_INT, MEMBER(tag, member), .min = (first), .max = (last), __VA_ARGS__}
+#define INT64(tag, member, ...) INT_FROM(tag, member, INT64_MIN, INT64_MAX, __VA_ARGS__)
+#define BOOL(tag, member, ...) {FIELD_BOOL, MEMBER(tag, member), __VA_ARGS__}
+#define TEXT(tag, member, ...) {FIELD_TEXT, MEMBER(tag, member), __VA_ARGS__}
+#define PREFIX(tag, member) {FIELD_PREFIX, MEMBER(tag, member)}
+#define ENDPOINT(tag, member) {FIELD_ENDPOINT, MEMBER(tag, member)}
+#define BYTES(tag, member, n, ...) {FIELD_BYTES, ITEMS(tag, member), COUNTED(tag, n), .max = sizeof((struct tag *)0)->member, __VA_ARGS__}
+#define OTHER(tag, member, name, ...) {FIELD_OTHER, MEMBER(tag, member), .pack = pack_##name, .unpack = unpack_##name, __VA_ARGS__}
+#define STRUCT(tag, member, rows, ...) {FIELD_STRUCT, MEMBER(tag, member), .fields = (rows), __VA_ARGS__}
+#define PART(tag, member, rows, ...) {FIELD_PART, MEMBER(tag, member), .fields = (rows), __VA_ARGS__}
+#define ARRAY(tag, member, number, rows) {FIELD_ARRAY, ITEMS(tag, member), .max = (number), .fields = (rows)}
+#define LIST(tag, member, n, most, rows, ...) {FIELD_LIST, ITEMS(tag, member), COUNTED(tag, n), .max = (most), .fields = (rows), __VA_ARGS__}
+#define POINTER(tag, member, n, most, rows, ...) {FIELD_POINTER, ITEMS(tag, member), COUNTED(tag, n), .max = (most), .fields = (rows), __VA_ARGS__}
+
 /* A struct that is there or not, as the bool `has` says: a list with one item or none. */
-#define OPTIONAL(tag, member, has, rows) \
-    .type = FIELD_LIST, MEMBER(tag, member), .n_offset = offsetof(struct tag, has), .n_size = sizeof((struct tag *)0)->has, .max = 1, .fields = (rows)
+#define OPTIONAL(tag, member, has, rows) {FIELD_LIST, MEMBER(tag, member), COUNTED(tag, has), .max = 1, .fields = (rows)}
 
 /* Slots of the table. */
 #define VIP(tag, member) UINT_UPTO(tag, member, VIPS_MAX - 1)
@@ -83,11 +80,11 @@ struct field
 #define NODE_OR_NONE(tag, member) INT_FROM(tag, member, SLOT_NONE, NODES_MAX - 1)
 
 /* Rows of the whole struct or item, not of a member: a number in a list of numbers, all members in an array of their own. */
-#define ITEM_UINT(type_name, last) .type = FIELD_UINT, .size = sizeof(type_name), .max = (last)
-#define ITEM_INT64 .type = FIELD_INT, .size = sizeof(int64_t), .min = INT64_MIN, .max = INT64_MAX
-#define ITEM_STRUCT(rows) .type = FIELD_STRUCT, .fields = (rows)
-#define ITEM_PART(rows) .type = FIELD_PART, .fields = (rows)
-#define ITEM_OTHER(name) .type = FIELD_OTHER, .pack = pack_##name, .unpack = unpack_##name
+#define ITEM_UINT(type_name, last) {FIELD_UINT, .size = sizeof(type_name), .max = (last)}
+#define ITEM_INT64 {FIELD_INT, .size = sizeof(int64_t), .min = INT64_MIN, .max = INT64_MAX}
+#define ITEM_STRUCT(rows) {FIELD_STRUCT, .fields = (rows)}
+#define ITEM_PART(rows) {FIELD_PART, .fields = (rows)}
+#define ITEM_OTHER(name, ...) {FIELD_OTHER, .pack = pack_##name, .unpack = unpack_##name, __VA_ARGS__}
 
 /* Memory for the items of FIELD_POINTER, which the caller gives. */
 struct scratch
@@ -97,6 +94,10 @@ struct scratch
     bool only_check; /* nobody wants the items: each is read into the same place, and `size` is that of the largest one */
     bool full;       /* it was too small */
 };
+
+/* A number of 1, 2, 4 or 8 bytes. */
+uint64_t field_load(const void *at, size_t size);
+void field_store(void *at, size_t size, uint64_t value);
 
 /* How many values the members are in a format. */
 uint32_t fields_n(const struct field *fields, uint32_t format);

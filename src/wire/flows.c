@@ -1,8 +1,5 @@
 #include "wire/flows.h"
 
-#include <errno.h>
-#include <string.h>
-
 #include "base/big_endian.h"
 
 #define HEAD 16

@@ -13,12 +13,6 @@
  *
  * All big endian; addresses have 4 or 16 bytes. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/addr.h"
-#include "base/err.h"
 #include "wire/heartbeat.h" /* DATAGRAM_MAX */
 
 struct flow_copy

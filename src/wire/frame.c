@@ -1,10 +1,5 @@
 #include "wire/frame.h"
 
-#include <errno.h>
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/big_endian.h"
 
 static const uint8_t MAGIC[4] = {'V', 'I', 'P', 'D'};
@@ -103,13 +98,10 @@ static int check_header(struct frame_decoder *decoder)
 static int make_room(struct frame_decoder *decoder, size_t more)
 {
     size_t need = decoder->used + more;
-    size_t size = 2 * need > FRAME_STEP ? 2 * need : FRAME_STEP;
+    size_t size = MIN(MAX(2 * need, FRAME_STEP), decoder->len);
 
     if (need <= decoder->size && decoder->body != NULL) {
         return 0;
-    }
-    if (size > decoder->len) {
-        size = decoder->len;
     }
     uint8_t *grown = realloc(decoder->body, size > 0 ? size : 1);
     if (grown == NULL) {
@@ -131,11 +123,7 @@ static void begin(struct frame_decoder *decoder)
 
 static int take_header(struct frame_decoder *decoder, const uint8_t *piece, size_t len, size_t *ret_taken)
 {
-    size_t n = FRAME_HEADER - decoder->have;
-
-    if (n > len) {
-        n = len;
-    }
+    size_t n = MIN(FRAME_HEADER - decoder->have, len);
     if (decoder->have == 0 && n > 0) {
         begin(decoder);
     }
@@ -164,10 +152,7 @@ int frame_decoder_feed(struct frame_decoder *decoder, const void *piece, size_t 
             return decoder->error;
         }
     }
-    size_t n = decoder->len - decoder->used;
-    if (n > len - taken) {
-        n = len - taken;
-    }
+    size_t n = MIN(decoder->len - decoder->used, len - taken);
     decoder->error = make_room(decoder, n);
     if (decoder->error != 0) {
         return decoder->error;

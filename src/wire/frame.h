@@ -7,10 +7,7 @@
  *
  * The header's version is that of this layout; what the payloads may say is agreed on in the hello (wire/hello.h). */
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 #define FRAME_HEADER 12
 #define FRAME_VERSION 1

@@ -7,6 +7,7 @@
 #include "base/big_endian.h"
 #include "table/timing.h"
 #include "wire/fields.h"
+#include "wire/table_fields.h"
 
 #define HEAD 16
 
@@ -33,64 +34,54 @@ static size_t finish(const struct packer *packer)
 
 /* ------------------------------------------------------------------ heartbeat */
 
-static const struct field LACKING[] = {
-    {ITEM_UINT(uint16_t, VIPS_MAX - 1)},
-    {0},
-};
 
-static const struct field REACH[] = {
-    {VIP(reach_item, vip)},
-    {UINT_UPTO(reach_item, reach, REACH_LAST)},
-    {0},
-};
+static FIELDS(REACH,
+    VIP(reach_item, vip),
+    UINT_UPTO(reach_item, reach, REACH_LAST));
 
-static const struct field DELAY[] = {
-    {UINT(delay, ms)},
-    {UINT_UPTO(delay, cause, DELAY_NETWORK)},
-    {NODE_OR_NONE(delay, node)},
-    {UINT(delay, times)},
-    {0},
-};
+static FIELDS(DELAY,
+    UINT(delay, ms),
+    UINT_UPTO(delay, cause, DELAY_NETWORK),
+    NODE_OR_NONE(delay, node),
+    UINT(delay, times));
 
-static const struct field ACK[] = {
-    {UINT(ack, run)},
-    {UINT(ack, seq)},
-    {UINT_UPTO(ack, lease_us, TIMING_MAX_MS * 1000u)},
-    {UINT(ack, kept_us)},
-    {0},
-};
+static FIELDS(ACK,
+    UINT(ack, run),
+    UINT(ack, seq),
+    UINT_UPTO(ack, lease_us, TIMING_MAX_MS * 1000u),
+    UINT(ack, kept_us));
 
 static const struct field HEARTBEAT[] = {
-    {UINT(heartbeat, from)},
-    {UINT(heartbeat, run)},
-    {UINT(heartbeat, gen)},
-    {UINT(heartbeat, seq)},
-    {UINT(heartbeat, applied)},
-    {UINT(heartbeat, released)},
-    {UINT(heartbeat, held)},
-    {LIST(heartbeat, lacks.vips, lacks.n, LACKS_MAX, LACKING)},
-    {UINT(heartbeat, n_held)},
-    {UINT(heartbeat, lease_ms)},
-    {BOOL(heartbeat, returns)},
-    {UINT(heartbeat, leader)},
-    {UINT(heartbeat, missing)},
-    {UINT(heartbeat, checks)},
-    {UINT(heartbeat, passing)},
-    {UINT(heartbeat, failing)},
-    {UINT(heartbeat, writing_ms)},
-    {UINT(heartbeat, slow_ppm)},
-    {UINT(heartbeat, fast_ppm)},
-    {UINT(heartbeat, last_term)},
-    {UINT(heartbeat, last_index)},
-    {UINT(heartbeat, format)},
-    {LIST(heartbeat, reaches, n_reaches, REACHES_MAX, REACH), .since = 2},
-    {PART(heartbeat, own_delay, DELAY), .since = 2},
-    {PART(heartbeat, seen_delay, DELAY), .since = 2},
-    {BOOL(heartbeat, rests), .since = 2},
-    {BOOL(heartbeat, waits), .since = 2},
-    {PART(heartbeat, ack, ACK), .since = 3},
+    UINT(heartbeat, from),
+    UINT(heartbeat, run),
+    UINT(heartbeat, gen),
+    UINT(heartbeat, seq),
+    UINT(heartbeat, applied),
+    UINT(heartbeat, released),
+    UINT(heartbeat, held),
+    LIST(heartbeat, lacks.vips, lacks.n, LACKS_MAX, VIP_SLOT_FIELDS),
+    UINT(heartbeat, n_held),
+    UINT(heartbeat, lease_ms),
+    BOOL(heartbeat, returns),
+    UINT(heartbeat, leader),
+    UINT(heartbeat, missing),
+    UINT(heartbeat, checks),
+    UINT(heartbeat, passing),
+    UINT(heartbeat, failing),
+    UINT(heartbeat, writing_ms),
+    UINT(heartbeat, slow_ppm),
+    UINT(heartbeat, fast_ppm),
+    UINT(heartbeat, last_term),
+    UINT(heartbeat, last_index),
+    UINT(heartbeat, format),
+    LIST(heartbeat, reaches, n_reaches, REACHES_MAX, REACH, .since = 2),
+    PART(heartbeat, own_delay, DELAY, .since = 2),
+    PART(heartbeat, seen_delay, DELAY, .since = 2),
+    BOOL(heartbeat, rests, .since = 2),
+    BOOL(heartbeat, waits, .since = 2),
+    PART(heartbeat, ack, ACK, .since = 3),
 #if VIPD_PRETEND_FORMAT
-    {UINT(heartbeat, format), .since = FORMAT_LAST}, /* a pretended next version says one thing more */
+    UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif
     {0},
 };
@@ -120,37 +111,29 @@ static const struct released_report *released_at(const struct answer *answer, un
     return &answer->released[(answer->seq % answer->n_released + i) % answer->n_released];
 }
 
-static const struct field PROMISE[] = {
-    {UINT(promise_report, node)},
-    {UINT(promise_report, fence)},
-    {UINT(promise_report, left_us)},
-    {0},
-};
+static FIELDS(PROMISE,
+    UINT(promise_report, node),
+    UINT(promise_report, fence),
+    UINT(promise_report, left_us));
 
-static const struct field RELEASED[] = {
-    {UINT(released_report, node)},
-    {UINT(released_report, released)},
-    {0},
-};
+static FIELDS(RELEASED,
+    UINT(released_report, node),
+    UINT(released_report, released));
 
-static const struct field ANSWER_HEAD[] = {
-    {UINT(answer, from)},
-    {UINT(answer, to)},
-    {UINT(answer, run)},
-    {UINT(answer, gen)},
-    {UINT(answer, seq)},
-    {BOOL(answer, acked)},
-    {UINT(answer, applied)},
-    {UINT_UPTO(answer, lease_us, TIMING_MAX_MS * 1000u), .since = 2},
-    {0},
-};
+static FIELDS(ANSWER_HEAD,
+    UINT(answer, from),
+    UINT(answer, to),
+    UINT(answer, run),
+    UINT(answer, gen),
+    UINT(answer, seq),
+    BOOL(answer, acked),
+    UINT(answer, applied),
+    UINT_UPTO(answer, lease_us, TIMING_MAX_MS * 1000u, .since = 2));
 
-static const struct field ANSWER[] = {
-    {ITEM_PART(ANSWER_HEAD)},
-    {LIST(answer, promises, n_promises, ANSWER_REPORTS_MAX, PROMISE)},
-    {LIST(answer, released, n_released, ANSWER_REPORTS_MAX, RELEASED)},
-    {0},
-};
+static FIELDS(ANSWER,
+    ITEM_PART(ANSWER_HEAD),
+    LIST(answer, promises, n_promises, ANSWER_REPORTS_MAX, PROMISE),
+    LIST(answer, released, n_released, ANSWER_REPORTS_MAX, RELEASED));
 
 static void pack_answer_head(struct packer *packer, const struct answer *answer)
 {
@@ -235,11 +218,11 @@ int heartbeat_decode(const void *bytes, size_t len, uint64_t cluster, struct dat
     if (head[5] == DATAGRAM_HEARTBEAT) {
         datagram.type = DATAGRAM_HEARTBEAT;
         unpack_struct(&unpacker, HEARTBEAT, &datagram.heartbeat);
-        unpacker.failed = unpacker.failed || datagram.heartbeat.from == 0 || datagram.heartbeat.run == 0;
+        unpacker.failed |= datagram.heartbeat.from == 0 || datagram.heartbeat.run == 0;
     } else if (head[5] == DATAGRAM_ANSWER) {
         datagram.type = DATAGRAM_ANSWER;
         unpack_struct(&unpacker, ANSWER, &datagram.answer);
-        unpacker.failed = unpacker.failed || datagram.answer.from == 0 || datagram.answer.to == 0;
+        unpacker.failed |= datagram.answer.from == 0 || datagram.answer.to == 0;
     } else {
         return -EBADMSG;
     }

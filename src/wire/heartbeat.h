@@ -6,10 +6,6 @@
  *
  *     u32 "VIPH" | u8 format | u8 type | u16 0 | u64 cluster, big endian | values */
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
 #include "table/format.h"
 #include "ownership/message.h"
 

@@ -5,11 +5,6 @@
  * takes itself to be speaking. Also the last one of a connection that is refused: it carries the reason, so that both
  * sides can tell it. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
 #include "table/format.h"
 #include "table/limits.h"
 #include "wire/value.h"

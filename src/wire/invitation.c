@@ -1,8 +1,5 @@
 #include "wire/invitation.h"
 
-#include <errno.h>
-#include <string.h>
-
 #include "base/big_endian.h"
 
 #define FIXED (8 + 8 + INVITATION_SECRET_SIZE + 1)
@@ -18,8 +15,8 @@ static uint32_t sum(const uint8_t *bytes, size_t len)
 {
     uint32_t hash = 2166136261u;
 
-    for (size_t i = 0; i < len; i++) {
-        hash = (hash ^ bytes[i]) * 16777619u;
+    FOR_FIRST(byte, bytes, len) {
+        hash = (hash ^ *byte) * 16777619u;
     }
     return hash;
 }
@@ -154,8 +151,8 @@ int invitation_parse(const char *text, struct invitation *ret)
     if (invitation.n < 1 || invitation.n > INVITATION_MEMBERS_MAX) {
         return -EBADMSG;
     }
-    for (unsigned i = 0; i < invitation.n; i++) {
-        if (!read_member(&at, end, &invitation.members[i])) {
+    FOR_FIRST(member, invitation.members, invitation.n) {
+        if (!read_member(&at, end, member)) {
             return -EBADMSG;
         }
     }

@@ -11,12 +11,7 @@
  * numbers big endian; the member and its proof are there since format 2 (table/format.h), the bytes for each member since format 4: they are
  * there where more follows than the longest proof. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "base/addr.h"
-#include "base/err.h"
 #include "table/limits.h"
 
 #define INVITATION_PREFIX "vipd1:"

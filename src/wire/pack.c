@@ -23,10 +23,7 @@ static int put(void *data, const char *bytes, size_t len)
     return 0; /* packer_done() tells */
 }
 
-static msgpack_packer msgpack_of(struct packer *packer)
-{
-    return (msgpack_packer){.data = packer, .callback = put};
-}
+#define TO(packer) (&(msgpack_packer){.data = (packer), .callback = put})
 
 void packer_init(struct packer *packer, void *bytes, size_t size)
 {
@@ -35,7 +32,7 @@ void packer_init(struct packer *packer, void *bytes, size_t size)
 
 bool packer_allows(struct packer *packer, uint64_t n, uint64_t max)
 {
-    packer->failed = packer->failed || n > max;
+    packer->failed |= n > max;
     return n <= max;
 }
 
@@ -53,56 +50,41 @@ int packer_done(const struct packer *packer, size_t *ret_len)
 
 void pack_uint(struct packer *packer, uint64_t value)
 {
-    msgpack_packer to = msgpack_of(packer);
-
-    (void)msgpack_pack_uint64(&to, value);
+    msgpack_pack_uint64(TO(packer), value);
 }
 
 void pack_int(struct packer *packer, int64_t value)
 {
-    msgpack_packer to = msgpack_of(packer);
-
-    (void)msgpack_pack_int64(&to, value);
+    msgpack_pack_int64(TO(packer), value);
 }
 
 void pack_bool(struct packer *packer, bool value)
 {
-    msgpack_packer to = msgpack_of(packer);
-
-    (void)(value ? msgpack_pack_true(&to) : msgpack_pack_false(&to));
+    (void)(value ? msgpack_pack_true(TO(packer)) : msgpack_pack_false(TO(packer)));
 }
 
 void pack_text(struct packer *packer, const char *text)
 {
-    msgpack_packer to = msgpack_of(packer);
     size_t len = strlen(text);
 
-    (void)msgpack_pack_str(&to, len);
-    (void)msgpack_pack_str_body(&to, text, len);
+    msgpack_pack_str(TO(packer), len);
+    msgpack_pack_str_body(TO(packer), text, len);
 }
 
 void pack_bytes(struct packer *packer, const void *bytes, size_t len)
 {
-    msgpack_packer to = msgpack_of(packer);
-
-    (void)msgpack_pack_bin(&to, len);
-    (void)msgpack_pack_bin_body(&to, bytes, len);
+    msgpack_pack_bin(TO(packer), len);
+    msgpack_pack_bin_body(TO(packer), bytes, len);
 }
 
 void pack_array(struct packer *packer, size_t n)
 {
-    msgpack_packer to = msgpack_of(packer);
-
-    (void)msgpack_pack_array(&to, n);
+    msgpack_pack_array(TO(packer), n);
 }
 
 void pack_addr(struct packer *packer, const struct addr *addr)
 {
-    msgpack_packer to = msgpack_of(packer);
-    size_t len = addr->family == 4 ? 4 : addr->family == 6 ? 16 : 0;
-
-    (void)msgpack_pack_bin(&to, len);
-    (void)msgpack_pack_bin_body(&to, addr->bytes, len);
+    pack_bytes(packer, addr->bytes, addr->family != 0 ? addr_size(addr) : 0);
 }
 
 void pack_prefix(struct packer *packer, const struct prefix *prefix)
@@ -212,9 +194,7 @@ uint64_t unpack_uint(struct unpacker *unpacker, uint64_t max)
     bool negative;
     uint64_t value = take_number(unpacker, &negative);
 
-    if (negative || value > max) {
-        unpacker->failed = true;
-    }
+    unpacker->failed |= negative || value > max;
     return unpacker->failed ? 0 : value;
 }
 
@@ -223,9 +203,7 @@ int64_t unpack_int(struct unpacker *unpacker, int64_t min, int64_t max)
     bool negative;
     uint64_t value = take_number(unpacker, &negative);
 
-    if ((!negative && value > INT64_MAX) || (int64_t)value < min || (int64_t)value > max) {
-        unpacker->failed = true;
-    }
+    unpacker->failed |= (!negative && value > INT64_MAX) || (int64_t)value < min || (int64_t)value > max;
     return unpacker->failed ? 0 : (int64_t)value;
 }
 
@@ -233,9 +211,7 @@ bool unpack_bool(struct unpacker *unpacker)
 {
     uint8_t head = take_head(unpacker);
 
-    if (head != FALSE_BYTE && head != TRUE_BYTE) {
-        unpacker->failed = true;
-    }
+    unpacker->failed |= head != FALSE_BYTE && head != TRUE_BYTE;
     return !unpacker->failed && head == TRUE_BYTE;
 }
 
@@ -273,7 +249,7 @@ const void *unpack_bytes(struct unpacker *unpacker, size_t max, uint32_t *ret_le
     if (len <= max) {
         at = take(unpacker, (size_t)len);
     }
-    unpacker->failed = unpacker->failed || at == NULL;
+    unpacker->failed |= at == NULL;
     *ret_len = unpacker->failed ? 0 : (uint32_t)len;
     return unpacker->failed ? NULL : at;
 }
@@ -290,9 +266,7 @@ uint32_t unpack_array(struct unpacker *unpacker, uint32_t min, uint32_t max)
     } else {
         unpacker->failed = true;
     }
-    if (n < min || n > max || n > (uint64_t)(unpacker->end - unpacker->at)) {
-        unpacker->failed = true;
-    }
+    unpacker->failed |= n < min || n > max || n > (uint64_t)(unpacker->end - unpacker->at);
     return unpacker->failed ? 0 : (uint32_t)n;
 }
 

@@ -5,12 +5,7 @@
  * commands, snapshots and heartbeats are made of. Both sides remember the first failure, so that only the end needs a
  * check. (Trees of values, as the control protocol has them, are in wire/value.h.) */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "base/addr.h"
-#include "base/err.h"
 
 struct packer
 {

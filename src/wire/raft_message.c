@@ -1,10 +1,5 @@
 #include "wire/raft_message.h"
 
-#include <errno.h>
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
-
 #define FORMAT 1
 #define NUMBER_MAX ((uint64_t)1 << 62) /* of indexes and terms, so that sums of them cannot wrap */
 #define CONFIGURATION_FORMAT 1         /* the library's encoding of configurations */
@@ -53,11 +48,11 @@ static size_t append_size(const struct raft_append_entries *append)
     if (append->n_entries > RAFT_MESSAGE_ENTRIES_MAX) {
         return 0;
     }
-    for (unsigned i = 0; i < append->n_entries; i++) {
-        if (append->entries[i].buf.len > RAFT_MESSAGE_ENTRY_MAX) {
+    FOR_FIRST(entry, append->entries, append->n_entries) {
+        if (entry->buf.len > RAFT_MESSAGE_ENTRY_MAX) {
             return 0;
         }
-        size += RAFT_MESSAGE_ENTRY_FIXED + raft_message_pad(append->entries[i].buf.len);
+        size += RAFT_MESSAGE_ENTRY_FIXED + raft_message_pad(entry->buf.len);
     }
     return size <= RAFT_MESSAGE_APPEND_MAX ? size : 0;
 }
@@ -104,10 +99,10 @@ static void encode_append(const struct raft_message *message, uint8_t **at)
     put(at, append->prev_log_index, 8);
     put(at, append->prev_log_term, 8);
     put(at, append->leader_commit, 8);
-    for (unsigned i = 0; i < append->n_entries; i++) {
-        put(at, append->entries[i].term, 8);
-        put(at, append->entries[i].buf.len, 4);
-        put(at, append->entries[i].type, 1);
+    FOR_FIRST(entry, append->entries, append->n_entries) {
+        put(at, entry->term, 8);
+        put(at, entry->buf.len, 4);
+        put(at, entry->type, 1);
         put(at, 0, 3);
     }
     for (unsigned i = 0; i < append->n_entries; i++) {
@@ -221,7 +216,7 @@ static uint64_t get_number(struct cursor *in)
 {
     uint64_t value = get(in, 8);
 
-    in->bad = in->bad || value >= NUMBER_MAX;
+    in->bad |= value >= NUMBER_MAX;
     return value;
 }
 
@@ -242,7 +237,7 @@ static void get_padded(struct cursor *in, size_t len, struct raft_buffer *ret)
     ret->base = (void *)(uintptr_t)in->at;
     ret->len = len;
     for (size_t i = len; i < padded; i++) {
-        in->bad = in->bad || in->at[i] != 0;
+        in->bad |= in->at[i] != 0;
     }
     in->at += padded;
     in->left -= padded;
@@ -277,7 +272,7 @@ int raft_message_check_configuration(const void *data, size_t len)
         }
         voters = voters || role == RAFT_VOTER;
         for (uint64_t j = 0; j < i; j++) {
-            if (ids[j] == ids[i] || strcmp(addresses[j], addresses[i]) == 0) {
+            if (ids[j] == ids[i] || text_is(addresses[j], addresses[i])) {
                 return -EBADMSG;
             }
         }

@@ -20,10 +20,8 @@
  * its types are used here. */
 
 #include <raft.h>
-#include <stddef.h>
-#include <stdint.h>
 
-#include "base/err.h"
+#include "base/base.h"
 
 #define RAFT_MESSAGE_MAX ((size_t)64 << 20)        /* bytes of any frame; only a snapshot may be so long */
 #define RAFT_MESSAGE_APPEND_MAX ((size_t)8 << 20)  /* bytes of a frame with entries */

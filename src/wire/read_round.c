@@ -1,7 +1,5 @@
 #include "wire/read_round.h"
 
-#include <errno.h>
-
 #define FORMAT 2
 
 enum

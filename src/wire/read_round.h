@@ -6,11 +6,7 @@
  *
  *     u8 2 | u8 1 = question, 2 = answer | 6 zeros | u64 term | u64 round */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 #define READ_ROUND_SIZE 24
 

@@ -1,8 +1,5 @@
 #include "wire/report.h"
 
-#include <errno.h>
-#include <string.h>
-
 #include "wire/table_fields.h"
 
 /* Both texts are shown to people. The kernel lets an interface have nearly any name; one that could play tricks on a
@@ -24,29 +21,20 @@ static bool is_link_name(const char *name)
 
 /* ---------------------------------------------------------------- fields */
 
-static const struct field ADDRESS[] = {
-    {.type = FIELD_PREFIX},
-    {0},
-};
 
-static const struct field ADDRESS_ITEM[] = {
-    {ITEM_STRUCT(ADDRESS)},
-    {0},
-};
+static FIELDS(ADDRESS_ITEM, ITEM_STRUCT(PREFIX_FIELDS));
 
-static const struct field LINK[] = {
-    {TEXT(link, name)},
-    {BOOL(link, up)},
-    {BOOL(link, no_ipv6)},
-    {OTHER(link, mac, mac)},
-    {LIST(link, prefixes, n_prefixes, LINK_PREFIXES_MAX, ADDRESS_ITEM)},
-    {LIST(link, hops, n_hops, LINK_HOPS_MAX, HOP_FIELDS), .since = 3},
-    {BOOL(link, answered), .since = 3},
-    {INT_FROM(link, alone_ms, 0, INT64_MAX), .since = 3},
-    {UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6), .since = 3},
-    {UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6), .since = 3},
-    {0},
-};
+static FIELDS(LINK,
+    TEXT(link, name),
+    BOOL(link, up),
+    BOOL(link, no_ipv6),
+    OTHER(link, mac, mac),
+    LIST(link, prefixes, n_prefixes, LINK_PREFIXES_MAX, ADDRESS_ITEM),
+    LIST(link, hops, n_hops, LINK_HOPS_MAX, HOP_FIELDS, .since = 3),
+    BOOL(link, answered, .since = 3),
+    INT_FROM(link, alone_ms, 0, INT64_MAX, .since = 3),
+    UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6, .since = 3),
+    UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6, .since = 3));
 
 static void pack_links(struct packer *packer, const void *from)
 {
@@ -69,33 +57,29 @@ static void unpack_links(struct unpacker *unpacker, void *ret)
     struct report *report = ret;
 
     report->n_links = (uint8_t)unpack_array(unpacker, 0, LINKS_MAX);
-    for (int i = 0; i < report->n_links; i++) {
-        struct link *link = &report->links[i];
-
+    FOR_FIRST(link, report->links, report->n_links) {
         unpack_struct(unpacker, LINK, link);
-        unpacker->failed = unpacker->failed || !is_link_name(link->name);
-        for (int k = 0; k < link->n_prefixes; k++) {
-            unpacker->failed = unpacker->failed || link->prefixes[k].addr.family == 0;
+        unpacker->failed |= !is_link_name(link->name);
+        FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+            unpacker->failed |= prefix->addr.family == 0;
         }
     }
 }
 
-static const struct field REPORT[] = {
-    {UINT(report, node)},
-    {UINT(report, identity)},
-    {UINT(report, run)},
-    {BOOL(report, witness)},
-    {BOOL(report, leaving)},
-    {TEXT(report, version)},
-    {UINT(report, reads_first)},
-    {UINT(report, reads_last)},
-    {ITEM_OTHER(links)},
-    {LIST(report, conflicts, n_conflicts, CONFLICTS_MAX, CONFLICT_FIELDS)},
-    {LIST(report, tracked, n_tracked, TRACKED_MAX, TRACKED_FIELDS), .since = 2},
-    {OTHER(report, credential, credential), .since = 2},
-    {LIST(report, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS), .since = 3},
-    {0},
-};
+static FIELDS(REPORT,
+    UINT(report, node),
+    UINT(report, identity),
+    UINT(report, run),
+    BOOL(report, witness),
+    BOOL(report, leaving),
+    TEXT(report, version),
+    UINT(report, reads_first),
+    UINT(report, reads_last),
+    ITEM_OTHER(links),
+    LIST(report, conflicts, n_conflicts, CONFLICTS_MAX, CONFLICT_FIELDS),
+    LIST(report, tracked, n_tracked, TRACKED_MAX, TRACKED_FIELDS, .since = 2),
+    OTHER(report, credential, credential, .since = 2),
+    LIST(report, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 
@@ -116,10 +100,10 @@ static void unpack_report(struct unpacker *unpacker, struct report *ret)
     uint32_t values = unpack_array(unpacker, 1, UINT32_MAX);
     uint64_t format = unpack_uint(unpacker, UINT64_MAX);
 
-    unpacker->failed = unpacker->failed || format < FORMAT_FIRST || format > FORMAT_LAST || values != 1 + fields_n(REPORT, (uint32_t)format);
+    unpacker->failed |= format < FORMAT_FIRST || format > FORMAT_LAST || values != 1 + fields_n(REPORT, (uint32_t)format);
     unpacker->format = (uint32_t)format;
     unpack_fields(unpacker, REPORT, ret);
-    unpacker->failed = unpacker->failed || !is_fit(ret->version);
+    unpacker->failed |= !is_fit(ret->version);
 }
 
 int report_decode(const uint8_t *buf, size_t len, struct report *ret)

@@ -5,10 +5,6 @@
  * leaving, the software's version, the first and last format that it reads, and the links: each its name, up, its
  * hardware address and its prefixes; and the changed conflicts of its VIPs. */
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
 #include "ownership/core.h"
 #include "table/format.h"
 

@@ -1,7 +1,5 @@
 /* Services as bytes. */
 
-#include <string.h>
-
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "wire/table_fields.h"
@@ -11,8 +9,8 @@ static uint32_t numbers(void)
 {
     uint32_t n = 0;
 
-    for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        n += SERVICE_ATTRIBUTES[i].size > 0;
+    FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
+        n += attribute->size > 0;
     }
     return n;
 }
@@ -20,9 +18,9 @@ static uint32_t numbers(void)
 static void pack_numbers(struct packer *packer, const void *from)
 {
     pack_array(packer, numbers());
-    for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        if (SERVICE_ATTRIBUTES[i].size > 0) {
-            pack_uint(packer, attribute_number(&SERVICE_ATTRIBUTES[i], from));
+    FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
+        if (attribute->size > 0) {
+            pack_uint(packer, attribute_number(attribute, from));
         }
     }
 }
@@ -30,29 +28,24 @@ static void pack_numbers(struct packer *packer, const void *from)
 static void unpack_numbers(struct unpacker *unpacker, void *ret)
 {
     (void)unpack_array(unpacker, numbers(), numbers());
-    for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        if (SERVICE_ATTRIBUTES[i].size > 0) {
-            uint32_t value = (uint32_t)unpack_uint(unpacker, SERVICE_ATTRIBUTES[i].max);
+    FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
+        if (attribute->size > 0) {
+            uint32_t value = (uint32_t)unpack_uint(unpacker, attribute->max);
 
-            unpacker->failed = unpacker->failed || value < SERVICE_ATTRIBUTES[i].min;
-            attribute_put(&SERVICE_ATTRIBUTES[i], ret, value);
+            unpacker->failed |= value < attribute->min;
+            attribute_put(attribute, ret, value);
         }
     }
 }
 
-static const struct field BACKEND_FIELDS[] = {
-    {ENDPOINT(backend, at)},
-    {UINT_UPTO(backend, weight, BACKEND_WEIGHT_MAX)},
-    {BOOL(backend, draining)},
-    {UINT_UPTO(backend, place, BACKENDS_MAX - 1)},
-    {UINT(backend, added)},
-    {0},
-};
+static FIELDS(BACKEND_FIELDS,
+    ENDPOINT(backend, at),
+    UINT_UPTO(backend, weight, BACKEND_WEIGHT_MAX),
+    BOOL(backend, draining),
+    UINT_UPTO(backend, place, BACKENDS_MAX - 1),
+    UINT(backend, added));
 
-static const struct field BACKENDS_FIELDS[] = {
-    {LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS)},
-    {0},
-};
+static FIELDS(BACKENDS_FIELDS, LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS));
 
 /* Those that were taken out, too, as far as they are known: they stand behind the others, and have no weight. */
 static void pack_backends(struct packer *packer, const void *from)
@@ -79,28 +72,19 @@ static void unpack_backends(struct unpacker *unpacker, void *ret)
     }
 }
 
-static const struct field PORT_FIELDS[] = {
-    {ITEM_UINT(uint16_t, UINT16_MAX)},
-    {0},
-};
+static FIELDS(PORT_FIELDS, ITEM_UINT(uint16_t, UINT16_MAX));
 
-static const struct field ALLOW_FIELDS[] = {
-    {.type = FIELD_PREFIX},
-    {0},
-};
 
-const struct field SERVICE_FIELDS[] = {
-    {TEXT(service, name)},
-    {UINT_UPTO(service, protocol, SERVICE_PROTOCOLS_N - 1)},
-    {ITEM_OTHER(numbers)},
-    {UINT_UPTO(service, check.kind, SERVICE_CHECK_KINDS_N - 1)},
-    {TEXT(service, check.target)},
-    {LIST(service, vips, n_vips, SERVICE_VIPS_MAX, VIP_SLOT_FIELDS)},
-    {LIST(service, ports, n_ports, SERVICE_PORTS_MAX, PORT_FIELDS)},
-    {LIST(service, allow, n_allow, SERVICE_ALLOW_MAX, ALLOW_FIELDS)},
-    {ITEM_OTHER(backends)},
-    {UINT(service, seed)},
-    {UINT(service, created)},
-    {UINT(service, changed)},
-    {0},
-};
+FIELDS(SERVICE_FIELDS,
+    TEXT(service, name),
+    UINT_UPTO(service, protocol, SERVICE_PROTOCOLS_N - 1),
+    ITEM_OTHER(numbers),
+    UINT_UPTO(service, check.kind, SERVICE_CHECK_KINDS_N - 1),
+    TEXT(service, check.target),
+    LIST(service, vips, n_vips, SERVICE_VIPS_MAX, VIP_SLOT_FIELDS),
+    LIST(service, ports, n_ports, SERVICE_PORTS_MAX, PORT_FIELDS),
+    LIST(service, allow, n_allow, SERVICE_ALLOW_MAX, PREFIX_FIELDS),
+    ITEM_OTHER(backends),
+    UINT(service, seed),
+    UINT(service, created),
+    UINT(service, changed));

@@ -2,9 +2,6 @@
 
 #include "wire/snapshot.h"
 
-#include <errno.h>
-#include <string.h>
-
 #include "table/format.h"
 #include "table/history.h"
 #include "table/valid.h"
@@ -51,12 +48,35 @@ static size_t count_named(const void *first, size_t n, size_t size)
 
 #define COUNT_NAMED(array, n) count_named(array, n, sizeof(array)[0])
 
+/* Those of n that have a name, each behind its slot; and back, so many. */
+static void pack_named(struct packer *packer, const struct field *fields, const void *first, int n, size_t size)
+{
+    for (int slot = 0; slot < n; slot++) {
+        const char *name = (const char *)first + (size_t)slot * size;
+        if (name[0] != '\0') {
+            pack_slot(packer, slot, fields, name);
+        }
+    }
+}
+
+static void unpack_named(struct unpacker *unpacker, uint32_t n, const struct field *fields, void *first, uint32_t end, size_t size)
+{
+    for (uint32_t i = 0; i < n && !unpacker->failed; i++) {
+        char *name = (char *)first + unpack_slot(unpacker, fields, end) * size;
+        unpacker->failed |= name[0] != '\0';
+        unpack_fields(unpacker, fields, name);
+        unpacker->failed |= name[0] == '\0';
+    }
+}
+
+#define ALL_OF(array) array, LENGTH(array), sizeof(array)[0]
+
 static void pack_nodes(struct packer *packer, const struct table *table)
 {
     size_t n = 0;
 
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        n += table->nodes[slot].used;
+    FOR_FIRST(node, table->nodes, NODES_MAX) {
+        n += node->used;
     }
     pack_array(packer, n);
     for (int slot = 0; slot < NODES_MAX; slot++) {
@@ -73,17 +93,14 @@ static void unpack_nodes(struct unpacker *unpacker, struct table *ret)
     for (uint32_t i = 0; i < n && !unpacker->failed; i++) {
         struct node *node = &ret->nodes[unpack_slot(unpacker, SNAPSHOT_NODE, NODES_MAX)];
 
-        unpacker->failed = unpacker->failed || node->used;
+        unpacker->failed |= node->used;
         node->used = true;
         unpack_fields(unpacker, SNAPSHOT_NODE, node);
-        unpacker->failed = unpacker->failed || node->id == 0 || node->name[0] == '\0';
+        unpacker->failed |= node->id == 0 || node->name[0] == '\0';
     }
 }
 
-static const struct field DEPARTED[] = {
-    {TEXT(node, name)},
-    {0},
-};
+static FIELDS(DEPARTED, TEXT(node, name));
 
 /* The names of deleted nodes, where no other one is in their slots yet. */
 static void pack_departed(struct packer *packer, const struct table *table)
@@ -108,32 +125,9 @@ static void unpack_departed(struct unpacker *unpacker, struct table *ret)
     for (uint32_t i = 0; i < n && !unpacker->failed; i++) {
         struct node *node = &ret->nodes[unpack_slot(unpacker, DEPARTED, NODES_MAX)];
 
-        unpacker->failed = unpacker->failed || node->name[0] != '\0';
+        unpacker->failed |= node->name[0] != '\0';
         unpack_fields(unpacker, DEPARTED, node);
-        unpacker->failed = unpacker->failed || node->name[0] == '\0';
-    }
-}
-
-static void pack_groups(struct packer *packer, const struct table *table)
-{
-    pack_array(packer, COUNT_NAMED(table->groups, GROUPS_MAX));
-    for (int slot = 0; slot < GROUPS_MAX; slot++) {
-        if (table->groups[slot].name[0] != '\0') {
-            pack_slot(packer, slot, GROUP_FIELDS, &table->groups[slot]);
-        }
-    }
-}
-
-static void unpack_groups(struct unpacker *unpacker, struct table *ret)
-{
-    uint32_t n = unpack_array(unpacker, 0, GROUPS_MAX);
-
-    for (uint32_t i = 0; i < n && !unpacker->failed; i++) {
-        struct group *group = &ret->groups[unpack_slot(unpacker, GROUP_FIELDS, GROUPS_MAX)];
-
-        unpacker->failed = unpacker->failed || group->name[0] != '\0';
-        unpack_fields(unpacker, GROUP_FIELDS, group);
-        unpacker->failed = unpacker->failed || group->name[0] == '\0';
+        unpacker->failed |= node->name[0] == '\0';
     }
 }
 
@@ -142,11 +136,7 @@ static void pack_checks(struct packer *packer, const struct table *table)
 {
     pack_array(packer, 1 + COUNT_NAMED(table->checks, CHECKS_MAX));
     pack_uint(packer, table->checks_index);
-    for (int slot = 0; slot < CHECKS_MAX; slot++) {
-        if (table->checks[slot].spec.name[0] != '\0') {
-            pack_slot(packer, slot, SNAPSHOT_CHECK, &table->checks[slot]);
-        }
-    }
+    pack_named(packer, SNAPSHOT_CHECK, ALL_OF(table->checks));
 }
 
 static void unpack_checks(struct unpacker *unpacker, struct table *ret)
@@ -154,12 +144,9 @@ static void unpack_checks(struct unpacker *unpacker, struct table *ret)
     uint32_t n = unpack_array(unpacker, 1, 1 + CHECKS_MAX);
 
     ret->checks_index = unpack_uint(unpacker, UINT64_MAX);
-    for (uint32_t i = 1; i < n && !unpacker->failed; i++) {
-        struct check *check = &ret->checks[unpack_slot(unpacker, SNAPSHOT_CHECK, CHECKS_MAX)];
-
-        unpacker->failed = unpacker->failed || check->spec.name[0] != '\0';
-        unpack_fields(unpacker, SNAPSHOT_CHECK, check);
-        unpacker->failed = unpacker->failed || check->spec.name[0] == '\0' || (check->passing & check->failing) != 0;
+    unpack_named(unpacker, n - 1, SNAPSHOT_CHECK, ALL_OF(ret->checks));
+    FOR_ALL(check, ret->checks) {
+        unpacker->failed |= (check->passing & check->failing) != 0;
     }
 }
 
@@ -181,11 +168,11 @@ static void unpack_services(struct unpacker *unpacker, struct table *ret)
     uint32_t n = unpack_array(unpacker, 1, 1 + 2 * SERVICES_MAX);
 
     ret->services_index = unpack_uint(unpacker, UINT64_MAX);
-    unpacker->failed = unpacker->failed || n % 2 != 1;
+    unpacker->failed |= n % 2 != 1;
     for (uint32_t i = 1; i < n && !unpacker->failed; i += 2) {
         int slot = (int)unpack_uint(unpacker, SERVICES_MAX - 1);
 
-        unpacker->failed = unpacker->failed || slot < ret->services_end; /* in their order, so none is there twice */
+        unpacker->failed |= slot < ret->services_end; /* in their order, so none is there twice */
         unpack_struct(unpacker, SERVICE_FIELDS, &ret->services[slot]);
         ret->services_end = slot + 1;
     }
@@ -207,11 +194,11 @@ static void unpack_receivers(struct unpacker *unpacker, struct table *ret)
 {
     uint32_t n = unpack_array(unpacker, 0, 2 * RECEIVERS_MAX);
 
-    unpacker->failed = unpacker->failed || n % 2 != 0;
+    unpacker->failed |= n % 2 != 0;
     for (uint32_t i = 0; i < n && !unpacker->failed; i += 2) {
         struct receiver *receiver = &ret->receivers[unpack_uint(unpacker, RECEIVERS_MAX - 1)];
 
-        unpacker->failed = unpacker->failed || receiver->name[0] != '\0';
+        unpacker->failed |= receiver->name[0] != '\0';
         unpack_struct(unpacker, RECEIVER_FIELDS, receiver);
     }
 }
@@ -229,19 +216,15 @@ static void pack_vips(struct packer *packer, const struct table *table)
     uint32_t values = vip_values(packer->format);
 
     pack_array(packer, (size_t)table->n_vips);
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        const struct vip *vip = &table->vips[slot];
+    FOR_USED_VIPS(slot, vip, table) {
+        const struct vip_texts texts = table_vip_texts(table, slot);
 
-        if (vip->used) {
-            const struct vip_texts texts = table_vip_texts(table, slot);
-
-            pack_array(packer, values);
-            pack_uint(packer, (uint64_t)slot);
-            pack_fields(packer, SNAPSHOT_VIP, vip);
-            pack_hooks(packer, table_vip_hooks(table, slot));
-            pack_fields(packer, SNAPSHOT_VIP_STATE, vip);
-            pack_later_attributes(packer, &vip->settings, &texts);
-        }
+        pack_array(packer, values);
+        pack_uint(packer, (uint64_t)slot);
+        pack_fields(packer, SNAPSHOT_VIP, vip);
+        pack_hooks(packer, table_vip_hooks(table, slot));
+        pack_fields(packer, SNAPSHOT_VIP_STATE, vip);
+        pack_later_attributes(packer, &vip->settings, &texts);
     }
 }
 
@@ -256,7 +239,7 @@ static void unpack_vips(struct unpacker *unpacker, struct table *ret)
         (void)unpack_array(unpacker, values, values);
         int slot = (int)unpack_uint(unpacker, VIPS_MAX - 1);
         struct vip *vip = &ret->vips[slot];
-        unpacker->failed = unpacker->failed || vip->used;
+        unpacker->failed |= vip->used;
         unpack_fields(unpacker, SNAPSHOT_VIP, vip);
         unpack_hooks(unpacker, hooks);
         table_set_vip_hooks(ret, slot, hooks);
@@ -306,7 +289,7 @@ static void unpack_history_names(struct unpacker *unpacker, struct table *ret)
     ret->n_events = unpack_uint(unpacker, UINT64_MAX);
     ret->n_history_names = unpack_uint(unpacker, UINT64_MAX);
     const void *names = unpack_bytes(unpacker, HISTORY_NAMES_BYTES, &len);
-    unpacker->failed = unpacker->failed || len != kept(ret->n_history_names, HISTORY_NAMES_BYTES);
+    unpacker->failed |= len != kept(ret->n_history_names, HISTORY_NAMES_BYTES);
     if (!unpacker->failed && len > 0) {
         memcpy(ret->history_names, names, len);
     }
@@ -358,7 +341,7 @@ static uint64_t unpack_ring(struct unpacker *unpacker, size_t size, const struct
     uint32_t n = unpack_array(unpacker, 1, 1 + (uint32_t)size);
     uint64_t written = unpack_uint(unpacker, UINT64_MAX);
 
-    unpacker->failed = unpacker->failed || kept(written, size) != n - 1;
+    unpacker->failed |= kept(written, size) != n - 1;
     for (uint32_t i = 0; !unpacker->failed && i < n - 1; i++) {
         unpack_struct(unpacker, fields, (char *)ret_entries + i * entry_size);
     }
@@ -381,7 +364,8 @@ int snapshot_encode(const struct table *table, void *buf, size_t size, size_t *r
     pack_struct(&packer, SNAPSHOT_HEAD, table);
     pack_nodes(&packer, table);
     pack_departed(&packer, table);
-    pack_groups(&packer, table);
+    pack_array(&packer, COUNT_NAMED(table->groups, GROUPS_MAX));
+    pack_named(&packer, GROUP_FIELDS, ALL_OF(table->groups));
     pack_checks(&packer, table);
     pack_vips(&packer, table);
     pack_history(&packer, table);
@@ -419,7 +403,7 @@ static int unpack_table(struct unpacker *unpacker, struct table *ret)
     ret->settings.timing = ret->timing;
     unpack_nodes(unpacker, ret);
     unpack_departed(unpacker, ret);
-    unpack_groups(unpacker, ret);
+    unpack_named(unpacker, unpack_array(unpacker, 0, GROUPS_MAX), GROUP_FIELDS, ALL_OF(ret->groups));
     unpack_checks(unpacker, ret);
     unpack_vips(unpacker, ret);
     unpack_history(unpacker, ret);
@@ -443,13 +427,10 @@ int snapshot_decode(const void *bytes, size_t len, struct table *ret)
 {
     struct unpacker unpacker;
     char why[192];
-    int r;
 
     unpacker_init(&unpacker, bytes, len);
-    r = unpack_table(&unpacker, ret);
-    if (r == 0) {
-        r = unpacker_done(&unpacker);
-    }
+    int r = unpack_table(&unpacker, ret);
+    r = r ? r : unpacker_done(&unpacker);
     if (r == 0) {
         table_index(ret);
         r = snapshot_sound(ret) && table_valid(ret, why) ? 0 : -EBADMSG;

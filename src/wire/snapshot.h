@@ -4,9 +4,6 @@
 /* The whole table (table/table.h) as bytes, for Raft's snapshots: MessagePack, an array of format, head, nodes, groups,
  * VIPs, history, remembered requests, kept documents, the maintenance, and since format 2 the clients' sessions; only slots in use are written. The lookup indexes are derived anew. */
 
-#include <stddef.h>
-
-#include "base/err.h"
 #include "table/table.h"
 
 /* No snapshot is larger: a full table, with every name and list at its longest, is below this. */
@@ -17,7 +14,7 @@
 NODISCARD int snapshot_encode(const struct table *table, void *buf, size_t size, size_t *ret_len);
 
 /* Decodes exactly len bytes into *ret, an empty table (table_init(), or memory from calloc(), of which it takes what the
- * snapshot fills), indexes included; equal in table_digest() to what was encoded. -EPROTONOSUPPORT: in a format that this
+ * snapshot fills), indexes included; equal to what was encoded. -EPROTONOSUPPORT: in a format that this
  * version does not read; -EBADMSG: malformed, a slot, count, text or reference out of its range, a name or address used
  * twice; *ret is then an empty table again. So a running table is not decoded over, but replaced by a decoded one. */
 NODISCARD int snapshot_decode(const void *bytes, size_t len, struct table *ret);

@@ -4,15 +4,13 @@
 
 #define SESSIONS_HEAD 4 /* values before those of the sessions */
 
-static const struct field SESSION[] = {
-    {UINT(session, request)},
-    {UINT_UPTO(session, code, OUTCOME_FAILED)},
-    {UINT(session, index)},
-    {UINT(session, at)},
-    {UINT(session, answer_at)},
-    {UINT(session, answer_size)},
-    {0},
-};
+static FIELDS(SESSION,
+    UINT(session, request),
+    UINT_UPTO(session, code, OUTCOME_FAILED),
+    UINT(session, index),
+    UINT(session, at),
+    UINT(session, answer_at),
+    UINT(session, answer_size));
 
 /* The oldest first, and what is left of the ring of their answers. */
 void snapshot_pack_sessions(struct packer *packer, const struct sessions *sessions)
@@ -48,8 +46,8 @@ void snapshot_unpack_sessions(struct unpacker *unpacker, struct sessions *ret)
     }
     uint64_t at = ret->answered - all;
     for (int part = 0; part < 2; part++) {
-        for (uint32_t i = 0; i < size[part]; i++) {
-            ret->answers[at++ % SESSIONS_ANSWERS_BYTES] = bytes[part][i];
+        FOR_FIRST(byte, bytes[part], size[part]) {
+            ret->answers[at++ % SESSIONS_ANSWERS_BYTES] = *byte;
         }
     }
     for (uint32_t i = 0; i < n / values && !unpacker->failed; i++) {

@@ -4,13 +4,13 @@
 
 static bool in_set(uint64_t set, int slot)
 {
-    return slot == SLOT_NONE || (set >> slot & 1) != 0;
+    return slot == SLOT_NONE || has_bit(set, slot);
 }
 
 static bool prefers_known(uint64_t nodes, const struct prefer *prefers, unsigned n)
 {
-    for (unsigned i = 0; i < n; i++) {
-        if (!in_set(nodes, prefers[i].node)) {
+    FOR_FIRST(prefer, prefers, n) {
+        if (!in_set(nodes, prefer->node)) {
             return false;
         }
     }
@@ -19,8 +19,8 @@ static bool prefers_known(uint64_t nodes, const struct prefer *prefers, unsigned
 
 static bool checks_known(const struct table *table, uint64_t checks)
 {
-    for (int check = 0; check < CHECKS_MAX; check++) {
-        if ((checks >> check & 1) != 0 && table->checks[check].spec.name[0] == '\0') {
+    FOR_BITS(check, checks) {
+        if (table->checks[check].spec.name[0] == '\0') {
             return false;
         }
     }
@@ -81,8 +81,8 @@ static bool services_sound(const struct table *table)
         if (service->name[0] == '\0') {
             continue;
         }
-        for (int k = 0; k < service->n_vips; k++) {
-            if (!table->vips[service->vips[k]].used || table->vips[service->vips[k]].deleted) {
+        FOR_FIRST(vip, service->vips, service->n_vips) {
+            if (!table->vips[*vip].used || table->vips[*vip].deleted) {
                 return false;
             }
         }
@@ -112,13 +112,11 @@ bool snapshot_sound(const struct table *table)
 {
     uint64_t nodes = 0;
 
-    for (int slot = 0; slot < NODES_MAX; slot++) {
-        if (table->nodes[slot].used) {
-            nodes |= 1ull << slot;
-            if (table_node_by_id(table, table->nodes[slot].id) != slot ||
-                table_node_by_name(table, table->nodes[slot].name) != slot) {
-                return false;
-            }
+    FOR_EACH_NODE(slot, node, table) {
+        nodes |= 1ull << slot;
+        if (table_node_by_id(table, node->id) != slot ||
+            table_node_by_name(table, node->name) != slot) {
+            return false;
         }
     }
     for (int check = 0; check < CHECKS_MAX; check++) {
@@ -133,8 +131,8 @@ bool snapshot_sound(const struct table *table)
             return false;
         }
     }
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        if (table->vips[slot].used && !vip_sound(table, nodes, slot)) {
+    FOR_USED_VIPS(slot, vip, table) {
+        if (!vip_sound(table, nodes, slot)) {
             return false;
         }
     }

@@ -1,73 +1,53 @@
 #include "wire/table_fields.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/big_endian.h"
 #include "table/attribute.h"
-#include "table/receiver.h"
 #include "table/vmac.h"
 
 #define MAC_NUMBER_MAX 0xffffffffffffull
 
-const struct field TIMING_FIELDS[] = {
-    {UINT(timing, interval_ms)},
-    {UINT(timing, suspect_ms)},
-    {UINT(timing, promise_ms)},
-    {UINT(timing, margin_ms)},
-    {UINT(timing, election_ms)},
-    {0},
-};
+FIELDS(TIMING_FIELDS,
+    UINT(timing, interval_ms),
+    UINT(timing, suspect_ms),
+    UINT(timing, promise_ms),
+    UINT(timing, margin_ms),
+    UINT(timing, election_ms));
 
-const struct field TUNED_FIELDS[] = {
-    {UINT(tuned, delay.ms)},
-    {UINT_UPTO(tuned, delay.cause, DELAY_NETWORK)},
-    {NODE(tuned, delay.node)},
-    {UINT(tuned, calm_ms)},
-    {0},
-};
+FIELDS(TUNED_FIELDS,
+    UINT(tuned, delay.ms),
+    UINT_UPTO(tuned, delay.cause, DELAY_NETWORK),
+    NODE(tuned, delay.node),
+    UINT(tuned, calm_ms));
 
-const struct field SETTINGS_FIELDS[] = {
-    {UINT(settings, announce_count)},
-    {UINT(settings, announce_interval_ms)},
-    {UINT(settings, announce_refresh_ms)},
-    {UINT(settings, failback_ms)},
-    {UINT(settings, hold_after)},
-    {UINT(settings, hold_window_ms)},
-    {UINT(settings, hold_first_ms)},
-    {UINT(settings, hold_max_ms)},
-    {BOOL(settings, rebalance), .since = 2},
-    {STRUCT(settings, timing, TIMING_FIELDS), .since = 2},
-    {UINT(settings, range.fastest_ms), .since = 2},
-    {UINT(settings, range.slowest_ms), .since = 2},
-    {UINT(settings, announce_rate), .since = 3},
-    {UINT(settings, bgp_as), .since = 3},
-    {UINT(settings, bgp_hold_ms), .since = 3},
-    {BOOL(settings, bgp_bfd), .since = 3},
-    {0},
-};
+FIELDS(SETTINGS_FIELDS,
+    UINT(settings, announce_count),
+    UINT(settings, announce_interval_ms),
+    UINT(settings, announce_refresh_ms),
+    UINT(settings, failback_ms),
+    UINT(settings, hold_after),
+    UINT(settings, hold_window_ms),
+    UINT(settings, hold_first_ms),
+    UINT(settings, hold_max_ms),
+    BOOL(settings, rebalance, .since = 2),
+    STRUCT(settings, timing, TIMING_FIELDS, .since = 2),
+    UINT(settings, range.fastest_ms, .since = 2),
+    UINT(settings, range.slowest_ms, .since = 2),
+    UINT(settings, announce_rate, .since = 3),
+    UINT(settings, bgp_as, .since = 3),
+    UINT(settings, bgp_hold_ms, .since = 3),
+    BOOL(settings, bgp_bfd, .since = 3));
 
-const struct field VOTING_FIELDS[] = {
-    {UINT_UPTO(voting, count, VOTERS_MAX)},
-    {UINT(voting, replace_ms)},
-    {0},
-};
+FIELDS(VOTING_FIELDS,
+    UINT_UPTO(voting, count, VOTERS_MAX),
+    UINT(voting, replace_ms));
 
-const struct field PREFER_FIELDS[] = {
-    {NODE(prefer, node)},
-    {UINT(prefer, weight)},
-    {0},
-};
+FIELDS(PREFER_FIELDS,
+    NODE(prefer, node),
+    UINT(prefer, weight));
 
-const struct field VIP_SLOT_FIELDS[] = {
-    {ITEM_UINT(uint16_t, VIPS_MAX - 1)},
-    {0},
-};
+FIELDS(VIP_SLOT_FIELDS, ITEM_UINT(uint16_t, VIPS_MAX - 1));
 
-static const struct field PREFIX_FIELDS[] = {
-    {.type = FIELD_PREFIX},
-    {0},
-};
+FIELDS(PREFIX_FIELDS, {.type = FIELD_PREFIX});
 
 static void pack_hop(struct packer *packer, const void *from)
 {
@@ -79,100 +59,82 @@ static void unpack_hop(struct unpacker *unpacker, void *ret)
     struct addr *hop = ret;
 
     *hop = unpack_addr(unpacker);
-    unpacker->failed = unpacker->failed || hop->family == 0;
+    unpacker->failed |= hop->family == 0;
 }
 
-const struct field HOP_FIELDS[] = {
-    {ITEM_OTHER(hop), .size = sizeof(struct addr)},
-    {0},
-};
+FIELDS(HOP_FIELDS, ITEM_OTHER(hop, .size = sizeof(struct addr)));
 
-static const struct field LINK_FIELDS[] = {
-    {TEXT(link, name)},
-    {BOOL(link, up)},
-    {BOOL(link, no_ipv6)},
-    {OTHER(link, mac, mac)},
-    {LIST(link, prefixes, n_prefixes, LINK_PREFIXES_MAX, PREFIX_FIELDS)},
-    {LIST(link, hops, n_hops, LINK_HOPS_MAX, HOP_FIELDS), .since = 3},
-    {BOOL(link, answered), .since = 3},
-    {INT_FROM(link, alone_ms, 0, INT64_MAX), .since = 3},
-    {UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6), .since = 3},
-    {UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6), .since = 3},
-    {0},
-};
+static FIELDS(LINK_FIELDS,
+    TEXT(link, name),
+    BOOL(link, up),
+    BOOL(link, no_ipv6),
+    OTHER(link, mac, mac),
+    LIST(link, prefixes, n_prefixes, LINK_PREFIXES_MAX, PREFIX_FIELDS),
+    LIST(link, hops, n_hops, LINK_HOPS_MAX, HOP_FIELDS, .since = 3),
+    BOOL(link, answered, .since = 3),
+    INT_FROM(link, alone_ms, 0, INT64_MAX, .since = 3),
+    UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6, .since = 3),
+    UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6, .since = 3));
 
-const struct field LINK_ITEM_FIELDS[] = {
-    {ITEM_STRUCT(LINK_FIELDS)},
-    {0},
-};
+FIELDS(LINK_ITEM_FIELDS, ITEM_STRUCT(LINK_FIELDS));
 
-const struct field TRACKED_FIELDS[] = {
-    {TEXT(tracked_link, name)},
-    {BOOL(tracked_link, up)},
-    {0},
-};
+FIELDS(TRACKED_FIELDS,
+    TEXT(tracked_link, name),
+    BOOL(tracked_link, up));
 
-const struct field NEIGHBOR_FIELDS[] = {
-    {ENDPOINT(neighbor, at)},
-    {TEXT(neighbor, dev)},
-    {UINT(neighbor, as)},
-    {BOOL(neighbor, up)},
-    {TEXT(neighbor, why)},
-    {0},
-};
+FIELDS(NEIGHBOR_FIELDS,
+    ENDPOINT(neighbor, at),
+    TEXT(neighbor, dev),
+    UINT(neighbor, as),
+    BOOL(neighbor, up),
+    TEXT(neighbor, why));
 
-const struct field GROUP_FIELDS[] = {
-    {TEXT(group, name)},
-    {UINT(group, checks)},
-    {UINT_UPTO(group, failback, OWN_FAILBACK_MAX)},
-    {LIST(group, prefers, n_prefers, PREFERS_MAX, PREFER_FIELDS)},
-    {OTHER(group, hooks, hooks)},
-    {0},
-};
+FIELDS(GROUP_FIELDS,
+    TEXT(group, name),
+    UINT(group, checks),
+    UINT_UPTO(group, failback, OWN_FAILBACK_MAX),
+    LIST(group, prefers, n_prefers, PREFERS_MAX, PREFER_FIELDS),
+    OTHER(group, hooks, hooks));
 
 #define CHECK_FIELD(from, kind_of_value, member, ...)                                                                          \
     {.since = (from), .type = _Generic((kind_of_value)0, bool: FIELD_BOOL, default: FIELD_UINT), MEMBER(check_spec, member), \
      .max = UINT64_MAX >> (64 - 8 * sizeof(kind_of_value))},
 
 const struct field CHECK_FIELDS[] = {
-    {TEXT(check_spec, name)},
-    {UINT_UPTO(check_spec, kind, CHECK_KINDS_N - 1)},
-    {TEXT(check_spec, target)},
+    TEXT(check_spec, name),
+    UINT_UPTO(check_spec, kind, CHECK_KINDS_N - 1),
+    TEXT(check_spec, target),
     CHECK_ROWS(CHECK_FIELD)
     {0},
 };
 
-const struct field CONFLICT_FIELDS[] = {
-    {VIP(conflict_item, vip)},
-    {UINT(conflict_item, moved)},
-    {UINT_UPTO(conflict_item, kind, CONFLICT_KINDS_N - 1)},
-    {OTHER(conflict_item, mac, mac)},
-    {UINT(conflict_item, error)},
-    {0},
-};
+FIELDS(CONFLICT_FIELDS,
+    VIP(conflict_item, vip),
+    UINT(conflict_item, moved),
+    UINT_UPTO(conflict_item, kind, CONFLICT_KINDS_N - 1),
+    OTHER(conflict_item, mac, mac),
+    UINT(conflict_item, error));
 
-const struct field RECEIVER_FIELDS[] = {
-    {TEXT(receiver, name)},
-    {UINT_UPTO(receiver, way, RECEIVER_WAYS_N - 1)},
-    {TEXT(receiver, target)},
-    {UINT_UPTO(receiver, severity, SEVERITIES_N - 1)},
-    {TEXT(receiver, vips)},
-    {TEXT(receiver, groups)},
-    {TEXT(receiver, nodes)},
-    {UINT(receiver, created)},
-    {UINT(receiver, changed)},
-    {UINT(receiver, told)},
-    {UINT(receiver, end)},
-    {UINT(receiver, sender)},
-    {UINT_UPTO(receiver, unheld, VIPS_MAX)},
-    {INT64(receiver, begun_ms)},
-    {UINT(receiver, sent)},
-    {UINT(receiver, lost)},
-    {INT64(receiver, sent_ms)},
-    {INT64(receiver, lost_ms)},
-    {TEXT(receiver, why)},
-    {0},
-};
+FIELDS(RECEIVER_FIELDS,
+    TEXT(receiver, name),
+    UINT_UPTO(receiver, way, RECEIVER_WAYS_N - 1),
+    TEXT(receiver, target),
+    UINT_UPTO(receiver, severity, SEVERITIES_N - 1),
+    TEXT(receiver, vips),
+    TEXT(receiver, groups),
+    TEXT(receiver, nodes),
+    UINT(receiver, created),
+    UINT(receiver, changed),
+    UINT(receiver, told),
+    UINT(receiver, end),
+    UINT(receiver, sender),
+    UINT_UPTO(receiver, unheld, VIPS_MAX),
+    INT64(receiver, begun_ms),
+    UINT(receiver, sent),
+    UINT(receiver, lost),
+    INT64(receiver, sent_ms),
+    INT64(receiver, lost_ms),
+    TEXT(receiver, why));
 
 /* ------------------------------------------------------------------ values with functions of their own */
 
@@ -208,11 +170,9 @@ void unpack_credential(struct unpacker *unpacker, void *ret)
 }
 
 /* Of a hook that there is: its point stands before these. */
-static const struct field HOOK_FIELDS[] = {
-    {TEXT(hook, program)},
-    {UINT(hook, timeout_ms)},
-    {0},
-};
+static FIELDS(HOOK_FIELDS,
+    TEXT(hook, program),
+    UINT(hook, timeout_ms));
 #define HOOK_VALUES 3
 
 void pack_hooks(struct packer *packer, const void *from)
@@ -237,14 +197,14 @@ void unpack_hooks(struct unpacker *unpacker, void *ret)
     uint32_t values = unpack_array(unpacker, 0, HOOK_POINTS_N * HOOK_VALUES);
     struct hook *hooks = ret;
 
-    unpacker->failed = unpacker->failed || values % HOOK_VALUES != 0;
+    unpacker->failed |= values % HOOK_VALUES != 0;
     memset(hooks, 0, HOOK_POINTS_N * sizeof *hooks);
     for (uint32_t i = 0; i < values / HOOK_VALUES && !unpacker->failed; i++) {
         struct hook *hook = &hooks[unpack_uint(unpacker, HOOK_POINTS_N - 1)];
 
-        unpacker->failed = unpacker->failed || hook->program[0] != '\0';
+        unpacker->failed |= hook->program[0] != '\0';
         unpack_fields(unpacker, HOOK_FIELDS, hook);
-        unpacker->failed = unpacker->failed || hook->program[0] == '\0';
+        unpacker->failed |= hook->program[0] == '\0';
     }
 }
 
@@ -261,7 +221,7 @@ void unpack_attributes(struct unpacker *unpacker, void *ret)
 {
     uint32_t set = (uint32_t)unpack_uint(unpacker, UINT32_MAX);
 
-    unpacker->failed = unpacker->failed || (set & ~attributes_of_format(unpacker->format)) != 0;
+    unpacker->failed |= (set & ~attributes_of_format(unpacker->format)) != 0;
     *(uint32_t *)ret = set;
 }
 
@@ -274,16 +234,15 @@ uint32_t attributes_later(uint32_t format)
 {
     uint32_t n = 0;
 
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        n += is_later(&VIP_ATTRIBUTES[i], format);
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
+        n += is_later(attribute, format);
     }
     return n;
 }
 
 void pack_later_attributes(struct packer *packer, const struct vip_settings *settings, const struct vip_texts *texts)
 {
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        const struct attribute *attribute = &VIP_ATTRIBUTES[i];
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         const void *of = attribute_is_text(attribute) ? (const void *)texts : settings;
 
         if (!is_later(attribute, packer->format)) {
@@ -301,8 +260,7 @@ void pack_later_attributes(struct packer *packer, const struct vip_settings *set
 
 void unpack_later_attributes(struct unpacker *unpacker, struct vip_settings *ret, struct vip_texts *ret_texts)
 {
-    for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        const struct attribute *attribute = &VIP_ATTRIBUTES[i];
+    FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         void *of = attribute_is_text(attribute) ? (void *)ret_texts : ret;
 
         if (!is_later(attribute, unpacker->format)) {
@@ -318,24 +276,22 @@ void unpack_later_attributes(struct unpacker *unpacker, struct vip_settings *ret
     }
 }
 
-static const struct field SPEC_FIELDS[] = {
-    {TEXT(vip_spec, name)},
-    {PREFIX(vip_spec, address)},
-    {TEXT(vip_spec, settings.dev)},
-    {UINT(vip_spec, settings.nodes)},
-    {UINT(vip_spec, settings.checks)},
-    {TEXT(vip_spec, group)},
-    {BOOL(vip_spec, settings.enabled)},
-    {NODE_OR_NONE(vip_spec, settings.pinned)},
-    {BOOL(vip_spec, settings.no_probe)},
-    {BOOL(vip_spec, settings.yield)},
-    {BOOL(vip_spec, settings.no_reset)},
-    {OTHER(vip_spec, hooks, hooks)},
-    {UINT_UPTO(vip_spec, settings.failback, OWN_FAILBACK_MAX)},
-    {LIST(vip_spec, settings.prefers, settings.n_prefers, PREFERS_MAX, PREFER_FIELDS)},
-    {LIST(vip_spec, settings.apart, settings.n_apart, APART_MAX, VIP_SLOT_FIELDS)},
-    {0},
-};
+static FIELDS(SPEC_FIELDS,
+    TEXT(vip_spec, name),
+    PREFIX(vip_spec, address),
+    TEXT(vip_spec, settings.dev),
+    UINT(vip_spec, settings.nodes),
+    UINT(vip_spec, settings.checks),
+    TEXT(vip_spec, group),
+    BOOL(vip_spec, settings.enabled),
+    NODE_OR_NONE(vip_spec, settings.pinned),
+    BOOL(vip_spec, settings.no_probe),
+    BOOL(vip_spec, settings.yield),
+    BOOL(vip_spec, settings.no_reset),
+    OTHER(vip_spec, hooks, hooks),
+    UINT_UPTO(vip_spec, settings.failback, OWN_FAILBACK_MAX),
+    LIST(vip_spec, settings.prefers, settings.n_prefers, PREFERS_MAX, PREFER_FIELDS),
+    LIST(vip_spec, settings.apart, settings.n_apart, APART_MAX, VIP_SLOT_FIELDS));
 
 void pack_spec(struct packer *packer, const void *from)
 {

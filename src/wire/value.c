@@ -1,10 +1,5 @@
+#include "base/buffer.h"
 #include "wire/value.h"
-
-#include <errno.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 /* ------------------------------------------------------------------------------------------------------------ arena */
 
@@ -25,15 +20,10 @@ void value_arena_init(struct value_arena *arena, size_t limit)
 
 void value_arena_close(struct value_arena *arena)
 {
-    if (arena == NULL) {
-        return;
+    if (arena != NULL) {
+        value_arena_return(arena, (struct value_mark){0});
+        value_arena_init(arena, arena->limit);
     }
-    while (arena->chunks != NULL) {
-        struct value_chunk *chunk = arena->chunks;
-        arena->chunks = chunk->next;
-        free(chunk);
-    }
-    value_arena_init(arena, arena->limit);
 }
 
 struct value_mark value_arena_mark(const struct value_arena *arena)
@@ -61,18 +51,8 @@ bool value_failed(const struct value_arena *arena)
 
 static struct value_chunk *arena_grow(struct value_arena *arena, size_t least)
 {
-    size_t size = arena->chunks == NULL ? CHUNK_FIRST : arena->chunks->size * 2;
-    size_t left = arena->limit - arena->used;
-
-    if (size > CHUNK_MAX) {
-        size = CHUNK_MAX;
-    }
-    if (size < least) {
-        size = least;
-    }
-    if (size > left) {
-        size = left;
-    }
+    size_t usual = arena->chunks == NULL ? CHUNK_FIRST : MIN(arena->chunks->size * 2, CHUNK_MAX);
+    size_t size = MIN(MAX(usual, least), arena->limit - arena->used);
     if (size < least) {
         return NULL;
     }
@@ -81,9 +61,7 @@ static struct value_chunk *arena_grow(struct value_arena *arena, size_t least)
         arena->starved = true;
         return NULL;
     }
-    chunk->next = arena->chunks;
-    chunk->size = size;
-    chunk->used = 0;
+    *chunk = (struct value_chunk){.next = arena->chunks, .size = size};
     arena->used += size;
     arena->chunks = chunk;
     return chunk;
@@ -121,67 +99,40 @@ static const char *arena_text(struct value_arena *arena, const char *text, size_
 
 /* --------------------------------------------------------------------------------------------------------- building */
 
-static struct value *make(struct value_arena *arena, enum value_type type)
+static struct value *make(struct value_arena *arena, struct value is)
 {
     struct value *value = value_arena_take(arena, sizeof *value);
-
-    if (value != NULL) {
-        memset(value, 0, sizeof *value);
-        value->type = type;
-    }
-    return value;
+    return value != NULL ? memcpy(value, &is, sizeof is) : NULL;
 }
+
+#define MAKE(arena, ...) make(arena, (struct value){.type = __VA_ARGS__})
 
 struct value *value_nil(struct value_arena *arena)
 {
-    return make(arena, VALUE_NIL);
+    return MAKE(arena, VALUE_NIL);
 }
 
 struct value *value_bool(struct value_arena *arena, bool boolean)
 {
-    struct value *value = make(arena, VALUE_BOOL);
-
-    if (value != NULL) {
-        value->boolean = boolean;
-    }
-    return value;
+    return MAKE(arena, VALUE_BOOL, .boolean = boolean);
 }
 
 struct value *value_uint(struct value_arena *arena, uint64_t integer)
 {
-    struct value *value = make(arena, VALUE_UINT);
-
-    if (value != NULL) {
-        value->unsigned_integer = integer;
-    }
-    return value;
+    return MAKE(arena, VALUE_UINT, .unsigned_integer = integer);
 }
 
 struct value *value_int(struct value_arena *arena, int64_t integer)
 {
-    if (integer >= 0) {
-        return value_uint(arena, (uint64_t)integer);
-    }
-    struct value *value = make(arena, VALUE_INT);
-    if (value != NULL) {
-        value->integer = integer;
-    }
-    return value;
+    return MAKE(arena, integer < 0 ? VALUE_INT : VALUE_UINT, .integer = integer);
 }
 
 struct value *value_text(struct value_arena *arena, const char *text, size_t n)
 {
-    if (n > VALUE_STRING_MAX) {
-        arena->failed = true;
-        return NULL;
-    }
-    const char *copy = arena_text(arena, text, n);
-    struct value *value = copy == NULL ? NULL : make(arena, VALUE_STRING);
-    if (value != NULL) {
-        value->string = copy;
-        value->n = (uint32_t)n;
-    }
-    return value;
+    const char *copy = n <= VALUE_STRING_MAX ? arena_text(arena, text, n) : NULL;
+
+    arena->failed |= copy == NULL;
+    return copy != NULL ? MAKE(arena, VALUE_STRING, .n = (uint32_t)n, .string = copy) : NULL;
 }
 
 struct value *value_string(struct value_arena *arena, const char *text)
@@ -208,12 +159,12 @@ struct value *value_format(struct value_arena *arena, const char *format, ...)
 
 struct value *value_array(struct value_arena *arena)
 {
-    return make(arena, VALUE_ARRAY);
+    return MAKE(arena, VALUE_ARRAY, .items = {0});
 }
 
 struct value *value_map(struct value_arena *arena)
 {
-    return make(arena, VALUE_MAP);
+    return MAKE(arena, VALUE_MAP, .items = {0});
 }
 
 static void append(struct value *container, struct value *item)
@@ -361,7 +312,7 @@ const struct value *value_get(const struct value *map, const char *key)
         return NULL;
     }
     for (const struct value *item = map->items.first; item != NULL; item = item->next) {
-        if (strcmp(item->key, key) == 0) {
+        if (text_is(item->key, key)) {
             return item;
         }
     }
@@ -409,7 +360,7 @@ static bool items_equal(const struct value *a, const struct value *b)
     const struct value *x = a->items.first, *y = b->items.first;
 
     for (; x != NULL && y != NULL; x = x->next, y = y->next) {
-        if (a->type == VALUE_MAP && strcmp(x->key, y->key) != 0) {
+        if (a->type == VALUE_MAP && !text_is(x->key, y->key)) {
             return false;
         }
         if (!value_equal(x, y)) {
@@ -434,7 +385,7 @@ bool value_equal(const struct value *a, const struct value *b)
     case VALUE_UINT:
         return a->unsigned_integer == b->unsigned_integer;
     case VALUE_STRING:
-        return strcmp(a->string, b->string) == 0;
+        return text_is(a->string, b->string);
     case VALUE_ARRAY:
     case VALUE_MAP:
         return items_equal(a, b);
@@ -446,17 +397,12 @@ bool value_equal(const struct value *a, const struct value *b)
 
 void value_put_bytes(struct value_arena *arena, struct value *map, const char *key, const uint8_t *bytes, size_t len)
 {
-    static const char DIGITS[] = "0123456789abcdef";
-    char text[2 * VALUE_BYTES_MAX];
+    char text[2 * VALUE_BYTES_MAX + 1];
 
     if (len > VALUE_BYTES_MAX) {
         abort();
     }
-    for (size_t i = 0; i < len; i++) {
-        text[2 * i] = DIGITS[bytes[i] >> 4];
-        text[2 * i + 1] = DIGITS[bytes[i] & 15];
-    }
-    value_put(arena, map, key, value_text(arena, text, 2 * len));
+    value_put_string(arena, map, key, hex_format(bytes, len, text));
 }
 
 static int digit_of(char c)

@@ -7,11 +7,7 @@
  * Building never needs a check at each step: when the arena is full the makers return NULL, NULL is accepted everywhere
  * and value_failed() tells in the end. Readers accept NULL and values of another type, too, and return the default. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 #define VALUE_DEPTH_MAX 16          /* arrays and maps within each other */
 #define VALUE_STRING_MAX (64 << 10) /* bytes of one string */
@@ -61,6 +57,8 @@ struct value_arena
 void value_arena_init(struct value_arena *arena, size_t limit);
 /* Frees every value of the arena, which may be used again. NULL and a zeroed one are fine. */
 void value_arena_close(struct value_arena *arena);
+/* Declares one that is closed when its block is left. */
+#define AUTO_ARENA(name, bytes) CLEANUP(value_arena_close) struct value_arena name = {.limit = (bytes)}
 /* How far an arena is filled; what was made since can be given back, as if the arena had been closed for it alone. */
 struct value_mark
 {

@@ -55,7 +55,6 @@ DECODE_INTEGER(int64, int64_t, value_int, int64_t)
 
 static inline struct value *decode_root(struct decoding *decoding)
 {
-    (void)decoding;
     return NULL;
 }
 
@@ -76,20 +75,17 @@ static inline int decode_false(struct decoding *decoding, struct value **ret)
 
 static inline int decode_float(struct decoding *decoding, float n, struct value **ret)
 {
-    (void)decoding, (void)n, (void)ret;
     return STOP_MALFORMED;
 }
 
 static inline int decode_double(struct decoding *decoding, double n, struct value **ret)
 {
-    (void)decoding, (void)n, (void)ret;
     return STOP_MALFORMED;
 }
 
 static inline int decode_str(struct decoding *decoding, const char *base, const char *text, unsigned n,
                              struct value **ret)
 {
-    (void)base;
     if (n > VALUE_STRING_MAX) {
         return STOP_LIMIT;
     }
@@ -102,20 +98,18 @@ static inline int decode_str(struct decoding *decoding, const char *base, const 
 static inline int decode_bin(struct decoding *decoding, const char *base, const char *bytes, unsigned n,
                              struct value **ret)
 {
-    (void)decoding, (void)base, (void)bytes, (void)n, (void)ret;
     return STOP_MALFORMED;
 }
 
 static inline int decode_ext(struct decoding *decoding, const char *base, const char *bytes, unsigned n,
                              struct value **ret)
 {
-    (void)decoding, (void)base, (void)bytes, (void)n, (void)ret;
     return STOP_MALFORMED;
 }
 
+/* `n` is a claim: nothing is allocated for it. */
 static inline int decode_array(struct decoding *decoding, unsigned n, struct value **ret)
 {
-    (void)n; /* a claim: nothing is allocated for it */
     return made(value_array(decoding->arena), ret);
 }
 
@@ -127,7 +121,6 @@ static inline int decode_array_item(struct decoding *decoding, struct value **ar
 
 static inline int decode_map(struct decoding *decoding, unsigned n, struct value **ret)
 {
-    (void)n;
     return made(value_map(decoding->arena), ret);
 }
 

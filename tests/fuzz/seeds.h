@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 #include "base/addr.h"
-#include "base/err.h"
+#include "base/base.h"
 
 /* One seed: the file corpus/TARGET/seed-NAME. */
 void seed(const char *target, const char *name, const void *bytes, size_t len);

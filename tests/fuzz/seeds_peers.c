@@ -75,23 +75,20 @@ static void flows(void)
 static void seals(void)
 {
     const uint8_t secret[SEAL_SECRET_SIZE] = "the secret of the seeds, as in seeds_peers.c"; /* as in target_seal.c */
-    struct sealer *sealer;
     struct seal out;
     uint8_t bytes[64 + SEAL_OVERHEAD];
 
-    seed_need(sealer_init(&sealer) == 0, "the cipher");
     seal_init(&out, secret);
-    seed_need(seal_put(sealer, &out, "", 0, bytes) == 0, "a seal");
+    seed_need(seal_put(&out, "", 0, bytes) == 0, "a seal");
     seed("seal", "empty", bytes, SEAL_OVERHEAD);
     out.counter = 70000;
-    seed_need(seal_put(sealer, &out, "a heartbeat", 11, bytes) == 0, "a seal");
+    seed_need(seal_put(&out, "a heartbeat", 11, bytes) == 0, "a seal");
     seed("seal", "heartbeat", bytes, 11 + SEAL_OVERHEAD);
     bytes[SEAL_HEAD] ^= 1;
     seed("seal", "forged", bytes, 11 + SEAL_OVERHEAD);
     bytes[4]++;
     seed("seal", "next-version", bytes, 11 + SEAL_OVERHEAD);
     seal_end(&out);
-    sealer_free(sealer);
 }
 
 /* As a handshake begins, as far as that is always the same; recorded-hello is a whole one. */

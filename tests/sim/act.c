@@ -71,7 +71,7 @@ static void address_result(struct sim_node *node, int address, bool wanted)
     node_result(node, &event);
 }
 
-/* An addition that waits for the kernel's lock of the network configuration: the loop goes on without it (io/net/hands.h). */
+/* An addition that waits for the kernel's lock of the network configuration: the loop goes on without it (io/net/requester.h). */
 static void add_late(struct sim_node *node, int address)
 {
     struct event event = {.type = EV_KERNEL, .kernel = {.addr = address_of(address), .present = true, .late = true}};
@@ -194,23 +194,23 @@ static void send_answer(const struct sim_node *node, const struct action *action
 static void say(const struct sim_node *node, const struct action *action)
 {
     static const char *const TEXTS[] = {
-        [LOG_CORE_LEASE_GAINED] = "lease gained", [LOG_CORE_LEASE_LOST] = "lease lost",
-        [LOG_CORE_HOLD] = "hold",                 [LOG_CORE_DROP] = "drop",
-        [LOG_CORE_FENCE] = "fence",               [LOG_CORE_CLEAR] = "clear",
-        [LOG_CORE_ADMIT] = "admit",               [LOG_CORE_MOVE] = "move",
-        [LOG_CORE_LEADER] = "leader",             [LOG_CORE_FOLLOWER] = "follower",
-        [LOG_CORE_MISSING] = "missing",           [LOG_CORE_HEARD] = "heard",
-        [LOG_CORE_FOREIGN] = "foreign",           [LOG_CORE_READD] = "put back",
-        [LOG_CORE_INTRUDER] = "intruder",         [LOG_CORE_TAKEN] = "taken",
-        [LOG_CORE_DEFENDED] = "defended",         [LOG_CORE_YIELDED] = "yielded",
-        [LOG_CORE_CONFLICT_END] = "conflict over", [LOG_CORE_REFUSED] = "refused",
-        [LOG_CORE_CLOCK_STEADY] = "clock steady", [LOG_CORE_CLOCK_SLEWED] = "clock slewed",
-        [LOG_CORE_CLOCK_UNFIT] = "clock unfit",   [LOG_CORE_LISTED] = "listed",
-        [LOG_CORE_VOTER] = "voter",               [LOG_CORE_UNLISTED] = "unlisted",
-        [LOG_CORE_REMOVED] = "removed",           [LOG_CORE_CHECK_FAILS] = "check fails",
-        [LOG_CORE_CHECK_PASSES] = "check passes", [LOG_CORE_DISK_LATE] = "disk late",
-        [LOG_CORE_DISK_WELL] = "disk well",       [LOG_CORE_DISK_DEAD] = "disk dead",
-        [LOG_CORE_MAINTENANCE] = "maintenance",   [LOG_CORE_MAINTENANCE_LOST] = "maintenance lost",
+        [LOG_LEASE_GAINED] = "lease gained", [LOG_LEASE_LOST] = "lease lost",
+        [LOG_HOLD] = "hold",                 [LOG_DROP] = "drop",
+        [LOG_FENCE] = "fence",               [LOG_CLEAR] = "clear",
+        [LOG_ADMIT] = "admit",               [LOG_MOVE] = "move",
+        [LOG_LEADER] = "leader",             [LOG_FOLLOWER] = "follower",
+        [LOG_MISSING] = "missing",           [LOG_HEARD] = "heard",
+        [LOG_FOREIGN] = "foreign",           [LOG_READD] = "put back",
+        [LOG_INTRUDER] = "intruder",         [LOG_TAKEN] = "taken",
+        [LOG_DEFENDED] = "defended",         [LOG_YIELDED] = "yielded",
+        [LOG_CONFLICT_END] = "conflict over", [LOG_VIP_REFUSED] = "refused",
+        [LOG_CLOCK_STEADY] = "clock steady", [LOG_CLOCK_SLEWED] = "clock slewed",
+        [LOG_CLOCK_UNFIT] = "clock unfit",   [LOG_LISTED] = "listed",
+        [LOG_VOTER] = "voter",               [LOG_UNLISTED] = "unlisted",
+        [LOG_REMOVED] = "removed",           [LOG_CHECK_FAILS] = "check fails",
+        [LOG_CHECK_PASSES] = "check passes", [LOG_DISK_LATE] = "disk late",
+        [LOG_DISK_WELL] = "disk well",       [LOG_DISK_DEAD] = "disk dead",
+        [LOG_MAINTENANCE] = "maintenance",   [LOG_MAINTENANCE_LOST] = "maintenance lost",
     };
 
     world_say(node->slot, "says: %s%s%c%s%s %llu", TEXTS[action->log.id], action->log.node >= 0 ? " node " : "",

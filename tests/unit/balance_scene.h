@@ -32,7 +32,7 @@ enum
     do {                                                                                                                                  \
         int done_result = (expression);                                                                                                   \
         if (done_result != 0) {                                                                                                           \
-            fail_msg("%s: %d: %s", #expression, done_result, balance_error());                                                            \
+            fail_msg("%s: %d: %s", #expression, done_result, fence_error());                                                            \
         }                                                                                                                                 \
     } while (0)
 

@@ -132,7 +132,7 @@ static inline void serve(struct bench *bench, struct control_call *call, struct 
         cluster_serve(bench->cluster, &now.request, &now.arena, &with);
         if (orders->drop > 0 && (kind == API_CHANGE || !orders->only_changes)) {
             orders->drop--;
-            control_drop(call);
+            control_reply(call, NULL, 0);
             if (orders->crowd) {
                 others_change(bench);
             }
@@ -190,13 +190,13 @@ static inline void end_daemon(struct bench *bench)
 {
     for (int i = 0; i < WAITS_MAX; i++) {
         if (bench->waits[i].call != NULL) {
-            control_drop(bench->waits[i].call);
+            control_reply(bench->waits[i].call, NULL, 0);
             value_arena_close(&bench->waits[i].arena);
             bench->waits[i].call = NULL;
         }
     }
     for (unsigned i = 0; i < bench->n_kept; i++) {
-        control_drop(bench->kept[i]);
+        control_reply(bench->kept[i], NULL, 0);
     }
     bench->n_kept = 0;
     control_close(bench->control);

@@ -95,7 +95,7 @@ static inline const struct action *bed_find(const struct bed *bed, enum action_t
     return NULL;
 }
 
-static inline bool bed_said(const struct bed *bed, enum core_log id)
+static inline bool bed_said(const struct bed *bed, enum log_id id)
 {
     for (unsigned i = 0; i < bed->actions->n; i++) {
         if (bed->actions->list[i].type == ACT_LOG && bed->actions->list[i].log.id == id) {

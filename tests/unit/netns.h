@@ -17,7 +17,7 @@
 #include <uv.h>
 
 #include "base/addr.h"
-#include "base/err.h"
+#include "base/base.h"
 
 #define NETNS_DEADLINE_MS 60000 /* for what hangs, not for what is slow on a busy machine */
 

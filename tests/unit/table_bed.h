@@ -17,6 +17,7 @@
 #include "table/command.h"
 #include "table/format.h"
 #include "table/vmac.h"
+#include "table_digest.h"
 
 static struct table table;
 static struct table copy;

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/access.h"
+#include "io/control/access.h"
 #include "io/control/control.h"
 
 #define CONTROL 70

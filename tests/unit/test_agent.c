@@ -42,7 +42,7 @@ static void test_a_majority_makes_a_lease(void **state)
     bed_answer(bed, &answer);
     assert_int_equal(lease_end(bed), sent + LEASE);
     assert_int_equal(bed_find(bed, ACT_LEASE)->lease_end, lease_end(bed));
-    assert_true(bed_said(bed, LOG_CORE_LEASE_GAINED));
+    assert_true(bed_said(bed, LOG_LEASE_GAINED));
     bed_answer(bed, &answer);
     assert_null(bed_find(bed, ACT_LEASE)); /* the same again is no news */
     /* it is given up when the voters who made it are no voters any more */
@@ -273,7 +273,7 @@ static void test_a_lease_and_a_vip(void **state)
     /* somebody took it away: it is put back */
     bed_kernel(bed, vip, false);
     assert_int_equal(bed_find(bed, ACT_SILENCE)->vip, vip);
-    assert_true(bed_said(bed, LOG_CORE_READD));
+    assert_true(bed_said(bed, LOG_READD));
     bed_rest(bed);
     assert_int_equal(bed_find(bed, ACT_ADDR_ADD)->vip, vip);
     /* an address that is no VIP is nobody's business here */

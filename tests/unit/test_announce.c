@@ -189,8 +189,7 @@ static void test_burst(void **state)
     struct addr v4 = address("10.0.0.50"), v6 = address("2001:db8::50");
     assert_int_equal(captured(&v4), 8);
     assert_int_equal(captured(&v6), 2);
-    struct announce_stats stats;
-    announce_stats(fx->an, &stats);
+    struct announce_stats stats = announce_stats(fx->an);
     assert_int_equal(stats.sent, 6);
     assert_int_equal(stats.failed + stats.refused, 0);
     assert_int_equal(stats.active, 2);
@@ -232,9 +231,9 @@ static void test_refresh_and_stop(void **state)
     announce_stop(fx->an, 1);
     announce_stop(fx->an, 2);
     struct announce_stats before, after;
-    announce_stats(fx->an, &before);
+    before = announce_stats(fx->an);
     assert_int_equal(run_for(&fx->loop, never, NULL, 150), -1);
-    announce_stats(fx->an, &after);
+    after = announce_stats(fx->an);
     assert_int_equal(after.sent, before.sent);
     assert_int_equal(captured(NULL), 2 * after.sent);
     assert_int_equal(after.active, 0);
@@ -263,8 +262,7 @@ static void test_gate(void **state)
     wait_frames(6);
     assert_int_equal(run_for(&fx->loop, never, NULL, 60), -1);
     assert_int_equal(captured(NULL), 6);
-    struct announce_stats stats;
-    announce_stats(fx->an, &stats);
+    struct announce_stats stats = announce_stats(fx->an);
     assert_int_equal(stats.sent, 3);
     assert_true(stats.refused >= 5);
 }
@@ -315,8 +313,7 @@ static void test_arguments(void **state)
     announce_stop(fx->an, UINT16_MAX);
     assert_int_equal(announce_start(fx->an, 1, "nowhere", &addr, &burst), ANNOUNCE_LATER);
     assert_int_equal(announce_start(fx->an, VIPS_MAX - 1, "lo", &addr, &burst), 0); /* nobody to tell */
-    struct announce_stats stats;
-    announce_stats(fx->an, &stats);
+    struct announce_stats stats = announce_stats(fx->an);
     assert_int_equal(stats.failed, 1);
     assert_int_equal(stats.sent, 0);
     assert_int_equal(stats.active, 2);
@@ -383,8 +380,7 @@ static void test_many(void **state)
     for (int i = MANY - 1; i >= 0; i -= 2) {
         announce_stop(fx->an, (uint16_t)i);
     }
-    struct announce_stats stats;
-    announce_stats(fx->an, &stats);
+    struct announce_stats stats = announce_stats(fx->an);
     assert_int_equal(stats.active, MANY / 2);
     assert_int_equal(stats.sent, 2 * MANY);
 }
@@ -425,7 +421,7 @@ static void test_turns(void **state)
     struct announce_stats stats;
     for (uint64_t before = MANY; before < 2 * MANY; before = stats.sent) {
         (void)uv_run(&fx->loop, UV_RUN_NOWAIT);
-        announce_stats(fx->an, &stats);
+        stats = announce_stats(fx->an);
         assert_true(stats.sent <= before + MANY / 4);
     }
 }
@@ -434,8 +430,7 @@ enum { WAITING = 3000 };
 
 static uint64_t repeats(uint64_t firsts)
 {
-    struct announce_stats stats;
-    announce_stats(fx->an, &stats);
+    struct announce_stats stats = announce_stats(fx->an);
     return stats.sent - firsts;
 }
 

@@ -13,8 +13,14 @@
 #define PORTS_N 3
 #define REFUSED "connection refused"
 
+static void close_handle(uv_handle_t *handle, void *ud)
+{
+    uv_close(handle, NULL);
+}
+
 static void run_loop_out(uv_loop_t *loop)
 {
+    uv_walk(loop, close_handle, NULL);
     uv_run(loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(loop), 0);
 }
@@ -28,6 +34,8 @@ static void dead_udp_ports_of_a_host_stay_down(void **state)
     d->table = calloc(1, sizeof *d->table);
     assert_non_null(d->table);
     assert_int_equal(uv_loop_init(&d->loop), 0);
+    d->loop.data = d;
+    d->services = parts_memory(d, sizeof *d->services);
     backends_open(d);
     d->backends->end = PORTS_N;
     for (int i = 0; i < PORTS_N; i++) {
@@ -55,7 +63,7 @@ static void dead_udp_ports_of_a_host_stay_down(void **state)
         assert_int_equal(watched[i].damping.verdict, DAMPING_PASSES);
         d->backends->services[i].n = 0;
     }
-    parts_close(d);
+    d->closed = true;
     backends_close(d);
     run_loop_out(&d->loop);
     parts_free(d);

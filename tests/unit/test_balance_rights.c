@@ -24,7 +24,7 @@ static void the_programs_are_loaded(void **state)
     }
     assert_done(fence_open(&fence));
     if (balance_open(&balance, fence, &earlier) != 0) {
-        fail_msg("%s", balance_error());
+        fail_msg("%s", fence_error());
     }
     for (int i = 0; i < LOCAL_PROGRAMS_N; i++) { /* without them it would go on, and serve no clients on the host itself */
         assert_true(balance->links[i] > 0);

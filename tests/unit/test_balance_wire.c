@@ -417,7 +417,7 @@ static void it_loads_with_the_rights_of_the_unit(void **state)
         r = r ? r : fence_open(&own_fence);
         r = r ? r : balance_open(&own, own_fence, NULL);
         if (r != 0) {
-            print_message("%d: %s %s %s\n", r, missing, fence_error(), balance_error());
+            print_message("%d: %s %s %s\n", r, missing, fence_error(), fence_error());
         }
         _exit(r != 0);
     }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <net/if.h>
 
 #include "io/check/check.h"
 #include "io/process/child.h"
@@ -30,7 +31,7 @@ static bool own_mounts; /* of this process and all its threads */
 struct seen
 {
     struct check_run *run;
-    int results, gone;
+    int results;
     bool passed;
     char detail[CHECK_DETAIL_SIZE];
 };
@@ -43,36 +44,27 @@ static void on_result(void *ud, bool passed, const char *detail)
     snprintf(seen->detail, sizeof seen->detail, "%s", detail);
 }
 
-static void on_gone(void *ud)
-{
-    struct seen *seen = ud;
-    assert_int_equal(seen->results, 1);
-    seen->gone++;
-}
-
 static bool is_gone(const void *arg)
 {
-    return ((const struct seen *)arg)->gone > 0;
+    return !((const struct seen *)arg)->run;
 }
 
-static const struct check_run_ops OPS = {.result = on_result, .gone = on_gone};
+static struct next_hop gateway; /* family 0: there is none */
 
-static int begin(struct seen *seen, enum check_kind kind, const char *target, uint32_t timeout_ms)
+static void begin(struct seen *seen, enum check_kind kind, const char *target, uint32_t timeout_ms)
 {
     struct check_spec spec = {.name = "test", .kind = kind, .every_ms = 10000, .timeout_ms = timeout_ms, .fall = 1, .rise = 1};
-    struct check_job job = {.spec = &spec, .dir = dir, .node = "a", .launcher = launcher};
+    struct check_job job = {.spec = &spec, .dir = dir, .node = "a", .launcher = launcher, .gateway = gateway.via.family ? &gateway : NULL};
 
     snprintf(spec.target, sizeof spec.target, "%s", target);
     memset(seen, 0, sizeof *seen);
-    return check_start(&seen->run, &loop, &job, &OPS, seen, seen->detail);
+    check_start(&seen->run, &loop, &job, on_result, seen);
 }
 
 /* Runs it to its end: passed or not, in *seen the words. A start that is refused is a failure. */
 static bool passes(struct seen *seen, enum check_kind kind, const char *target, uint32_t timeout_ms)
 {
-    if (begin(seen, kind, target, timeout_ms) < 0) {
-        return false;
-    }
+    begin(seen, kind, target, timeout_ms);
     assert_true(run_for(&loop, is_gone, seen, NETNS_DEADLINE_MS) >= 0);
     assert_int_equal(seen->results, 1);
     return seen->passed;
@@ -264,16 +256,14 @@ static void files_on_a_dead_server(void **state)
     assert_int_equal(mkdir(at, 0755), 0);
     int fd = dead_server(at);
     for (int i = 0; i < 16; i++) {
-        assert_int_equal(begin(&seen[i], CHECK_FILE, file, 100), 0);
+        begin(&seen[i], CHECK_FILE, file, 100);
     }
     assert_passes(CHECK_FILE, "/proc/self/stat", "exists");
     assert_passes(CHECK_PROCESS, "vipd-check-me", "process");
     for (int i = 0; i < 16; i++) {
         assert_true(run_for(&loop, has_result, &seen[i], NETNS_DEADLINE_MS) >= 0);
         assert_string_equal(seen[i].detail, "no answer in time");
-        if (seen[i].gone == 0) {
-            check_abandon(seen[i].run);
-        }
+        check_abandon(&seen[i].run);
     }
     uv_run(&loop, UV_RUN_DEFAULT); /* until nothing is left, though the server hangs as before */
     close(fd);
@@ -293,11 +283,11 @@ static void ping(void **state)
     assert_fails(CHECK_PING, "10.9.0.77", "no answer in time");
     assert_fails(CHECK_PING, "192.0.2.1", "unreachable");
     assert_fails(CHECK_PING, "gateway", "no default route");
-    sh("ip -6 route add default via fd09::77 dev dm0");
+    gateway = (struct next_hop){.ifindex = (int)if_nametoindex("dm0"), .via = address("fd09::77")};
     assert_fails(CHECK_PING, "gateway", "no answer in time");
-    sh("ip route add default via 10.9.0.77");
+    gateway.via = address("10.9.0.77");
     assert_fails(CHECK_PING, "gateway", "no answer in time");
-    sh("ip link del dm0; ip -6 route flush default");
+    sh("ip link del dm0");
     int ready[2]; /* a router that answers, in a namespace of its own */
     assert_int_equal(pipe(ready), 0);
     pid_t pid = fork();
@@ -313,7 +303,7 @@ static void ping(void **state)
     assert_int_equal(made, 'y');
     sh("ip link add p type veth peer name q netns %d; ip addr add 10.8.0.1/24 dev p; ip link set p up", pid);
     sh("nsenter -t %d -n sh -c 'ip addr add 10.8.0.2/24 dev q; ip link set q up'", pid);
-    sh("ip route add default via 10.8.0.2");
+    gateway = (struct next_hop){.ifindex = (int)if_nametoindex("p"), .via = address("10.8.0.2")};
     wait_up("p");
     assert_passes(CHECK_PING, "gateway", "answered");
     reap(pid);
@@ -433,7 +423,6 @@ static void exec_that_leaves_something_behind(void **state)
     (void)kill(left, SIGKILL);
 }
 
-
 /* Given up at any moment nothing comes any more, and nothing is left. */
 static void given_up(void **state)
 {
@@ -448,15 +437,15 @@ static void given_up(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         for (int turns = 0; turns < 2; turns++) {
             struct seen seen;
-            assert_int_equal(begin(&seen, cases[i].kind, cases[i].target, 600000), 0);
-            for (int k = 0; k < turns && !seen.gone; k++) {
+            begin(&seen, cases[i].kind, cases[i].target, 600000);
+            for (int k = 0; k < turns && seen.run; k++) {
                 uv_run(&loop, UV_RUN_NOWAIT);
             }
-            if (!seen.gone) {
+            if (seen.run) {
                 int results = seen.results;
-                check_abandon(seen.run);
+                check_abandon(&seen.run);
                 uv_run(&loop, UV_RUN_DEFAULT); /* until nothing is left */
-                assert_true(seen.results == results && seen.gone == 0);
+                assert_true(seen.results == results && !seen.run);
                 assert_true(waitpid(-1, NULL, WNOHANG) == 0); /* no zombie, only the launcher */
             }
         }
@@ -485,7 +474,7 @@ static void input_of_a_child(void **state)
 {
     static const struct child_ops CHILD = {.ended = on_child_ended, .gone = on_child_gone};
     const char *const env[] = {NULL};
-    struct child_spec spec = {.path = "/bin/cat", .env = env, .input = "{\"event\":1}", .input_len = 11, .timeout_ms = 5000};
+    struct child_spec spec = {.program = {.path = "/bin/cat", .env = env}, .input = "{\"event\":1}", .input_len = 11, .timeout_ms = 5000};
     struct child *child;
     bool gone = false;
 
@@ -496,7 +485,8 @@ static void input_of_a_child(void **state)
     spec.input_len = CHILD_INPUT_MAX + 1;
     assert_int_equal(child_start(&child, launcher, &spec, &CHILD, &gone), -EMSGSIZE);
     spec.input = NULL;
-    spec.path = "/nosuch";
+    spec.input_len = 0;
+    spec.program.path = "/nosuch";
     assert_int_equal(child_start(&child, launcher, &spec, &CHILD, &gone), 0);
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(ended_how, CHILD_REFUSED);
@@ -526,7 +516,7 @@ static void another_launcher(void **state)
     struct seen seen;
 
     program("sleeps", "sleep 600", 0755);
-    assert_int_equal(begin(&seen, CHECK_EXEC, "sleeps", 600000), 0);
+    begin(&seen, CHECK_EXEC, "sleeps", 600000);
     snprintf(path, sizeof path, "/proc/self/task/%d/children", getpid());
     FILE *file = fopen(path, "re");
     int pid = 0;
@@ -575,10 +565,8 @@ static int held_up(void)
         struct seen seen;
         uint64_t longest = 0;
         uint64_t began = uv_hrtime();
-        if (begin(&seen, cases[i % 3].kind, cases[i % 3].target, 5000) < 0) {
-            return -1;
-        }
-        while (seen.gone == 0) {
+        begin(&seen, cases[i % 3].kind, cases[i % 3].target, 5000);
+        while (seen.run) {
             uint64_t took = uv_hrtime() - began;
             longest = took > longest ? took : longest;
             struct pollfd wait = {.fd = uv_backend_fd(&loop), .events = POLLIN};

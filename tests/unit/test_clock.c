@@ -119,12 +119,11 @@ static bool told_now(int64_t told[2])
  * witnesses agree, unless somebody sets the time in the middle of it. */
 static void test_these_clocks(void **state)
 {
-    struct clock clock;
+    struct clock clock = {0};
     struct slew slew, again;
     uint64_t deadline = boot_ns() + 60000000000ull;
     (void)state;
 
-    clock_init(&clock);
     do {
         clock_look(&clock, boot_ns(), &slew);
         assert_true(boot_ns() < deadline);

@@ -122,7 +122,7 @@ static void test_somebody_has_it(void **state)
     bed_acked(bed, 1);
     foreign(bed, 0, STRANGER);
     assert_int_equal(kind(bed, 0), CONFLICT_TAKEN);
-    assert_true(bed_said(bed, LOG_CORE_TAKEN));
+    assert_true(bed_said(bed, LOG_TAKEN));
     assert_true(contest_blocks(bed->core, 0));
     assert_false(contest_excuses(bed->core, 0)); /* not before the table knows, too */
     assert_int_equal(core_vip_conflict(bed->core, 0, mac), CONFLICT_TAKEN);
@@ -138,7 +138,7 @@ static void test_somebody_has_it(void **state)
     assert_non_null(bed_find(bed, ACT_PROBE)); /* asked again every five seconds */
     probed(bed, 0, bed->table->vips[0].moved, false);
     assert_int_equal(kind(bed, 0), CONFLICT_NONE);
-    assert_true(bed_said(bed, LOG_CORE_CONFLICT_END));
+    assert_true(bed_said(bed, LOG_CONFLICT_END));
     bed_acked(bed, 1);
     bed_rest(bed);
     assert_int_equal(bed->core->agent.contests[0].clear, true);
@@ -265,13 +265,13 @@ static void test_a_claim_is_defended(void **state)
     held(bed);
     bed->now += 10 * MS;
     foreign(bed, 0, STRANGER);
-    assert_true(bed_said(bed, LOG_CORE_DEFENDED));
+    assert_true(bed_said(bed, LOG_DEFENDED));
     bed->now += MS;
     bed_acked(bed, 1);
     assert_int_equal(bed_find(bed, ACT_DEFEND)->vip, 0);
     bed->now += 20 * MS;
     foreign(bed, 0, STRANGER);
-    assert_false(bed_said(bed, LOG_CORE_DEFENDED)); /* once */
+    assert_false(bed_said(bed, LOG_DEFENDED)); /* once */
     bed->now += MS;
     bed_acked(bed, 1);
     assert_true(core_may_hold(bed->core, 0, bed->now));
@@ -292,7 +292,7 @@ static void test_a_claim_is_yielded_to(void **state)
     bed->table->vips[0].settings.yield = true;
     held(bed);
     foreign(bed, 0, STRANGER);
-    assert_true(bed_said(bed, LOG_CORE_YIELDED));
+    assert_true(bed_said(bed, LOG_YIELDED));
     assert_true(contest_blocks(bed->core, 0));
     assert_non_null(bed_find(bed, ACT_ADDR_DEL));
     bed_kernel(bed, 0, false);
@@ -310,7 +310,7 @@ static void test_what_is_no_conflict(void **state)
     held(bed);
     foreign(bed, 0, member.mac); /* another node of the cluster: late */
     assert_int_equal(kind(bed, 0), CONFLICT_NONE);
-    assert_false(bed_said(bed, LOG_CORE_FOREIGN)); /* nobody has to look for it */
+    assert_false(bed_said(bed, LOG_FOREIGN)); /* nobody has to look for it */
     live(bed, 701);
     live(bed, 900);
     bed_move(bed, 0, 1);

@@ -316,7 +316,7 @@ static void test_large_requests_share_their_room(void **state)
     for (int i = 0; i < 3; i++) {
         close(fds[i]);
     }
-    control_drop(bench->calls[0]);
+    control_reply(bench->calls[0], NULL, 0);
     UNTIL(bench, control_stats(bench->control).clients == 0);
 }
 
@@ -554,7 +554,7 @@ static void test_root_makes_room_for_nobody(void **state)
         close(at_work[i]);
     }
     for (int i = 0; i < CONTROL_CLIENTS_MAX - 1; i++) {
-        control_drop(bench->calls[i]);
+        control_reply(bench->calls[i], NULL, 0);
     }
     UNTIL(bench, control_stats(bench->control).clients == 0);
 }
@@ -614,7 +614,7 @@ static void test_a_call_outlives_its_client(void **state)
     int other = dial(bench);
     say_frame(bench, other, "z", 1);
     UNTIL(bench, bench->n_calls == 3);
-    control_drop(bench->calls[2]);
+    control_reply(bench->calls[2], NULL, 0);
     char byte;
     assert_int_equal(hear(bench, other, &byte, 1), 0);
     close(other);

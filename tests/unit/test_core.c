@@ -77,10 +77,10 @@ static void test_silence(void **state)
     assert_false(core_hears_majority(bed->core, bed->now));
     assert_int_equal(bed->core->agent.missing, 6);
     assert_int_equal(bed_find(bed, ACT_HEARTBEAT)->heartbeat.missing, 6); /* told at once */
-    assert_true(bed_said(bed, LOG_CORE_MISSING));
+    assert_true(bed_said(bed, LOG_MISSING));
     bed_heard(bed, 1);
     assert_int_equal(bed->core->agent.missing, 4);
-    assert_true(bed_said(bed, LOG_CORE_HEARD));
+    assert_true(bed_said(bed, LOG_HEARD));
     assert_true(core_hears_majority(bed->core, bed->now));
 }
 

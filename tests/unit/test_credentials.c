@@ -13,10 +13,11 @@
 #include <cmocka.h>
 
 #include "base/log.h"
-#include "daemon/admission.h"
+#include "daemon/daemon.h"
 #include "daemon/call.h"
 #include "daemon/credential_file.h"
 #include "daemon/daemon.h"
+#include "io/peers/credential.h"
 
 static char dir[64];
 
@@ -125,7 +126,7 @@ static void a_removal_ends_the_invitations_of_all(void **state)
         table->nodes[4].used = false;
         assert_true(credentials_invited(d, &invitation)); /* made since */
     }
-    credentials_close(d);
+    credential_close(d->credential);
 }
 
 static void another_node_gets_no_invitation(void **state)
@@ -136,6 +137,10 @@ static void another_node_gets_no_invitation(void **state)
     char line[512] = "";
     int errors = dup(STDERR_FILENO), log[2];
 
+    uint8_t own[CREDENTIAL_PRIVATE_MAX];
+    size_t len = 0;
+    assert_int_equal(credential_make(own, &len), 0);
+    assert_int_equal(credential_open(&d->credential, own, len), 0);
     d->config = &config;
     d->table->cluster_id = 7;
     d->table->format = 1; /* nothing to sign */
@@ -151,6 +156,7 @@ static void another_node_gets_no_invitation(void **state)
     assert_int_equal(call.state, CALL_DONE);
     assert_non_null(strstr(line, "who=test"));
     assert_null(strstr(line, "for_s="));
+    credential_close(d->credential);
 }
 
 /* Half of the file was written when the power went: the host had not asked to join yet. */

@@ -15,6 +15,7 @@
 #include "api/notices.h"
 #include "table/apply.h"
 #include "table/history.h"
+#include "table_digest.h"
 #include "wire/snapshot.h"
 
 #define EVENTS 400000

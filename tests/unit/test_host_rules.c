@@ -11,7 +11,7 @@
 
 #include <net/if.h>
 
-#include "io/net/host_rules.h"
+#include "io/net/route.h"
 
 static void test_rules(void **state)
 {

@@ -74,7 +74,7 @@ static void test_first_its_barrier(void **state)
     bed_role(bed, RAFT_ROLE_LEADER, 2, 1);
     assert_int_equal(bed_count(bed, ACT_BARRIER), 1);
     assert_int_equal(bed_count(bed, ACT_PROPOSE), 0);
-    assert_true(bed_said(bed, LOG_CORE_LEADER));
+    assert_true(bed_said(bed, LOG_LEADER));
     uint64_t barrier = bed->table->applied + 3; /* entries of others come before it */
     bed_proposed(bed, barrier);
     assert_false(core_is_leader(bed->core));
@@ -91,7 +91,7 @@ static void test_first_its_barrier(void **state)
     assert_true(leader_ready(bed->core));
     bed_role(bed, RAFT_ROLE_FOLLOWER, 3, 2);
     assert_false(core_is_leader(bed->core));
-    assert_true(bed_said(bed, LOG_CORE_FOLLOWER));
+    assert_true(bed_said(bed, LOG_FOLLOWER));
 }
 
 static void test_a_refused_barrier_is_tried_again(void **state)

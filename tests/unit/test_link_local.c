@@ -10,6 +10,7 @@
 #include "netns.h"
 
 #include "io/net/link_local.h"
+#include "io/net/rtnetlink.h"
 
 #define SHOWN "ip -6 rule; ip -6 route show table all"
 
@@ -122,7 +123,7 @@ static void test_only_what_others_do_is_heard(void **state)
         skip();
     }
     prepare();
-    int fd = link_local_open();
+    int fd = rtnl_listen(0);
     assert_true(fd >= 0);
     link_local_listen(fd, true);
     assert_int_equal(link_local_set(true), 1);

@@ -216,27 +216,15 @@ static void test_majorities(void **state)
 static void test_sentences(void **state)
 {
     struct outcome outcome;
-    struct addr addr;
     char longest[2 * sizeof outcome.detail];
     (void)state;
 
-    detail_say(&outcome, OUTCOME_CONFLICT, "VIP ", "web", " is there");
+    assert_false(detail_say(&outcome, OUTCOME_CONFLICT, "VIP %s is there", "web"));
     assert_int_equal(outcome.code, OUTCOME_CONFLICT);
     assert_string_equal(outcome.detail, "VIP web is there");
-    detail_begin(&outcome, OUTCOME_DONE);
-    assert_string_equal(outcome.detail, "");
-    detail_number(&outcome, 0);
-    detail_text(&outcome, " ");
-    detail_number(&outcome, UINT64_MAX);
-    detail_text(&outcome, " ");
-    assert_int_equal(addr_parse("2001:db8::1", &addr), 0);
-    detail_addr(&outcome, &addr);
-    assert_string_equal(outcome.detail, "0 18446744073709551615 2001:db8::1");
     memset(longest, 'x', sizeof longest - 1);
     longest[sizeof longest - 1] = 0;
-    detail_text(&outcome, longest); /* what does not fit is cut */
-    assert_int_equal(strlen(outcome.detail), sizeof outcome.detail - 1);
-    detail_number(&outcome, 12345);
+    detail_say(&outcome, OUTCOME_DONE, "%s", longest); /* what does not fit is cut */
     assert_int_equal(strlen(outcome.detail), sizeof outcome.detail - 1);
 }
 

@@ -132,11 +132,29 @@ static int64_t run_until(bool (*done)(const void *arg), const void *arg)
     return run_for(&fx->loop, done, arg, NETNS_DEADLINE_MS);
 }
 
-static int add(const char *dev, const char *text, bool replace)
+#define NO_HURRY_MS 3600000
+
+static int add_for(const char *dev, const struct prefix *prefix, uint32_t valid_s)
+{
+    struct netlink_item item = {.address = *prefix};
+    TEXT_COPY(item.dev, dev);
+    assert_int_equal(netlink_add(fx->nl, &item, 1, valid_s, 0), 1);
+    return item.result;
+}
+
+static void assert_all_done(const struct netlink_item *items, int n, int done)
+{
+    assert_int_equal(done, n);
+    FOR_FIRST(item, items, n) {
+        assert_int_equal(item->result, 0);
+    }
+}
+
+static int add(const char *dev, const char *text)
 {
     struct prefix prefix;
     assert_int_equal(prefix_parse(text, &prefix, NULL), 0);
-    return netlink_address_add(fx->nl, dev, &prefix, 60, replace);
+    return add_for(dev, &prefix, 60);
 }
 
 static int del(const char *text)
@@ -183,18 +201,15 @@ static bool resynced(const void *arg)
     return fx->resync_calls > 0;
 }
 
-static void count_marked(void *ud, const struct addr *addr, const char *dev, bool marked)
-{
-    *(int *)ud += marked;
-}
-
 static int marked_in_kernel(void)
 {
     struct netlink *fresh;
     struct netlink_config config = {.n = 0};
     int n = 0;
     assert_int_equal(netlink_init(&fresh, &fx->loop, &config, &ops, NULL), 0);
-    netlink_each(fresh, count_marked, &n);
+    FOR_ADDRESSES(at, netlink_mirror(fresh)) {
+        n += at->marked;
+    }
     netlink_close(fresh);
     return n;
 }
@@ -204,8 +219,8 @@ static int marked_in_kernel(void)
 static void test_add_and_del(void **state)
 {
     char *before = output(EVERYTHING);
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
-    assert_int_equal(add("v0", "2001:db8::50/64", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
+    assert_int_equal(add("v0", "2001:db8::50/64"), 0);
     assert_true(has("10.0.0.50") && has("2001:db8::50"));
     char *text = output("ip -o -4 addr show dev v0 | grep 10.0.0.50");
     char *line = strstr(text, "10.0.0.50/32");
@@ -221,8 +236,8 @@ static void test_add_and_del(void **state)
     assert_null(strstr(text, "tentative"));
     free(text);
     assert_int_equal(marked_in_kernel(), 2);
-    assert_int_equal(add("v0", "10.0.0.50/24", false), -EEXIST);
-    assert_int_equal(add("v0", "2001:db8::50/64", false), -EEXIST);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
+    assert_int_equal(add("v0", "2001:db8::50/64"), 0);
     assert_true(run_until(seen_present, "10.0.0.50") >= 0);
     assert_true(run_until(seen_present, "2001:db8::50") >= 0);
 
@@ -244,15 +259,15 @@ static void test_renewal(void **state)
     assert_int_equal(prefix_parse("10.0.0.50/24", &prefixes[0], NULL), 0);
     assert_int_equal(prefix_parse("2001:db8::50/64", &prefixes[1], NULL), 0);
     for (int i = 0; i < 2; i++) {
-        assert_int_equal(netlink_address_add(fx->nl, "v0", &prefixes[i], 60, false), 0);
-        assert_int_equal(netlink_address_add(fx->nl, "v0", &prefixes[i], 600, true), 0);
+        assert_int_equal(add_for("v0", &prefixes[i], 60), 0);
+        assert_int_equal(add_for("v0", &prefixes[i], 600), 0);
     }
     assert_true(says("ip -o -4 addr show dev v0 | grep 10.0.0.50 | sed 's/ 5[0-9][0-9]sec/ 600sec/'", "600sec"));
     assert_true(says("ip -o -6 addr show dev v0 | grep db8::50 | sed 's/ 5[0-9][0-9]sec/ 600sec/'", "600sec"));
     assert_int_equal(marked_in_kernel(), 2);
     fx->seen_n = 0;
     for (int i = 0; i < 2; i++) {
-        assert_int_equal(netlink_address_add(fx->nl, "v0", &prefixes[i], 600, true), 0);
+        assert_int_equal(add_for("v0", &prefixes[i], 600), 0);
     }
     sh("ip addr add 10.0.0.3/24 dev v0"); /* reported after whatever the renewals are */
     assert_true(run_until(seen_present, "10.0.0.3") >= 0);
@@ -304,7 +319,7 @@ static void test_renewal_beside(void **state)
     assert_int_equal(prefix_parse("10.0.0.50/24", &items[0].address, NULL), 0);
     assert_int_equal(prefix_parse("2001:db8::50/64", &items[1].address, NULL), 0);
     for (int i = 0; i < 2; i++) {
-        assert_int_equal(netlink_address_add(fx->nl, "v0", &items[i].address, 60, false), 0);
+        assert_int_equal(add_for("v0", &items[i].address, 60), 0);
         assert_true(netlink_is_ours(fx->nl, "v0", &items[i].address.addr));
         assert_false(netlink_is_ours(fx->nl, "v1", &items[i].address.addr));
     }
@@ -325,7 +340,7 @@ static void test_expiry(void **state)
 {
     struct prefix prefix;
     assert_int_equal(prefix_parse("10.0.0.50/24", &prefix, NULL), 0);
-    assert_int_equal(netlink_address_add(fx->nl, "v0", &prefix, 1, false), 0);
+    assert_int_equal(add_for("v0", &prefix, 1), 0);
     assert_true(run_until(seen_absent, "10.0.0.50") >= 0);
     assert_false(says("ip -o addr show", "10.0.0.50"));
 }
@@ -334,14 +349,14 @@ static void test_refusals(void **state)
 {
     struct prefix prefix;
     assert_int_equal(prefix_parse("10.0.0.50/24", &prefix, NULL), 0);
-    assert_int_equal(add("nowhere", "10.0.0.50/24", false), NETLINK_NO_LINK);
-    assert_int_equal(add("lo", "10.0.0.50/24", false), -EINVAL);
-    assert_int_equal(netlink_address_add(fx->nl, "v0", &prefix, 0, false), -EINVAL);
-    assert_int_equal(netlink_address_add(fx->nl, "v0", &prefix, UINT32_MAX, false), -EINVAL);
+    assert_int_equal(add("nowhere", "10.0.0.50/24"), NETLINK_NO_LINK);
+    assert_int_equal(add("lo", "10.0.0.50/24"), -EINVAL);
+    assert_int_equal(add_for("v0", &prefix, 0), -EINVAL);
+    assert_int_equal(add_for("v0", &prefix, UINT32_MAX), -EINVAL);
     prefix.addr.family = 0;
-    assert_int_equal(netlink_address_add(fx->nl, "v0", &prefix, 60, false), -EINVAL);
+    assert_int_equal(add_for("v0", &prefix, 60), -EINVAL);
     sh("echo 1 > /proc/sys/net/ipv6/conf/v0/disable_ipv6");
-    assert_true(add("v0", "2001:db8::50/64", false) < 0); /* the kernel's own word */
+    assert_true(add("v0", "2001:db8::50/64") < 0); /* the kernel's own word */
     assert_false(has("2001:db8::50"));
     struct netlink *none = NULL;
     struct netlink_config config = {.n = LINKS_MAX + 1};
@@ -354,13 +369,13 @@ static void test_never_a_primary(void **state)
 {
     sh("sysctl -qw net.ipv4.conf.all.promote_secondaries=0 net.ipv4.conf.v0.promote_secondaries=0");
     sh("ip addr del 10.0.0.2/24 dev v0; ip addr del 10.0.0.1/24 dev v0");
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     sh("ip addr add 10.0.0.1/24 dev v0");
     assert_false(says("ip -o -4 addr show dev v0 | grep 10.0.0.1/", "secondary"));
     assert_int_equal(del("10.0.0.50"), 0);
     assert_true(says("ip -o -4 addr show dev v0", "10.0.0.1/24"));
     /* And the other way round: the host's own goes and comes, the VIP stays. */
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     sh("ip addr del 10.0.0.1/24 dev v0");
     assert_true(says("ip -o -4 addr show dev v0", "10.0.0.50/32"));
     assert_int_equal(netlink_sync(fx->nl), 0);
@@ -398,8 +413,8 @@ static void test_never_a_source(void **state)
         {"2001:db8:ffff::1", "2001:db8::1"},
     };
     sh("ip addr flush dev v0");
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
-    assert_int_equal(add("v0", "2001:db8::50/64", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
+    assert_int_equal(add("v0", "2001:db8::50/64"), 0);
     sh("ip addr add 10.0.0.1/24 dev v0 && ip addr add 2001:db8::1/64 dev v0 nodad &&"
        " ip route add default via 10.0.0.254 && ip -6 route add default via 2001:db8::fe");
     for (size_t i = 0; i < sizeof(destinations) / sizeof(destinations[0]); i++) {
@@ -414,7 +429,7 @@ static void test_never_a_source_before_a_host_prefix(void **state)
 {
     static const char *const destinations[] = {"198.51.100.1", "10.0.0.254", "10.0.0.77", "224.0.0.9"};
     sh("ip addr flush dev v0");
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     sh("ip addr add 10.0.0.1/32 dev v0 && ip route add 10.0.0.0/24 dev v0 && ip route add default via 10.0.0.254 dev v0 onlink");
     for (size_t i = 0; i < sizeof(destinations) / sizeof(destinations[0]); i++) {
         char source[ADDR_TEXT_MAX];
@@ -428,9 +443,9 @@ static void test_foreign(void **state)
     sh("ip addr add 10.0.0.50/24 dev v0 && ip addr add 2001:db8::50/64 dev v0 nodad");
     wait_says("ip -6 route show table local", "local 2001:db8::50 ");
     char *before = output(EVERYTHING);
-    assert_int_equal(add("v0", "10.0.0.50/24", false), NETLINK_FOREIGN);
-    assert_int_equal(add("v0", "10.0.0.50/24", true), NETLINK_FOREIGN);
-    assert_int_equal(add("v0", "2001:db8::50/64", true), NETLINK_FOREIGN);
+    assert_int_equal(add("v0", "10.0.0.50/24"), NETLINK_FOREIGN);
+    assert_int_equal(add("v0", "10.0.0.50/24"), NETLINK_FOREIGN);
+    assert_int_equal(add("v0", "2001:db8::50/64"), NETLINK_FOREIGN);
     assert_int_equal(netlink_flush_marked(fx->nl, NULL, NULL), 0);
     char *after = output(EVERYTHING);
     assert_string_equal(before, after);
@@ -461,8 +476,8 @@ static void test_loopback(void **state)
     sh("ip addr add 10.0.0.50/32 dev lo && ip addr add 2001:db8::50/128 dev lo nodad");
     assert_int_equal(netlink_sync(fx->nl), 0);
     assert_false(has("10.0.0.50"));
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
-    assert_int_equal(add("v0", "2001:db8::50/64", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
+    assert_int_equal(add("v0", "2001:db8::50/64"), 0);
     assert_int_equal(del("10.0.0.50"), 0);
     assert_int_equal(del("2001:db8::50"), 0);
     assert_true(says("ip -o addr show dev lo", "10.0.0.50/32"));
@@ -473,7 +488,7 @@ static void test_loopback(void **state)
 
 static void test_everywhere(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     sh("ip addr add 10.0.0.50/24 dev v0 && ip addr add 10.0.0.50/16 dev v1 && ip addr add 2001:db8::50/64 dev v1 nodad"
        " && ip addr add 2001:db8::50/128 dev v0 nodad");
     assert_int_equal(del("10.0.0.50"), 0);
@@ -484,15 +499,15 @@ static void test_everywhere(void **state)
 
 static void test_removed_by_hand(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
-    assert_int_equal(add("v0", "2001:db8::50/64", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
+    assert_int_equal(add("v0", "2001:db8::50/64"), 0);
     assert_true(run_until(seen_present, "2001:db8::50") >= 0);
     fx->seen_n = 0;
     sh("ip addr del 10.0.0.50/32 dev v0 && ip addr del 2001:db8::50/128 dev v0");
     assert_true(run_until(seen_absent, "10.0.0.50") >= 0); /* the kernel's word alone tells: nobody looks by the clock here */
     assert_true(run_until(seen_absent, "2001:db8::50") >= 0);
     assert_true(fx->seen[0].marked);
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     assert_true(says("ip -o addr show", "10.0.0.50/32"));
 }
 
@@ -509,8 +524,8 @@ static bool first_is_down(const void *arg)
 
 static void test_down_and_up(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
-    assert_int_equal(add("v0", "2001:db8::50/64", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
+    assert_int_equal(add("v0", "2001:db8::50/64"), 0);
     assert_true(run_until(seen_present, "2001:db8::50") >= 0);
     int calls = fx->links_calls;
     fx->seen_n = 0;
@@ -549,7 +564,7 @@ static void test_ipv6_switched_off(void **state)
     sh("sysctl -qw net.ipv6.conf.v0.disable_ipv6=1");
     assert_true(run_until(links_called, &calls) >= 0);
     assert_true(first_lacks_ipv6(NULL));
-    assert_int_equal(add("v0", "2001:db8::50/64", false), -EACCES);
+    assert_int_equal(add("v0", "2001:db8::50/64"), -EACCES);
     calls = fx->links_calls;
     sh("sysctl -qw net.ipv6.conf.v0.disable_ipv6=0");
     assert_true(run_until(links_called, &calls) >= 0);
@@ -557,14 +572,14 @@ static void test_ipv6_switched_off(void **state)
     calls = fx->links_calls;
     sh("ip link set v0 mtu 1200"); /* of its own addresses none is left that could go: it shows by the one that is refused */
     assert_true(run_until(first_lacks_ipv6, NULL) >= 0);
-    assert_true(add("v0", "2001:db8::50/64", false) < 0);
+    assert_true(add("v0", "2001:db8::50/64") < 0);
     assert_true(run_until(links_called, &calls) >= 0);
 }
 
 /* The kernel tells of the new name before the files of IPv6 have it. */
 static void test_renamed(void **state)
 {
-    const struct mirror_link *there = mirror_link_named(fx->nl->mirror, "v0");
+    const struct mirror_link *there = netlink_link(fx->nl, "v0");
     struct mirror_link renamed = *there;
     snprintf(renamed.name, sizeof(renamed.name), "a0");
     netlink_take_link(fx->nl, &renamed, false);
@@ -621,8 +636,8 @@ static void test_path_removed(void **state)
     sh("ip route add 10.1.0.0/16 dev v0 proto 118 && ip -6 route add fd01::/64 dev v0 proto 118 && ip route add default via 10.0.0.9 table 9 proto 119 &&"
        " ip rule add from 10.1.0.50 table 9 protocol 119 && ip rule add from 10.1.0.51 table 9 && ip rule del from 10.1.0.51 && ip route add 10.2.0.0/16 dev v0 proto bgp && ip route del 10.2.0.0/16");
     int calls = fx->path_calls;
-    assert_int_equal(gateway_add(&own), 0);
-    assert_int_equal(gateway_delete(&own), 0);
+    assert_int_equal(gateway_set(&own, true), 0);
+    assert_int_equal(gateway_set(&own, false), 0);
     assert_int_equal(rtnl_flush(RTM_GETROUTE, 6, ROUTE_MARK), 0);
     sh("ip -6 route add fd01::/64 dev v0 proto 118 && ip addr add 10.0.0.77/24 dev v0");
     assert_true(run_until(seen_present, "10.0.0.77") >= 0);
@@ -641,45 +656,45 @@ static void test_local_route_removed(void **state)
     for (size_t i = 0; i < sizeof(OURS) / sizeof(OURS[0]); i++) {
         char bare[ADDR_TEXT_MAX];
         snprintf(bare, sizeof(bare), "%.*s", (int)strcspn(OURS[i], "/"), OURS[i]);
-        assert_int_equal(add("v0", OURS[i], false), 0);
+        assert_int_equal(add("v0", OURS[i]), 0);
         assert_true(run_until(seen_present, bare) >= 0);
         wait_says(i == 0 ? "ip route show table local" : "ip -6 route show table local", bare);
         sh("ip route del table local local %s dev v0", bare);
         assert_true(run_until(seen_absent, bare) >= 0);
-        assert_int_equal(add("v0", OURS[i], false), 0);
+        assert_int_equal(add("v0", OURS[i]), 0);
     }
     assert_true(has("10.0.0.1"));
 }
 
 static void test_deleted_and_recreated(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     assert_true(run_until(seen_present, "10.0.0.50") >= 0);
     fx->seen_n = 0;
     sh("ip link del v0");
     assert_true(run_until(seen_absent, "10.0.0.50") >= 0);
-    assert_int_equal(add("v0", "10.0.0.50/24", false), NETLINK_NO_LINK);
+    assert_int_equal(add("v0", "10.0.0.50/24"), NETLINK_NO_LINK);
     assert_int_equal(del("10.0.0.50"), 0);
     struct link links[LINKS_MAX];
     assert_int_equal(netlink_links(fx->nl, links, LINKS_MAX), 0);
     sh("ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up");
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     assert_true(says("ip -o addr show dev v0", "10.0.0.50/32"));
 }
 
 /* Between two turns of the loop: an interface of the same name, but another. */
 static void test_recreated_unseen(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     sh("ip link del v0 && ip link add v0 type veth peer name v1");
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     assert_true(says("ip -o addr show dev v0", "10.0.0.50/32"));
 }
 
 static void test_links(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
-    assert_int_equal(add("v0", "172.16.0.50/24", false), 0); /* ours, of a subnet that is not there */
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
+    assert_int_equal(add("v0", "172.16.0.50/24"), 0); /* ours, of a subnet that is not there */
     sh("ip addr add 10.0.0.9/32 dev v0 && ip addr add fe80::1/64 dev v0 nodad &&"
        " ip addr add 2001:db8::2/64 dev v0 nodad && ip addr add 192.168.7.1/16 dev v0");
     assert_int_equal(netlink_sync(fx->nl), 0);
@@ -727,17 +742,16 @@ static void test_links(void **state)
 /* On a kernel that keeps none: what is ours is found again, and nothing else. */
 static void test_without_marks(void **state)
 {
-    struct rtsock *sock;
-    assert_int_equal(rtsock_open(&sock, false), 0);
-    assert_int_equal(rtsock_keeps_marks(sock), 0);
+    struct rtsock sock = {0};
+    assert_true(rtsock_open(&sock, false) >= 0);
+    assert_int_equal(rtsock_keeps_marks(&sock), 0);
     assert_false(says("ip addr show dev lo", "127.118."));
-    rtsock_close(sock);
+    close(sock.fd);
     sh("ip addr add 10.7.0.1/24 dev v0 && ip addr add 10.7.0.2/32 dev v0 && ip addr add 10.7.0.3/32 dev v0 valid_lft 100 preferred_lft 0 && "
        "ip addr add 2001:db8:7::1/128 dev v0 nodad && ip addr add 2001:db8:7::2/128 dev v0 valid_lft 100 preferred_lft 0");
-    assert_int_equal(add("v0", "10.7.0.50/24", false), 0);
-    assert_int_equal(add("v0", "2001:db8:7::50/64", false), 0);
-    rtsock_do_without_marks(fx->nl->requests);
-    rtsock_do_without_marks(fx->nl->monitor);
+    assert_int_equal(add("v0", "10.7.0.50/24"), 0);
+    assert_int_equal(add("v0", "2001:db8:7::50/64"), 0);
+    fx->nl->requests.markless = fx->nl->monitor.markless = true;
     assert_int_equal(netlink_flush_marked(fx->nl, NULL, NULL), 2);
     assert_false(has("10.7.0.50") || has("2001:db8:7::50"));
     assert_true(has("10.7.0.1") && has("10.7.0.2") && has("10.7.0.3") && has("2001:db8:7::1") && has("2001:db8:7::2"));
@@ -751,9 +765,9 @@ static void test_alternative_names(void **state)
     assert_int_equal(netlink_sync(fx->nl), 0);
     int n = netlink_links(fx->nl, links, LINKS_MAX);
     assert_string_equal(links[n - 1].name, "wan0");
-    assert_true(netlink_is_altname(fx->nl, "wan0") && !netlink_is_altname(fx->nl, "v0"));
+    assert_string_equal(netlink_link(fx->nl, "wan0")->name, "v0");
     assert_int_equal(netlink_index(fx->nl, "wan0"), netlink_index(fx->nl, "v0"));
-    assert_int_equal(add("wan0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("wan0", "10.0.0.50/24"), 0);
     assert_true(has("10.0.0.50") && netlink_is_ours(fx->nl, "wan0", &(struct addr){.family = 4, .bytes = {10, 0, 0, 50}}));
     sh("ip link property del dev v0 altname wan0");
     assert_int_equal(netlink_sync(fx->nl), 0);
@@ -840,7 +854,7 @@ static void test_links_configured(void **state)
 /* A link that enters or leaves a bridge is told in messages that look like its own end. */
 static void test_bridge(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     sh("ip link add br0 type bridge && ip link set v0 master br0 && ip link set v0 nomaster");
     assert_int_equal(netlink_sync(fx->nl), 0);
     assert_true(has("10.0.0.50"));
@@ -856,9 +870,9 @@ static void count_removed(void *ud, const struct addr *addr, const char *dev)
 
 static void test_flush_marked(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
-    assert_int_equal(add("v0", "10.0.0.51/24", false), 0);
-    assert_int_equal(add("v0", "2001:db8::50/64", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
+    assert_int_equal(add("v0", "10.0.0.51/24"), 0);
+    assert_int_equal(add("v0", "2001:db8::50/64"), 0);
     close_netlink();
     open_netlink(NULL, 0); /* a later run */
     assert_true(has("10.0.0.50"));
@@ -875,18 +889,18 @@ static void test_flush_marked(void **state)
 
 static void test_seal(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     netlink_seal(fx->nl);
     assert_int_equal(netlink_flush_marked(fx->nl, NULL, NULL), 1);
-    assert_int_equal(add("v0", "10.0.0.50/24", true), -ESHUTDOWN);
-    assert_int_equal(add("v0", "2001:db8::50/64", false), -ESHUTDOWN);
+    assert_int_equal(add("v0", "10.0.0.50/24"), -ESHUTDOWN);
+    assert_int_equal(add("v0", "2001:db8::50/64"), -ESHUTDOWN);
     assert_int_equal(marked_in_kernel(), 0);
 }
 
 /* More happens than the journal holds while the loop stands still. */
 static void test_overrun(void **state)
 {
-    assert_int_equal(add("v0", "10.0.0.50/24", false), 0);
+    assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     assert_true(run_until(seen_present, "10.0.0.50") >= 0);
     fx->seen_n = 0;
     sh("ip addr del 10.0.0.50/32 dev v0 && for n in 1 2 3 4 5; do for act in add del; do for a in $(seq 0 15); do"
@@ -918,15 +932,15 @@ static void test_many(void **state)
             strcpy(items[i].dev, "v0");
         }
         uint64_t t0 = uv_hrtime();
-        assert_int_equal(netlink_address_add_many(fx->nl, items, n, 60, false), 0);
+        assert_all_done(items, n, netlink_add(fx->nl, items, n, 60, NO_HURRY_MS));
         uint64_t t1 = uv_hrtime();
         assert_int_equal(marked_in_kernel(), n);
         uint64_t t2 = uv_hrtime();
-        assert_int_equal(netlink_address_add_many(fx->nl, items, n, 600, true), 0);
+        assert_all_done(items, n, netlink_add(fx->nl, items, n, 600, NO_HURRY_MS));
         uint64_t t3 = uv_hrtime();
         assert_int_equal(netlink_address_del(fx->nl, &items[n / 2].address.addr), 0);
         uint64_t t4 = uv_hrtime();
-        assert_int_equal(netlink_address_del_many(fx->nl, items, n), 0);
+        assert_all_done(items, n, netlink_del(fx->nl, items, n, NO_HURRY_MS));
         uint64_t t5 = uv_hrtime();
         print_message("%d IPv%d addresses: add %.1f ms, dump %.1f ms, renew %.1f ms, delete one %.2f ms, all %.1f ms\n",
                       n, v6 ? 6 : 4, (double)(t1 - t0) / 1e6, (double)(t2 - t1) / 1e6, (double)(t3 - t2) / 1e6,
@@ -948,14 +962,14 @@ static void test_batch_results(void **state)
         {.dev = "v0", .address = {.addr = address("10.0.0.1"), .len = 24}},
         {.dev = "v0", .address = {.addr = address("10.0.0.52"), .len = 24}},
     };
-    assert_int_equal(netlink_address_add_many(fx->nl, items, 4, 60, false), NETLINK_NO_LINK);
+    assert_int_equal(netlink_add(fx->nl, items, 4, 60, NO_HURRY_MS), 4);
     assert_int_equal(items[0].result, 0);
     assert_int_equal(items[1].result, NETLINK_NO_LINK);
     assert_int_equal(items[2].result, NETLINK_FOREIGN);
     assert_int_equal(items[3].result, 0);
     assert_true(has("10.0.0.50") && has("10.0.0.52"));
-    assert_int_equal(netlink_address_add_many(fx->nl, items, 0, 60, false), 0);
-    assert_int_equal(netlink_address_del_many(fx->nl, items, 0), 0);
+    assert_all_done(items, 0, netlink_add(fx->nl, items, 0, 60, NO_HURRY_MS));
+    assert_all_done(items, 0, netlink_del(fx->nl, items, 0, NO_HURRY_MS));
 }
 
 /* The budget ends the work early, and what was not worked on is not touched. */
@@ -970,24 +984,24 @@ static void test_slices(void **state)
         items[i].address.addr.bytes[3] = (uint8_t)i;
         items[i].result = UNTOUCHED;
     }
-    int done = netlink_address_add_some(fx->nl, items, MANY, 60, false, 0);
+    int done = netlink_add(fx->nl, items, MANY, 60, 0);
     assert_in_range(done, 1, 8); /* always some, so that the work ends */
     assert_int_equal(marked_in_kernel(), done);
     int turns = 1;
     for (; done < MANY; turns++) {
         assert_int_equal(items[done].result, UNTOUCHED);
-        int more = netlink_address_add_some(fx->nl, items + done, MANY - done, 60, false, 5);
+        int more = netlink_add(fx->nl, items + done, MANY - done, 60, 5);
         assert_true(more > 0);
         done += more;
     }
     assert_true(turns > 2); /* 4,000 do not fit into one slice of 5 ms */
     assert_int_equal(marked_in_kernel(), MANY);
-    assert_int_equal(netlink_address_del_some(fx->nl, items, MANY, 3600000), MANY);
+    assert_int_equal(netlink_del(fx->nl, items, MANY, 3600000), MANY);
     assert_int_equal(marked_in_kernel(), 0);
     for (int i = 0; i < MANY; i++) {
         assert_int_equal(items[i].result, 0);
     }
-    assert_int_equal(netlink_address_del_some(fx->nl, items, 0, 5), 0);
+    assert_int_equal(netlink_del(fx->nl, items, 0, 5), 0);
     free(items);
 }
 

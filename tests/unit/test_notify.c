@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/notify.h"
+#include "io/process/manager.h"
 
 static int manager;
 static char received[1024];
@@ -49,26 +49,26 @@ static const char *receive(void)
 
 static void each_call_says_its_word(void **state)
 {
-    notify_ready();
+    manager_ready();
     assert_string_equal(receive(), "READY=1");
-    notify_stopping();
+    manager_stopping();
     assert_string_equal(receive(), "STOPPING=1");
 }
 
 /* A manager that polls what it keeps would close the kernel's tables at once. */
 static void what_is_kept_is_not_polled(void **state)
 {
-    notify_keep("flows", manager);
+    manager_keep("flows", manager);
     assert_non_null(strstr(receive(), "FDSTORE=1\nFDPOLL=0\n"));
     assert_non_null(strstr(received, "FDNAME=flows"));
-    notify_forget("flows");
+    manager_forget("flows");
     assert_string_equal(receive(), "FDSTOREREMOVE=1\nFDNAME=flows");
 }
 
 static void without_a_manager_nothing_happens(void **state)
 {
     unsetenv("NOTIFY_SOCKET");
-    notify_ready();
+    manager_ready();
     assert_string_equal(receive(), "");
 }
 

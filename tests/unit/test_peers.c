@@ -248,7 +248,7 @@ static unsigned open_connections(const struct node *node)
 {
     unsigned n = 0;
 
-    for (const struct conn *conn = node->peers->conns; conn != NULL; conn = conn->next) {
+    FOR_CONNS(conn, node->peers) {
         n += conn->state != CONN_CLOSED;
     }
     return n;
@@ -1552,11 +1552,9 @@ static void what_the_lower_end_chose_is_opened_even_if_the_higher_never_knew(voi
     struct stranger stranger;
     struct endpoint nowhere;
     struct hello hello = hello_of(1, 50);
-    struct sealer *sealer;
     struct seal first = {0}, seal;
     int fd = dead_end(&nowhere);
 
-    assert_int_equal(sealer_init(&sealer), 0);
     start(&b, 2);
     assert_int_equal(peers_set(b.peers, 1, &nowhere), 0);
     for (unsigned i = 0; i < 30; i++) {
@@ -1570,10 +1568,10 @@ static void what_the_lower_end_chose_is_opened_even_if_the_higher_never_knew(voi
         leave(&stranger);
         UNTIL(open_connections(&b) <= 1);
         if (i == 0) {
-            assert_int_equal(seal_put(sealer, &first, "beat", 4, packet.bytes), 0);
+            assert_int_equal(seal_put(&first, "beat", 4, packet.bytes), 0);
             assert_int_equal(opened_at(&b, &packet, 1, "beat"), 0);
         } else { /* new, but the one that is in use stays */
-            assert_int_equal(seal_put(sealer, &first, "more", 4, packet.bytes), 0);
+            assert_int_equal(seal_put(&first, "more", 4, packet.bytes), 0);
             assert_int_equal(opened_at(&b, &packet, 1, "more"), 0);
         }
     }
@@ -1582,7 +1580,6 @@ static void what_the_lower_end_chose_is_opened_even_if_the_higher_never_knew(voi
     assert_int_equal(peers_sessions(b.peers, ids), SESSIONS_PER_PEER); /* and no more */
     stop(&b);
     seal_end(&first);
-    sealer_free(sealer);
     close(fd);
 }
 

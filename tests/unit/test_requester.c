@@ -28,13 +28,9 @@ static int wait_for_lock(void *arg)
     return ask(arg);
 }
 
-static void work(void *job)
+static void on_late(void *ud, void *job, int result)
 {
-    (void)wait_for_lock(job);
-}
-
-static void on_late(void *ud, void *job)
-{
+    assert_int_equal(result, 8);
     assert_ptr_equal(ud, &late);
     assert_int_equal(*(int *)job, 8);
     assert_int_equal(freed, 0);
@@ -80,7 +76,8 @@ static void one_that_is_late(void **state)
 {
     int value = 7, other = 1;
     requester_set_patience(requester, 1);
-    assert_int_equal(requester_run(requester, work, on_late, &late, &value), REQUESTER_LATE);
+    assert_int_equal(requester_ask(requester, wait_for_lock, &value, sizeof value), REQUESTER_LATE);
+    requester_follow(requester, on_late, &late);
     assert_true(requester_is_late(requester));
     assert_int_equal(requester_ask(requester, ask, &other, sizeof other), REQUESTER_BUSY);
     assert_int_equal(other, 1);
@@ -98,7 +95,8 @@ static void the_end_waits_for_it(void **state)
 {
     int value = 7;
     requester_set_patience(requester, 1);
-    assert_int_equal(requester_run(requester, work, on_late, &late, &value), REQUESTER_LATE);
+    assert_int_equal(requester_ask(requester, wait_for_lock, &value, sizeof value), REQUESTER_LATE);
+    requester_follow(requester, on_late, &late);
     uv_sem_post(&lock);
     requester_settle(requester);
     assert_int_equal(late, 1);

@@ -14,7 +14,7 @@
 #include "io/net/gateway.h"
 #include "io/net/route.h"
 #include "io/net/rtnetlink.h"
-#include "io/net/vrf.h"
+#include "io/net/route.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -112,8 +112,8 @@ static void test_vrf(void **state)
     close(netns_new());
     sh("ip link add blue type veth peer name red");
     assert_int_equal(vrf_table("blue", &table), -ENODEV);
-    assert_int_equal(gateway_add(&gateway), -ENODEV);
-    assert_int_equal(gateway_delete(&gateway), 0);
+    assert_int_equal(gateway_set(&gateway, true), -ENODEV);
+    assert_int_equal(gateway_set(&gateway, false), 0);
 }
 
 static struct vip_rule rule_of(const char *text)
@@ -192,12 +192,12 @@ static void test_in_the_kernel(void **state)
     for (size_t i = 0; i < COUNT(ROUTES); i++) {
         struct gateway gateway = gateway_of(ROUTES[i].text, ROUTES[i].family);
         for (int twice = 0; twice < 2; twice++) {
-            int err = gateway_add(&gateway);
+            int err = gateway_set(&gateway, true);
             if (err != (twice ? ROUTE_THERE : 0) || !says(SHOWN, ROUTES[i].shown)) {
                 fail_msg("%s: %d\n%s", ROUTES[i].text, err, output(SHOWN));
             }
         }
-        assert_int_equal(gateway_delete(&gateway), 0);
+        assert_int_equal(gateway_set(&gateway, false), 0);
         char *after = output(SHOWN);
         assert_string_equal(after, before);
         free(after);
@@ -205,12 +205,12 @@ static void test_in_the_kernel(void **state)
     for (size_t i = 0; i < COUNT(RULES); i++) {
         struct vip_rule rule = rule_of(RULES[i].text);
         for (int twice = 0; twice < 2; twice++) {
-            int err = gateway_rule_add(&rule, RULES[i].family);
+            int err = gateway_set_rule(&rule, RULES[i].family, true);
             if (err != (twice ? ROUTE_THERE : 0) || !says(SHOWN, RULES[i].shown)) {
                 fail_msg("%s: %d\n%s", RULES[i].text, err, output(SHOWN));
             }
         }
-        assert_int_equal(gateway_rule_delete(&rule, RULES[i].family), 0);
+        assert_int_equal(gateway_set_rule(&rule, RULES[i].family, false), 0);
         char *after = output(SHOWN);
         assert_string_equal(after, before);
         free(after);
@@ -219,9 +219,13 @@ static void test_in_the_kernel(void **state)
 }
 
 /* Two interfaces in one subnet: the kernel answers by the first, and may drop what comes by the second for that. */
+static int takes_by(const char *dev)
+{
+    return route_follow(&(struct route_packet){.from = address("10.0.0.5"), .to = address("10.0.0.8"), .comes_by = (int)if_nametoindex(dev)});
+}
+
 static void test_what_the_kernel_takes(void **state)
 {
-    struct addr from = address("10.0.0.5"), to = address("10.0.0.8");
 
     (void)state;
     if (!netns_available()) {
@@ -229,11 +233,11 @@ static void test_what_the_kernel_takes(void **state)
     }
     prepare();
     sh("ip addr add 10.0.0.8/24 dev v1 && sysctl -qw net.ipv4.conf.all.rp_filter=1");
-    assert_int_equal(route_takes(&from, &to, (int)if_nametoindex("v0")), 0);
-    int err = route_takes(&from, &to, (int)if_nametoindex("v1"));
+    assert_int_equal(takes_by("v0"), 0);
+    int err = takes_by("v1");
     assert_true(err == -EINVAL || err == -EXDEV);
     sh("sysctl -qw net.ipv4.conf.v1.rp_filter=2");
-    assert_int_equal(route_takes(&from, &to, (int)if_nametoindex("v1")), 0);
+    assert_int_equal(takes_by("v1"), 0);
 }
 
 /* What a killed daemon left goes, and nothing else: the host has the same routes and rules itself. */
@@ -250,14 +254,14 @@ static void test_flush(void **state)
 
     for (size_t i = 0; i < COUNT(ROUTES); i++) {
         struct gateway gateway = gateway_of(ROUTES[i].text, ROUTES[i].family);
-        assert_true(gateway_add(&gateway) >= 0); /* the host may have it */
+        assert_true(gateway_set(&gateway, true) >= 0); /* the host may have it */
     }
     for (size_t i = 0; i < COUNT(RULES); i++) {
         struct vip_rule rule = rule_of(RULES[i].text);
-        assert_int_equal(gateway_rule_add(&rule, RULES[i].family), 0);
+        assert_int_equal(gateway_set_rule(&rule, RULES[i].family, true), 0);
     }
     struct vip_rule same = rule_of("from 10.0.0.50 table 100");
-    assert_int_equal(gateway_rule_delete(&same, 4), 0);
+    assert_int_equal(gateway_set_rule(&same, 4, false), 0);
     assert_true(says("ip rule", "32000:\tfrom 10.0.0.50 lookup 100\n"));
     assert_int_equal(gateway_flush(GATEWAY_MARK), 0);
     char *after = output(SHOWN);

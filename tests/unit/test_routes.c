@@ -10,8 +10,7 @@
 
 #include "netns.h"
 
-#include "daemon/brought.h"
-#include "daemon/routes.h"
+#include "daemon/kernel.h"
 #include "io/net/requester.h"
 
 #define SHOWN "ip route show proto 118"
@@ -35,16 +34,10 @@ static void ignore_address(void *ud, const struct addr *addr, bool present, bool
 
 static const struct netlink_ops OPS = {.links = ignore, .address = ignore_address, .resync = ignore};
 
-static void wait_for_lock(void *job)
+static int wait_for_lock(void *arg)
 {
-    (void)job;
     uv_sem_wait(&lock);
-}
-
-static void on_late(void *ud, void *job)
-{
-    (void)ud;
-    (void)job;
+    return 0;
 }
 
 static void on_freed(void *ud, uint64_t ms)
@@ -72,6 +65,9 @@ static bool begin(struct daemon *d)
     assert_int_equal(requester_open(&d->requester, &d->loop, on_freed, NULL), 0);
     const struct netlink_config config = {0};
     assert_int_equal(netlink_init(&d->netlink, &d->loop, &config, &OPS, NULL), 0);
+    d->loop.data = d;
+    d->table = parts_memory(d, sizeof *d->table);
+    d->host_has = parts_memory(d, sizeof *d->host_has);
     assert_int_equal(brought_open(d), 0);
     return true;
 }
@@ -95,24 +91,21 @@ static void test_the_hosts_own_route_comes_back_while_the_kernel_is_busy(void **
     if (!begin(&d)) {
         skip();
     }
-    struct link link = {.name = "v0", .up = true};
-    struct prefix vip;
-    assert_int_equal(prefix_parse(VIP, &vip, NULL), 0);
-    brought_need_subnet(&d, &link, &vip);
+    d.lost[d.n_lost++] = (struct lost_subnet){.dev = "v0"};
+    assert_int_equal(prefix_parse(VIP, &d.lost[0].subnet, NULL), 0);
+    brought_follow(&d);
     assert_true(says(SHOWN, "10.77.0.0/16"));
-    d.lost[0] = (struct lost_subnet){.dev = "v0", .subnet = vip};
-    d.n_lost = 1;
+    d.n_lost = 0;
 
-    link.prefixes[link.n_prefixes++] = vip;
     requester_set_patience(d.requester, 0);
-    assert_int_equal(requester_run(d.requester, wait_for_lock, on_late, NULL, NULL), REQUESTER_LATE);
-    assert_int_equal(subnets_linger(&d, &link, 1), 0);
+    assert_int_equal(requester_ask(d.requester, wait_for_lock, &freed, sizeof freed), REQUESTER_LATE);
+    brought_follow(&d);
     assert_true(says(SHOWN, "10.77.0.0/16"));
     uv_sem_post(&lock);
     assert_true(run_for(&d.loop, is_freed, NULL, NETNS_DEADLINE_MS) >= 0);
 
     requester_set_patience(d.requester, -1);
-    assert_int_equal(subnets_linger(&d, &link, 1), 0); /* as whenever a request is over that took long */
+    brought_follow(&d); /* as whenever a request is over that took long */
     assert_false(says(SHOWN, "10.77.0.0/16"));
     end(&d);
 }

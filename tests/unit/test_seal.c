@@ -13,19 +13,6 @@
 #define MESSAGE "a heartbeat of node a"
 #define LEN (sizeof MESSAGE - 1)
 
-static struct sealer *sealer;
-
-static int open_sealer(void **state)
-{
-    return sealer_init(&sealer);
-}
-
-static int close_sealer(void **state)
-{
-    sealer_free(sealer);
-    sealer_free(NULL);
-    return 0;
-}
 
 static void make(struct seal *seal, const char *secret)
 {
@@ -38,14 +25,14 @@ static void make(struct seal *seal, const char *secret)
 
 static void put(struct seal *seal, uint8_t ret[LEN + SEAL_OVERHEAD])
 {
-    assert_int_equal(seal_put(sealer, seal, MESSAGE, LEN, ret), 0);
+    assert_int_equal(seal_put(seal, MESSAGE, LEN, ret), 0);
 }
 
 static int take(struct seal *seal, const uint8_t *datagram, size_t len)
 {
     uint8_t plain[256];
     size_t n = 0;
-    int r = seal_take(sealer, seal, datagram, len, plain, &n);
+    int r = seal_take(seal, datagram, len, plain, &n);
 
     if (r == 0) {
         assert_int_equal(n, len - SEAL_OVERHEAD);
@@ -73,7 +60,7 @@ static void what_is_sealed_is_opened_once(void **state)
     assert_int_equal(take(&in, again, sizeof again), 0);
 
     uint8_t none[SEAL_OVERHEAD];
-    assert_int_equal(seal_put(sealer, &out, "", 0, none), 0);
+    assert_int_equal(seal_put(&out, "", 0, none), 0);
     assert_int_equal(take(&in, none, sizeof none), 0);
     seal_end(&out);
     seal_end(&in);
@@ -201,5 +188,5 @@ int main(void)
         cmocka_unit_test(a_counter_of_zero_or_the_last_breaks_nothing),
     };
 
-    return cmocka_run_group_tests(tests, open_sealer, close_sealer);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

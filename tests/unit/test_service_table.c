@@ -15,6 +15,7 @@
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "table/table.h"
+#include "table_digest.h"
 
 static struct outcome run(struct table *table, struct command *command)
 {

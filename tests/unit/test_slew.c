@@ -45,7 +45,7 @@ static void test_steady(void **state)
     assert_int_equal(clock.lease_ms, 499);
     assert_int_equal(clock.full_ms, 499);
     assert_int_equal(clock.slow_ppm + clock.fast_ppm + clock.wait_ms, 0);
-    assert_false(bed_said(bed, LOG_CORE_CLOCK_STEADY)); /* no news */
+    assert_false(bed_said(bed, LOG_CLOCK_STEADY)); /* no news */
 }
 
 static void test_slow_shortens_the_lease(void **state)
@@ -53,13 +53,13 @@ static void test_slow_shortens_the_lease(void **state)
     struct bed *bed = *state;
 
     slewed(bed, 83333, 0);
-    assert_true(bed_said(bed, LOG_CORE_CLOCK_SLEWED));
+    assert_true(bed_said(bed, LOG_CLOCK_SLEWED));
     assert_int_equal(slew_lease(bed->core), LEASE * (1000000 - 83333) / 1000000);
     assert_int_equal(slew_wait(bed->core), 0);
     /* in real time, on the slow clock, it is no longer than ever */
     assert_true((double)slew_lease(bed->core) / (1 - 0.083333) <= (double)LEASE);
     slewed(bed, 83333, 0);
-    assert_false(bed_said(bed, LOG_CORE_CLOCK_SLEWED)); /* said once */
+    assert_false(bed_said(bed, LOG_CLOCK_SLEWED)); /* said once */
 }
 
 static void test_fast_lengthens_the_promise(void **state)
@@ -138,7 +138,7 @@ static void test_broken_clock(void **state)
     slewed(bed, 0, SLEW_MAX_PPM + 1);
     assert_true(slew_unfit(bed->core));
     assert_int_equal(slew_lease(bed->core), 0);
-    assert_true(bed_said(bed, LOG_CORE_CLOCK_UNFIT));
+    assert_true(bed_said(bed, LOG_CLOCK_UNFIT));
     assert_int_equal(bed_find(bed, ACT_LEASE)->lease_end, 0);
     assert_true(core_has_quorum(bed->core, bed->now)); /* it is not the majority that is missing */
     assert_true(core_runout(bed->core, 2) == NEVER); /* it clears nobody */

@@ -19,6 +19,7 @@
 #include "table/upgrade.h"
 #include "table/vip_texts.h"
 #include "table/history.h"
+#include "table_digest.h"
 #include "wire/snapshot.h"
 
 static struct table table, decoded;

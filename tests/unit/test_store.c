@@ -602,15 +602,9 @@ struct run
     struct store_thread *thread;
     uint64_t done, failed;
     uint64_t expected;
-    bool closed;
     struct consensus_job jobs[JOBS];
     struct consensus_entry entries[JOBS];
 };
-
-static void when_closed(void *ud)
-{
-    ((struct run *)ud)->closed = true;
-}
 
 static void when_done(void *ud, struct consensus_job *job, int status)
 {
@@ -622,7 +616,7 @@ static void when_done(void *ud, struct consensus_job *job, int status)
     run->done += status == 0;
     run->failed += status < 0;
     if (run->expected > JOBS) {
-        store_thread_stop(run->thread, when_closed, run);
+        store_thread_stop(run->thread);
     }
 }
 
@@ -644,7 +638,7 @@ static struct run *run_thread(struct store *store, size_t entry_len)
     }
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
-    assert_true(run->closed);
+    assert_int_equal(run->expected, JOBS + 1);
     return run;
 }
 

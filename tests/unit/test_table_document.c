@@ -1,6 +1,7 @@
 /* The replicated table: documents, repeated requests, history. */
 
 #include "table_bed.h"
+#include "table_digest.h"
 
 /* ------------------------------------------------------------------ documents */
 

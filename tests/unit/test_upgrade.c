@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "table_digest.h"
 
 static int setup(void **state)
 {

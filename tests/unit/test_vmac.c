@@ -87,7 +87,10 @@ static void take(uint8_t number, const char *address)
     netlink_vmac_name(number, mac, name);
     assert_int_equal(netlink_vmac_add(netlink, name, "v0", mac), 0);
     assert_int_equal(prefix_parse(address, &prefix, NULL), 0);
-    assert_int_equal(netlink_address_add(netlink, name, &prefix, 60, false), 0);
+    struct netlink_item item = {.address = prefix};
+    TEXT_COPY(item.dev, name);
+    assert_int_equal(netlink_add(netlink, &item, 1, 60, 0), 1);
+    assert_int_equal(item.result, 0);
 }
 
 static void release(const char *address)

@@ -136,9 +136,7 @@ static bool called(const void *n)
 
 static bool frames_at_least(const void *n)
 {
-    struct watch_stats stats;
-    watch_stats(fx->watch, &stats);
-    return stats.frames >= (uint64_t)*(const int *)n;
+    return watch_frames(fx->watch) >= (uint64_t)*(const int *)n;
 }
 
 static void wait_calls(int n)
@@ -181,12 +179,11 @@ static void test_kernel_of_another(void **state)
     struct addr v4 = address("10.0.0.50"), to = address("10.0.0.77");
     assert_true(addr_equal(&fx->addr, &v4));
     assert_true(addr_equal(&fx->sought, &to) && addr_equal(&fx->user, &v4));
-    struct watch_stats before;
-    watch_stats(fx->watch, &before);
+    uint64_t before = watch_frames(fx->watch);
     netns_enter(fx->peer);
     sh("ip addr flush dev v1 && ip addr add 2001:db8::50/64 dev v1");
     netns_enter(fx->home);
-    wait_frames((int)before.frames + 1); /* its DAD probe */
+    wait_frames((int)before + 1); /* its DAD probe */
     assert_int_equal(fx->calls, 1);
     assert_int_equal(fx->probes, 1);
 }
@@ -215,11 +212,7 @@ static void test_not_claims(void **state)
     wait_calls(1);
     struct addr last = address("10.0.0.51");
     assert_true(addr_equal(&fx->addr, &last));
-    struct watch_stats stats;
-    watch_stats(fx->watch, &stats);
-    assert_int_equal(stats.frames, 4);
-    assert_int_equal(stats.malformed, 1);
-    assert_int_equal(stats.lost, 0);
+    assert_int_equal(watch_frames(fx->watch), 4);
 }
 
 /* Hosts ask for each other all the time: what is about no VIP does not wake the loop, but for answers to this host. */
@@ -233,9 +226,8 @@ static void test_addresses(void **state)
         vips[i].bytes[3] = (uint8_t)(2 * (i % 100));
     }
     for (int n = 1; n <= 600; n += 599) {
-        struct watch_stats before, after;
         assert_int_equal(watch_set_addresses(fx->watch, vips, (size_t)n), 0);
-        watch_stats(fx->watch, &before);
+        uint64_t before = watch_frames(fx->watch);
         for (int i = 0; i < 50; i++) {
             put(frame, arp_nd_build_question(frame, other_mac, &asks, &of));
         }
@@ -244,10 +236,9 @@ static void test_addresses(void **state)
         put(frame, size); /* an answer to this host */
         put(frame, arp_nd_build_question(frame, other_mac, &asks, &vips[n - 1]));
         put(frame, arp_nd_build_arp(frame, other_mac, &vips[n - 1], false));
-        wait_frames((int)before.frames + 3);
+        wait_frames((int)before + 3);
         assert_true(addr_equal(&fx->sought, &vips[n - 1]) && addr_equal(&fx->addr, &vips[n - 1]));
-        watch_stats(fx->watch, &after);
-        assert_int_equal(after.frames, before.frames + 3);
+        assert_int_equal(watch_frames(fx->watch), before + 3);
     }
 }
 
@@ -280,9 +271,7 @@ static void test_outgoing(void **state)
     close(fd);
     put_arp("10.0.0.51", other_mac, false);
     wait_calls(1);
-    struct watch_stats stats;
-    watch_stats(fx->watch, &stats);
-    assert_int_equal(stats.frames, 1);
+    assert_int_equal(watch_frames(fx->watch), 1);
 }
 
 static void test_down_and_up(void **state)
@@ -320,9 +309,11 @@ static void test_flood(void **state)
     }
     uv_run(&fx->loop, UV_RUN_NOWAIT);
     assert_in_range(fx->calls, 1, 128); /* a turn takes a bounded part of it */
-    struct watch_stats stats;
-    watch_stats(fx->watch, &stats);
-    wait_calls(1000 - (int)stats.lost);
+    for (int before = 0; fx->calls > before; uv_run(&fx->loop, UV_RUN_NOWAIT)) { /* the others all that the kernel has kept */
+        before = fx->calls;
+    }
+    assert_in_range(fx->calls, 129, 1000);
+    assert_int_equal(fx->calls, watch_frames(fx->watch));
 }
 
 static void test_close_within_callback(void **state)

@@ -17,8 +17,6 @@
 
 #include "io/balance/private.h"
 
-#include <bpf/bpf.h>
-#include <bpf/libbpf.h>
 #include <linux/if_packet.h>
 #include <net/ethernet.h>
 #include <netinet/in.h>
@@ -27,11 +25,8 @@
 #include <netinet/icmp6.h>
 #include <netinet/ip_icmp.h>
 #include <netinet/tcp.h>
-#include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
-#include "balance.skel.h"
 #include "base/big_endian.h"
 #include "wire/checksum.h"
 
@@ -48,18 +43,6 @@ struct segment
     struct tcphdr tcp;
     uint32_t stamp[3];
 };
-
-void ask_open(struct balance *balance)
-{
-    balance->ask_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0); /* which receives nothing */
-}
-
-void ask_close(const struct balance *balance)
-{
-    if (balance->ask_fd >= 0) {
-        (void)close(balance->ask_fd);
-    }
-}
 
 /* From the tuple's source to its target, with so many bytes behind; its size. */
 static size_t make_header(const struct tuple *tuple, uint8_t protocol, size_t size, uint8_t ret[sizeof(struct ip6_hdr)])
@@ -137,11 +120,11 @@ void ask_smaller(const struct balance *balance, const struct too_big *packet)
 static void say_to_client(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, struct segment *segment)
 {
     const struct tuple answer = answer_to(key);
-    const struct fence_key vip = {.family = key->family, .addr = {key->target[0], key->target[1]}};
+    const struct fence_key vip = tuple_vip(key);
     const struct addr client = endpoint_of(key->source, 0, key->family).addr;
     struct place place = {0};
-    uint32_t ifindex = flow->ifindex ? flow->ifindex : way_to(balance, &client);
-    if (!ifindex && bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.places), &vip, &place) == 0) {
+    uint32_t ifindex = flow->ifindex ? flow->ifindex : client_ifindex(balance, &client);
+    if (!ifindex && bpf_map_lookup_elem(MAP_FD(balance, places), &vip, &place) == 0) {
         ifindex = place.ifindex;
     }
     if (ifindex) {
@@ -189,7 +172,7 @@ static uint32_t patience_s(const struct flow_value *flow, enum ask_why why)
 void ask_client(struct asking *asking, const struct tuple *key, const struct flow_value *flow, enum ask_why why)
 {
     uint32_t idle_s = asking->now_s > flow->seen_s ? asking->now_s - flow->seen_s : 0;
-    int fd = bpf_map__fd(asking->balance->skeleton->maps.flows);
+    int fd = MAP_FD(asking->balance, flows);
     bool unanswered = flow->answer_flags / FLOW_ASKED >= (why == ASK_ENDS ? QUESTIONS_END_MAX : QUESTIONS_MAX);
     struct flow_value now;
     if (!asking->ret || key->protocol != IPPROTO_TCP || !(flow->flags & FLOW_ANSWERED) || idle_s < patience_s(flow, why) || asking->balance->ask_fd < 0) {

@@ -12,27 +12,16 @@
  *     balance_attach        for every interface, behind the fence: takes the earlier programs' place in one step
  *     balance_hold          before a VIP's address is added, and before it is removed
  *
- * Everything acts on the network namespace of the calling thread. Not thread-safe, but what has to do with interfaces, and
+ * Everything acts on the network namespace of the calling thread. Errors are told by fence_error(). Not thread-safe, but what has to do with interfaces, and
  * balance_count(), may run in another thread than the rest. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/addr.h"
-#include "base/err.h"
 #include "io/fence/fence.h"
-#include "io/net/subnet.h"
-#include "table/limits.h"
 #include "wire/flows.h"
 
 #define BALANCE_SERVICES_MAX 256
 #define BALANCE_BACKENDS_MAX 32 /* of one service */
 
 struct balance;
-
-/* What the last call that did not return 0 has to say, for people; valid until the next call of this thread. Never NULL. */
-const char *balance_error(void);
 
 /* Where a VIP is; as enum place_state of map.h. */
 enum balance_state
@@ -143,7 +132,13 @@ struct balance_node
 /* At most NODES_MAX, one that is not there has neither. Before balance_set(), which depends on it. Outcomes as there. */
 NODISCARD int balance_nodes(struct balance *balance, const struct balance_node *nodes, size_t n);
 
-/* Own addresses of this host, as of netlink_subnets(): clients that have not spoken since a VIP came here are found by them. -ENOMEM, -errno. */
+/* An address of this host that is no VIP, with the length of its subnet: clients that have not spoken since a VIP came here are found by them. */
+struct subnet
+{
+    struct prefix address;
+    unsigned ifindex;
+};
+
 #define BALANCE_SUBNETS_MAX 2048
 NODISCARD int balance_subnets(struct balance *balance, const struct subnet *subnets, size_t n);
 

@@ -3,24 +3,16 @@
 #include "io/balance/private.h"
 
 #include <arpa/inet.h>
-#include <bpf/bpf.h>
-#include <bpf/libbpf.h>
-#include <errno.h>
 #include <netinet/in.h>
-#include <string.h>
-#include <time.h>
 
-#include "balance.skel.h"
-#include "io/fence/map.h"
 #include "io/balance/flow_open.h"
 
 static void tell_as_own(const struct balance *balance, const struct tuple *key, const struct flow_value *value, struct flow_copy *flow)
 {
-    struct fence_key vip = {.family = key->family};
-    struct place place;
-    memcpy(vip.addr, key->target, sizeof vip.addr);
-    if (mirror_get(&balance->places, &vip, &place)) {
-        transit_tell(balance, key, value, &place, flow);
+    const struct fence_key vip = tuple_vip(key);
+    const struct place *place = mirror_written(&balance->places, &vip);
+    if (place) {
+        transit_tell(balance, key, value, place, flow);
     }
 }
 
@@ -29,20 +21,13 @@ static int end(const struct balance *balance, const struct tuple *key, struct fl
 {
     bool over = (value->flags & (FLOW_OVER | FLOW_RESET)) == FLOW_OVER; /* else its client has reset it, or this node for it */
     value->answer_flags |= FLOW_RESET;
-    if (bpf_map_update_elem(bpf_map__fd(balance->skeleton->maps.flows), key, value, BPF_EXIST) != 0 && errno != ENOENT) {
-        return balance_fail(-errno, "cannot end a flow: %s", strerror(errno));
+    if (bpf_map_update_elem(MAP_FD(balance, flows), key, value, BPF_EXIST) != 0 && errno != ENOENT) {
+        return fence_if_failed(-errno, "cannot end a flow");
     }
     if (over) {
         ask_reset(balance, key, value);
     }
     return 0;
-}
-
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
 /* -EAGAIN: that was enough. */
@@ -62,22 +47,22 @@ static int on_news(void *ud, void *data, size_t size)
             return 0; /* the next count finds it */
         }
     }
-    return now_ns() < balance->listens_until_ns ? 0 : -EAGAIN;
+    return clock_ns(CLOCK_MONOTONIC) < balance->listens_until_ns ? 0 : -EAGAIN;
 }
 
 int balance_news(struct balance *balance, balance_flow *each, void *ud, uint32_t within_us)
 {
     if (!balance->ring) {
-        balance->ring = ring_buffer__new(bpf_map__fd(balance->skeleton->maps.news), on_news, balance, NULL);
+        balance->ring = ring_buffer__new(MAP_FD(balance, news), on_news, balance, NULL);
     }
     if (!balance->ring) {
-        return balance_fail(-errno, "cannot read the news of flows: %s", strerror(errno));
+        return fence_if_failed(-errno, "cannot read the news of flows");
     }
     balance->listener = each;
     balance->listener_ud = ud;
-    balance->listens_until_ns = now_ns() + within_us * 1000ull;
+    balance->listens_until_ns = clock_ns(CLOCK_MONOTONIC) + within_us * 1000ull;
     int r = ring_buffer__consume(balance->ring);
-    return r == -EAGAIN ? 1 : r < 0 ? balance_fail(r, "cannot read the news of flows: %s", strerror(-r)) : 0;
+    return r == -EAGAIN ? 1 : fence_if_failed(MIN(r, 0), "cannot read the news of flows");
 }
 
 /* ---------------------------------------------------------------- from another node */
@@ -112,35 +97,31 @@ static void learn(const struct backend_value *backend, const struct flow_copy *f
 int balance_learn(struct balance *balance, const struct flow_copy *flows, size_t n)
 {
     static struct lesson lesson; /* of the loop, as all of this */
-    struct timespec now;
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
+    const uint32_t now_s = boottime_s();
     lesson.n = lesson.n_answers = 0;
     for (size_t i = 0; i < n && i < FLOWS_MAX; i++) {
-        struct backend_value backend;
+        const struct backend_value *backend = mirror_written(&balance->backends, &flows[i].backend);
         struct flow_copy flow = flows[i];
         uint32_t transit = transit_learn(balance, &flow);
         /* where a backend here sees the client, this host has seen the flow itself */
-        if (mirror_get(&balance->backends, &flows[i].backend, &backend) && !(backend.flags & BACKEND_LOCAL && flows[i].seen)) {
-            learn(&backend, &flow, transit, (uint32_t)now.tv_sec, &lesson);
+        if (backend && !(backend->flags & BACKEND_LOCAL && flows[i].seen)) {
+            learn(backend, &flow, transit, now_s, &lesson);
         }
     }
-    const struct balance_bpf *skeleton = balance->skeleton;
-    int r = lesson.n_answers
-                ? bpf_map_update_batch(bpf_map__fd(skeleton->maps.replies), lesson.answers, lesson.origins, &lesson.n_answers, NULL)
-                : 0;
-    r = r || !lesson.n ? r : bpf_map_update_batch(bpf_map__fd(skeleton->maps.flows), lesson.keys, lesson.values, &lesson.n, NULL);
-    return r ? balance_fail(-errno, "cannot take over flows: %s", strerror(errno)) : 0;
+    int r = lesson.n_answers ? bpf_map_update_batch(MAP_FD(balance, replies), lesson.answers, lesson.origins, &lesson.n_answers, NULL) : 0;
+    r = r || !lesson.n ? r : bpf_map_update_batch(MAP_FD(balance, flows), lesson.keys, lesson.values, &lesson.n, NULL);
+    return fence_if_failed(r, "cannot take over flows");
 }
 
 int balance_end(struct balance *balance, struct flow_copy *flows, size_t *n)
 {
-    int fd = bpf_map__fd(balance->skeleton->maps.flows);
+    int fd = MAP_FD(balance, flows);
     size_t given = *n;
     *n = 0;
-    for (size_t i = 0; i < given; i++) {
-        const struct tuple key = key_of(&flows[i]);
+    FOR_FIRST(flow, flows, given) {
+        const struct tuple key = key_of(flow);
         struct flow_value value;
-        if (!flows[i].ended || bpf_map_lookup_elem(fd, &key, &value) != 0 || value.backend != flows[i].backend) {
+        if (!flow->ended || bpf_map_lookup_elem(fd, &key, &value) != 0 || value.backend != flow->backend) {
             continue; /* the client's port has another connection by now */
         }
         if (flow_flags(&value) & (value.kind == FLOW_LINK ? FLOW_RESET | FLOW_FIN_CLIENT : FLOW_RESET)) {
@@ -150,7 +131,7 @@ int balance_end(struct balance *balance, struct flow_copy *flows, size_t *n)
         if (r) {
             return r;
         }
-        flows[*n] = flows[i];
+        flows[*n] = *flow;
         tell_as_own(balance, &key, &value, &flows[(*n)++]);
     }
     return 0;

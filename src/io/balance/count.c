@@ -2,17 +2,9 @@
 
 #include "io/balance/private.h"
 
-#include <bpf/bpf.h>
-#include <bpf/libbpf.h>
-#include <errno.h>
 #include <netinet/in.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
 
-#include "balance.skel.h"
 #include "io/balance/flow_open.h"
-#include "io/fence/map.h"
 #include "placement/slots.h"
 
 #define BATCH 4096
@@ -30,10 +22,14 @@ struct batch
     struct flow_value values[BATCH];
 };
 
+static int order(uint64_t a, uint64_t b)
+{
+    return a < b ? -1 : a > b;
+}
+
 static int compare(const void *a, const void *b)
 {
-    uint64_t x = ((const struct numbered *)a)->number, y = ((const struct numbered *)b)->number;
-    return x < y ? -1 : x > y;
+    return order(((const struct numbered *)a)->number, ((const struct numbered *)b)->number);
 }
 
 #define SEEN_MAX 64
@@ -58,7 +54,7 @@ struct seen_ports
 static const struct seen_port *look_at(struct seen_ports *seen, const struct tuple *key)
 {
     const struct service_key port = {.vip = {key->target[0], key->target[1]}, .port = key->target_port, .protocol = key->protocol, .family = key->family};
-    const struct fence_key vip = {.family = key->family, .addr = {key->target[0], key->target[1]}};
+    const struct fence_key vip = tuple_vip(key);
     for (size_t i = 0; i < seen->n; i++) {
         if (memcmp(&seen->all[i].port, &port, sizeof port) == 0) {
             return &seen->all[i];
@@ -85,27 +81,25 @@ static bool is_forgotten(const struct flow_value *flow, const struct place *plac
 /* The open ones. */
 static int walk(const struct balance *balance, visit_fn *visit, void *ud, size_t *ret_known)
 {
-    struct batch *batch = malloc(sizeof *batch);
-    struct seen_ports seen = {.places = bpf_map__fd(balance->skeleton->maps.places), .services = bpf_map__fd(balance->skeleton->maps.services)};
-    struct timespec now;
+    AUTO_FREE struct batch *batch = malloc(sizeof *batch);
+    struct seen_ports seen = {.places = MAP_FD(balance, places), .services = MAP_FD(balance, services)};
+    const uint32_t now_s = boottime_s();
     uint32_t cursor = 0;
-    int fd = bpf_map__fd(balance->skeleton->maps.flows), r = batch ? 0 : -ENOMEM;
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
+    int fd = MAP_FD(balance, flows), r = batch ? 0 : -ENOMEM;
     *ret_known = 0;
     for (bool first = true; r == 0; first = false) {
         uint32_t n = BATCH;
-        r = bpf_map_lookup_batch(fd, first ? NULL : &cursor, &cursor, batch->keys, batch->values, &n, NULL) != 0 ? -errno : 0;
+        r = bpf_map_lookup_batch(fd, first ? NULL : &cursor, &cursor, batch->keys, batch->values, &n, NULL);
         for (uint32_t i = 0; (r == 0 || r == -ENOENT) && i < n; i++) { /* which says: that was all */
             const struct seen_port *port = look_at(&seen, &batch->keys[i]);
             const struct flow_value *flow = &batch->values[i];
-            if (flow_is_open(batch->keys[i].protocol, flow, (uint32_t)now.tv_sec) && !is_forgotten(flow, &port->place)) {
+            if (flow_is_open(batch->keys[i].protocol, flow, now_s) && !is_forgotten(flow, &port->place)) {
                 visit(ud, &batch->keys[i], flow, port);
             }
             ++*ret_known;
         }
     }
-    free(batch);
-    return r == -ENOENT ? 0 : balance_fail(r, "cannot read the flows of services: %s", strerror(-r));
+    return r == -ENOENT ? 0 : fence_if_failed(r, "cannot read the flows of services");
 }
 
 _Static_assert(BALANCE_ROOM == BALANCE_FLOWS_MAX, "one limit");
@@ -139,18 +133,18 @@ static bool has_ended(const struct balance *balance, const struct tuple *key, co
     struct allow_key client = {.bits = key->family == 4 ? 64 : 160, .table = port->service.table, .client = {key->source[0], key->source[1]}};
     uint32_t any;
     return flow->flags & FLOW_OVER || !port->served || port->service.flags & SERVICE_ENDS || !backend || !backend->keeps ||
-           (port->service.flags & SERVICE_ALLOW && bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.allowed), &client, &any) != 0);
+           (port->service.flags & SERVICE_ALLOW && bpf_map_lookup_elem(MAP_FD(balance, allowed), &client, &any) != 0);
 }
 
 /* What its backend says yet goes to nobody. The port of one that is over is another client's. */
 static void forget(const struct balance *balance, const struct tuple *key, const struct flow_value *flow)
 {
     struct backend_value backend;
-    if (!(flow->flags & FLOW_OVER) && bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.backends), &flow->backend, &backend) == 0) {
+    if (!(flow->flags & FLOW_OVER) && bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0) {
         const struct tuple answer = answer_tuple(key, &backend, flow->port);
-        (void)bpf_map_delete_elem(bpf_map__fd(balance->skeleton->maps.replies), &answer);
+        (void)bpf_map_delete_elem(MAP_FD(balance, replies), &answer);
     }
-    (void)bpf_map_delete_elem(bpf_map__fd(balance->skeleton->maps.flows), key);
+    (void)bpf_map_delete_elem(MAP_FD(balance, flows), key);
 }
 
 static void count_one(void *ud, const struct tuple *key, const struct flow_value *flow, const struct seen_port *port)
@@ -222,11 +216,6 @@ static void hold_one(void *ud, const struct tuple *key, const struct flow_value 
     }
 }
 
-static int order(uint64_t a, uint64_t b)
-{
-    return a < b ? -1 : a > b;
-}
-
 static int by_client(const void *a, const void *b)
 {
     const struct holder *x = a, *y = b;
@@ -258,7 +247,6 @@ static void join(struct holders *holders)
 /* Those of one backend, the smallest first. What is not scarce is shared out among them: who wants less than an equal part leaves the rest to the others. */
 static int want_greedy(struct mirror *greedy, const struct holder *holders, size_t n)
 {
-    static const uint32_t any = 1;
     size_t room = holders->backend ? SCARCE(PORTS_N) : SCARCE(BALANCE_FLOWS_MAX), i = 0;
     int r = 0;
     for (; i < n && holders[i].n <= room / (n - i); i++) {
@@ -266,7 +254,7 @@ static int want_greedy(struct mirror *greedy, const struct holder *holders, size
     }
     for (; r == 0 && i < n && greedy->n_wanted < BALANCE_GREEDY_MAX; i++) {
         const struct share_key key = {.client = holders[i].client, .backend = holders[i].backend};
-        r = mirror_want(greedy, &key, &any);
+        r = mirror_want(greedy, &key, MAP_ANY);
     }
     return r;
 }
@@ -277,7 +265,7 @@ static int find_greedy(struct balance *balance, const struct tally *tally)
     size_t known;
     holders.all = calloc(holders.room, sizeof *holders.all);
     if (!holders.all) {
-        return balance_fail(-ENOMEM, "cannot share out flows: out of memory");
+        return fence_fail(-ENOMEM, "cannot share out flows: out of memory");
     }
     int r = walk(balance, hold_one, &holders, &known);
     if (r == 0) {
@@ -299,59 +287,38 @@ static int share_out(struct balance *balance, const struct tally *tally)
     for (size_t i = 0; i < tally->n; i++) {
         scarce = scarce || is_scarce(tally, &tally->all[i]);
     }
-    mirror_clear(&balance->greedy);
-    int r = scarce ? find_greedy(balance, tally) : 0;
-    r = r ? r : mirror_write(&balance->greedy);
-    return r ? r : mirror_prune(&balance->greedy);
+    return mirror_sync(&balance->greedy, scarce ? find_greedy(balance, tally) : 0);
 }
 
 /* ---------------------------------------------------------------- all of it */
 
-/* One value for each processor; without one: it has had none. */
-static void add_traffic(int fd, uint64_t number, struct traffic *each, int n_cpus, struct balance_count *ret)
-{
-    ret->packets = ret->bytes = 0;
-    if (bpf_map_lookup_elem(fd, &number, each) != 0) {
-        return;
-    }
-    for (int cpu = 0; cpu < n_cpus; cpu++) {
-        ret->packets += each[cpu].packets;
-        ret->bytes += each[cpu].bytes;
-    }
-}
-
 int balance_count(struct balance *balance, struct balance_count *backends, size_t n, struct balance_silent *silent, size_t *ret_known)
 {
-    struct timespec now;
-    int n_cpus = libbpf_num_possible_cpus();
-    struct traffic *each = n_cpus > 0 ? calloc((size_t)n_cpus, sizeof *each) : NULL;
-    struct tally tally = {.all = calloc(n + 1, sizeof *tally.all), .n = n, .asking = {.balance = balance, .ret = silent}};
-    int totals = bpf_map__fd(balance->skeleton->maps.totals), known = bpf_map__fd(balance->skeleton->maps.backends);
-    if (!tally.all || !each) {
-        free(tally.all);
-        free(each);
-        return balance_fail(-ENOMEM, "cannot count the flows of services: out of memory");
-    }
-    for (size_t i = 0; i < n; i++) {
-        tally.all[i] = (struct numbered){.number = slots_backend_id(&backends[i].at, backends[i].seed), .count = &backends[i]};
+    AUTO_FREE struct numbered *all = HEAP_NEW(struct numbered, n + 1);
+    struct tally tally = {.all = all, .n = n, .asking = {.balance = balance, .now_s = boottime_s(), .ret = silent}};
+    int r = all ? 0 : fence_fail(-ENOMEM, "cannot count the flows of services: out of memory");
+
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        const uint64_t number = slots_backend_id(&backends[i].at, backends[i].seed);
         struct backend_value backend;
-        tally.all[i].keeps = bpf_map_lookup_elem(known, &tally.all[i].number, &backend) == 0 && backend.flags & BACKEND_KEEPS;
-        backends[i].open = backends[i].unanswered = 0;
-        backends[i].total = 0;
-        (void)bpf_map_lookup_elem(totals, &tally.all[i].number, &backends[i].total); /* not there: it has had none */
-        add_traffic(bpf_map__fd(balance->skeleton->maps.traffic), tally.all[i].number, each, n_cpus, &backends[i]);
+        uint64_t traffic[2] = {0}; /* as struct traffic */
+        all[i] = (struct numbered){.number = number, .count = &backends[i]};
+        all[i].keeps = bpf_map_lookup_elem(MAP_FD(balance, backends), &number, &backend) == 0 && backend.flags & BACKEND_KEEPS;
+        backends[i].total = backends[i].open = backends[i].unanswered = 0;
+        (void)bpf_map_lookup_elem(MAP_FD(balance, totals), &number, &backends[i].total); /* not there: it has had none */
+        r = fence_sum(MAP_FD(balance, traffic), &number, traffic, LENGTH(traffic));
+        backends[i].packets = traffic[0];
+        backends[i].bytes = traffic[1];
     }
-    free(each);
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    tally.asking.now_s = (uint32_t)now.tv_sec;
     if (silent) {
         silent->n = silent->ending = 0;
     }
-    qsort(tally.all, n, sizeof *tally.all, compare);
-    int r = walk(balance, count_one, &tally, ret_known);
-    r = r ? r : share_out(balance, &tally);
-    free(tally.all);
-    return r;
+    if (r < 0) {
+        return r;
+    }
+    qsort(all, n, sizeof *all, compare);
+    r = walk(balance, count_one, &tally, ret_known);
+    return r ? r : share_out(balance, &tally);
 }
 
 struct teller

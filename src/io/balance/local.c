@@ -1,19 +1,11 @@
 /* The programs for clients on this host itself, at the root of its control groups. */
 
-#include <bpf/bpf.h>
-#include <bpf/libbpf.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <mntent.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
-#include "balance.skel.h"
 #include "io/balance/private.h"
-#include "io/fence/map.h"
 
 #ifndef SO_NETNS_COOKIE
 #define SO_NETNS_COOKIE 71 /* Linux 5.14 */
@@ -41,7 +33,7 @@ static int open_mounted(void)
     FILE *mounts = setmntent("/proc/self/mounts", "re");
     int fd = -1;
     for (const struct mntent *mount; mounts && fd < 0 && (mount = getmntent(mounts));) {
-        if (strcmp(mount->mnt_type, "cgroup2") == 0) {
+        if (text_is(mount->mnt_type, "cgroup2")) {
             fd = open(mount->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         }
     }
@@ -54,16 +46,9 @@ static int open_mounted(void)
 /* For who does not see it, as below `ip netns exec`, but may mount: it is mounted nowhere, and gone with its descriptor. */
 static int open_unmounted(void)
 {
-    int context = fsopen("cgroup2", FSOPEN_CLOEXEC);
-    int mount = context >= 0 && fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0 ? fsmount(context, FSMOUNT_CLOEXEC, 0) : -1;
-    int fd = mount >= 0 ? openat(mount, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    if (context >= 0) {
-        (void)close(context);
-    }
-    if (mount >= 0) {
-        (void)close(mount);
-    }
-    return fd;
+    AUTO_CLOSE int context = fsopen("cgroup2", FSOPEN_CLOEXEC);
+    AUTO_CLOSE int mount = context >= 0 && fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0 ? fsmount(context, FSMOUNT_CLOEXEC, 0) : -1;
+    return mount >= 0 ? openat(mount, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 }
 
 int local_open_root(void)
@@ -76,12 +61,8 @@ static uint64_t read_netns(void)
 {
     uint64_t cookie = 0;
     socklen_t len = sizeof cookie;
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd >= 0) {
-        (void)getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &len);
-        (void)close(fd);
-    }
-    return cookie;
+    AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    return getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &len) == 0 ? cookie : 0;
 }
 
 void local_attach(struct balance *balance, int root)
@@ -102,15 +83,6 @@ bool balance_serves_host(const struct balance *balance)
     return balance->links[0] > 0;
 }
 
-void local_detach(struct balance *balance)
-{
-    for (int i = 0; i < LOCAL_PROGRAMS_N; i++) {
-        if (balance->links[i] > 0) {
-            (void)close(balance->links[i]);
-        }
-    }
-}
-
 /* ----------------------------------------------------------------
  * Linux goes on using the route of an open socket when the IPv6 address that it leads to has come to this host, and soon finds no neighbour there.
  * A route that is added and removed makes it look again. */
@@ -128,14 +100,13 @@ void balance_renew(struct balance *balance)
     if (!left || !atomic_compare_exchange_strong(&balance->renewals, &left, left - 1)) {
         return; /* else another VIP came just now: the next round */
     }
-    int fd = bpf_map__fd(balance->skeleton->maps.places);
+    int fd = MAP_FD(balance, places);
     struct fence_key key, next;
     struct place place;
     for (const struct fence_key *last = NULL; bpf_map_get_next_key(fd, last, &next) == 0; last = &key) {
         key = next;
         if (key.family == 6 && bpf_map_lookup_elem(fd, &key, &place) == 0 && place.state == PLACE_HERE && place.ifindex) {
-            struct addr vip = {.family = 6};
-            memcpy(vip.bytes, key.addr, sizeof vip.bytes);
+            const struct addr vip = fence_key_addr(&key);
             route_renew(&vip, place.ifindex);
         }
     }

@@ -2,212 +2,150 @@
 
 #include "io/balance/private.h"
 
-#include <bpf/bpf.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
-static size_t entry_size(const struct mirror *mirror)
+struct mirror mirror_of(const struct bpf_map *map)
 {
-    return mirror->key_size + mirror->value_size;
-}
+    const struct map_entry *entry;
 
-void mirror_begin(struct mirror *mirror, int fd, uint32_t key_size, uint32_t value_size)
-{
-    *mirror = (struct mirror){.fd = fd, .key_size = key_size, .value_size = value_size};
-}
-
-void mirror_end(struct mirror *mirror)
-{
-    free(mirror->wanted);
-    free(mirror->written);
-    mirror->wanted = mirror->written = NULL;
-}
-
-void mirror_clear(struct mirror *mirror)
-{
-    mirror->n_wanted = 0;
+    if (bpf_map__key_size(map) > sizeof entry->key || bpf_map__value_size(map) > sizeof entry->value) {
+        abort();
+    }
+    return (struct mirror){
+        .fd = bpf_map__fd(map), .key_size = bpf_map__key_size(map), .value_size = bpf_map__value_size(map), .array = bpf_map__type(map) == BPF_MAP_TYPE_ARRAY};
 }
 
 int mirror_want(struct mirror *mirror, const void *key, const void *value)
 {
-    size_t size = entry_size(mirror);
-    if (mirror->n_wanted == mirror->room) {
-        size_t room = mirror->room ? 2 * mirror->room : 64;
-        uint8_t *wanted = reallocarray(mirror->wanted, room, size);
-        mirror->wanted = wanted ? wanted : mirror->wanted;
-        uint8_t *written = wanted ? reallocarray(mirror->written, room, size) : NULL;
-        if (!written) {
-            return balance_fail(-ENOMEM, "out of memory");
-        }
-        mirror->written = written;
-        mirror->room = room;
+    if (!HEAP_GROW(mirror->wanted, mirror->n_wanted)) {
+        return fence_fail(-ENOMEM, "out of memory");
     }
-    uint8_t *entry = mirror->wanted + mirror->n_wanted++ * size;
-    memcpy(entry, key, mirror->key_size);
-    memcpy(entry + mirror->key_size, value, mirror->value_size);
+    struct map_entry *entry = &mirror->wanted[mirror->n_wanted];
+    *entry = (struct map_entry){.order = mirror->n_wanted++};
+    memcpy(entry->key, key, mirror->key_size);
+    memcpy(entry->value, value, mirror->value_size);
     return 0;
 }
 
-/* Insertion would do for most services, but a merge keeps the order of equal keys for many, too. */
-static void merge_sort(uint8_t *entries, uint8_t *spare, size_t n, size_t size, size_t key_size)
+static int by_key(const void *a, const void *b)
 {
-    if (n < 2) {
-        return;
-    }
-    size_t half = n / 2, left = 0, right = half;
-    merge_sort(entries, spare, half, size, key_size);
-    merge_sort(entries + half * size, spare, n - half, size, key_size);
-    for (size_t i = 0; i < n; i++) {
-        bool first = right == n || (left < half && memcmp(entries + left * size, entries + right * size, key_size) <= 0);
-        memcpy(spare + i * size, entries + (first ? left++ : right++) * size, size);
-    }
-    memcpy(entries, spare, n * size);
+    return memcmp(a, b, offsetof(struct map_entry, value));
 }
 
-static int sort(struct mirror *mirror)
+static int by_key_and_order(const void *a, const void *b)
 {
-    size_t size = entry_size(mirror), kept = 0;
-    uint8_t *spare = mirror->n_wanted ? reallocarray(NULL, mirror->n_wanted, size) : NULL;
-    if (mirror->n_wanted && !spare) {
-        return balance_fail(-ENOMEM, "out of memory");
+    const struct map_entry *x = a, *y = b;
+    return by_key(x, y) ? by_key(x, y) : (int)x->order - (int)y->order;
+}
+
+/* By their keys, each once. */
+static void sort(struct mirror *mirror)
+{
+    uint32_t kept = 0;
+
+    if (mirror->n_wanted) {
+        qsort(mirror->wanted, mirror->n_wanted, sizeof *mirror->wanted, by_key_and_order);
     }
-    merge_sort(mirror->wanted, spare, mirror->n_wanted, size, mirror->key_size);
-    free(spare);
-    for (size_t i = 0; i < mirror->n_wanted; i++) {
-        uint8_t *entry = mirror->wanted + i * size;
-        if (kept == 0 || memcmp(mirror->wanted + (kept - 1) * size, entry, mirror->key_size) != 0) {
-            memmove(mirror->wanted + kept++ * size, entry, size);
+    FOR_FIRST(entry, mirror->wanted, mirror->n_wanted) {
+        if (kept == 0 || by_key(&mirror->wanted[kept - 1], entry) != 0) {
+            entry->order = kept;
+            mirror->wanted[kept++] = *entry;
         }
     }
     mirror->n_wanted = kept;
-    return 0;
+}
+
+static struct map_entry *find(const struct mirror *mirror, struct map_entry *entries, size_t n, const void *key)
+{
+    struct map_entry wanted = {0};
+    memcpy(wanted.key, key, mirror->key_size);
+    return n ? bsearch(&wanted, entries, n, sizeof wanted, by_key) : NULL;
+}
+
+void *mirror_written(const struct mirror *mirror, const void *key)
+{
+    struct map_entry *entry = find(mirror, mirror->written, mirror->n_written, key);
+    return entry ? entry->value : NULL;
 }
 
 static int failed(int r)
 {
-    if (r == -E2BIG) {
-        return balance_fail(-ENOSPC, "more services, ports or backends than the kernel's tables have room for");
-    }
-    return balance_fail(r, "cannot write to the kernel's tables of services: %s", strerror(-r));
+    return r == -E2BIG ? fence_fail(-ENOSPC, "more services, ports or backends than the kernel's tables have room for")
+                       : fence_if_failed(r, "cannot write to the kernel's tables of services");
 }
 
 int mirror_write(struct mirror *mirror)
 {
-    size_t size = entry_size(mirror), at = 0;
-    int r = sort(mirror);
-    for (size_t i = 0; r == 0 && i < mirror->n_wanted; i++) {
-        const uint8_t *entry = mirror->wanted + i * size;
-        int order = 1;
-        while (mirror->known && at < mirror->n_written && (order = memcmp(mirror->written + at * size, entry, mirror->key_size)) < 0) {
-            at++;
-        }
-        bool there = mirror->known && at < mirror->n_written && order == 0 &&
-                     memcmp(mirror->written + at * size, entry, size) == 0;
-        if (!there && bpf_map_update_elem(mirror->fd, entry, entry + mirror->key_size, BPF_ANY) != 0) {
-            r = failed(-errno);
-        }
+    int r = 0;
+
+    sort(mirror);
+    FOR_FIRST(entry, mirror->wanted, r ? 0 : mirror->n_wanted) {
+        const void *there = mirror->known ? mirror_written(mirror, entry->key) : NULL;
+        r = there && memcmp(there, entry->value, mirror->value_size) == 0 ? 0 : bpf_map_update_elem(mirror->fd, entry->key, entry->value, BPF_ANY);
     }
     mirror->known = mirror->known && r == 0;
-    return r;
-}
-
-static const uint8_t *find(const uint8_t *entries, size_t n, size_t size, size_t key_size, const void *key)
-{
-    size_t low = 0, high = n;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        int order = memcmp(entries + middle * size, key, key_size);
-        if (order == 0) {
-            return entries + middle * size;
-        }
-        if (order < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return NULL;
-}
-
-static bool is_wanted(const struct mirror *mirror, const void *key)
-{
-    return find(mirror->wanted, mirror->n_wanted, entry_size(mirror), mirror->key_size, key) != NULL;
-}
-
-bool mirror_has(const struct mirror *mirror, const void *key)
-{
-    return find(mirror->written, mirror->n_written, entry_size(mirror), mirror->key_size, key) != NULL;
-}
-
-bool mirror_get(const struct mirror *mirror, const void *key, void *ret)
-{
-    const uint8_t *entry = find(mirror->written, mirror->n_written, entry_size(mirror), mirror->key_size, key);
-    if (entry) {
-        memcpy(ret, entry + mirror->key_size, mirror->value_size);
-    }
-    return entry != NULL;
+    return failed(r);
 }
 
 int mirror_let_end(struct mirror *mirror, bool (*ends)(void *value, uint32_t now_s), uint32_t now_s)
 {
-    size_t size = entry_size(mirror), n = 0;
-    int r = sort(mirror), kept = 0;
-    n = mirror->n_wanted;
-    for (size_t i = 0; r == 0 && i < mirror->n_written; i++) {
-        uint8_t entry[128];
-        memcpy(entry, mirror->written + i * size, size);
-        if (!find(mirror->wanted, n, size, mirror->key_size, entry) && ends(entry + mirror->key_size, now_s)) {
-            r = mirror_want(mirror, entry, entry + mirror->key_size);
-            kept++;
+    sort(mirror);
+    const uint32_t n = mirror->n_wanted;
+    FOR_FIRST(written, mirror->written, mirror->n_written) {
+        struct map_entry entry = *written;
+        if (!find(mirror, mirror->wanted, n, entry.key) && ends(entry.value, now_s) && mirror_want(mirror, entry.key, entry.value)) {
+            return -ENOMEM;
         }
     }
-    return r ? r : kept;
+    return (int)(mirror->n_wanted - n);
 }
 
-/* What an earlier run left, or a write that failed: the kernel is asked. */
-static int prune_unknown(const struct mirror *mirror, int fd)
+/* 1: it was not wanted, and is gone. */
+static int prune_key(const struct mirror *mirror, int fd, const void *key)
 {
-    uint8_t key[64], next[64];
-    const void *from = NULL;
-    while (bpf_map_get_next_key(fd, from, next) == 0) {
-        if (!is_wanted(mirror, next)) {
-            if (bpf_map_delete_elem(fd, next) != 0 && errno != ENOENT) {
-                return failed(-errno);
-            }
-            from = NULL; /* the order is gone with it */
-            continue;
-        }
-        memcpy(key, next, mirror->key_size);
-        from = key;
+    if (find(mirror, mirror->wanted, mirror->n_wanted, key)) {
+        return 0;
     }
-    return 0;
+    int r = bpf_map_delete_elem(fd, key);
+    return r == 0 || r == -ENOENT ? 1 : failed(r);
 }
 
-/* Of the mirror's own map, or of one that has the same keys. */
+/* Of the mirror's own map, or of one that has the same keys. What an earlier run left, or a write that failed, the kernel is asked for. */
 static int prune(const struct mirror *mirror, int fd)
 {
-    size_t size = entry_size(mirror);
-    int r = mirror->known ? 0 : prune_unknown(mirror, fd);
-    for (size_t i = 0; r == 0 && mirror->known && i < mirror->n_written; i++) {
-        const uint8_t *entry = mirror->written + i * size;
-        if (!is_wanted(mirror, entry) && bpf_map_delete_elem(fd, entry) != 0 && errno != ENOENT) {
-            r = failed(-errno);
-        }
+    struct map_entry at, next = {0};
+    int r = 0;
+
+    for (uint32_t i = 0; r >= 0 && mirror->known && i < mirror->n_written; i++) {
+        r = prune_key(mirror, fd, mirror->written[i].key);
     }
-    return r;
+    for (const void *from = NULL; r >= 0 && !mirror->known && bpf_map_get_next_key(fd, from, next.key) == 0;) {
+        r = prune_key(mirror, fd, next.key);
+        at = next;
+        from = r ? NULL : at.key; /* the order is gone with it */
+    }
+    return MIN(r, 0);
 }
 
 int mirror_prune(struct mirror *mirror)
 {
+    struct map_entry *spare = mirror->written;
     int r = mirror->array ? 0 : prune(mirror, mirror->fd);
-    for (size_t i = 0; r == 0 && i < sizeof mirror->counts / sizeof mirror->counts[0]; i++) {
-        r = mirror->counts[i] ? prune(mirror, mirror->counts[i]) : 0;
+
+    FOR_ALL(fd, mirror->counts) {
+        r = r || !*fd ? r : prune(mirror, *fd);
     }
-    if (mirror->n_wanted) {
-        memcpy(mirror->written, mirror->wanted, mirror->n_wanted * entry_size(mirror));
-    }
+    mirror->written = mirror->wanted;
     mirror->n_written = mirror->n_wanted;
+    mirror->wanted = NULL;
+    mirror->n_wanted = 0;
     mirror->known = r == 0;
+    free(spare);
+    return r;
+}
+
+int mirror_sync(struct mirror *mirror, int r)
+{
+    r = r ? r : mirror_write(mirror);
+    r = r ? r : mirror_prune(mirror);
+    mirror->n_wanted = 0;
     return r;
 }

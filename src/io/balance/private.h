@@ -5,14 +5,19 @@
 
 #include <stdatomic.h>
 
+#include "balance.skel.h"
 #include "io/balance/balance.h"
 #include "io/balance/map.h"
+#include "io/fence/programs.h"
+#include "io/process/clock.h"
 
 #define LOCAL_PROGRAMS_N 4
 
-struct balance_bpf;
-struct fence_key;
-struct ring_buffer;
+struct map_entry
+{
+    _Alignas(8) uint8_t key[24], value[56]; /* with zeros behind */
+    uint32_t order;             /* in which it was wanted */
+};
 
 /* The content of a map as it is wanted, and as it was written last. */
 struct mirror
@@ -20,8 +25,8 @@ struct mirror
     int fd;
     int counts[2]; /* other maps with the same keys, like counters: what is taken out here goes there, too; 0: none */
     uint32_t key_size, value_size;
-    uint8_t *wanted, *written; /* entries: key and value */
-    size_t n_wanted, n_written, room;
+    struct map_entry *wanted, *written;
+    uint32_t n_wanted, n_written;
     bool known; /* what was written is all that there is */
     bool array; /* nothing can be taken out of it */
 };
@@ -34,8 +39,15 @@ struct balance
     uint32_t prog_id[FENCE_SIDES_N];
     int lo_fd; /* the program for `lo` */
     uint32_t lo_id;
-    struct mirror places, services, sources, backends, pools, allowed, forwarders, node_addrs, near, mtus;
-    struct mirror greedy; /* balance_count()'s own */
+    union
+    {
+        struct
+        {
+            struct mirror backends, pools, allowed, sources, services, places; /* balance_set()'s, in the order in which they are written */
+            struct mirror forwarders, node_addrs, near, mtus, greedy;
+        };
+        struct mirror maps[11];
+    };
     uint64_t tables[BALANCE_TABLES_MAX]; /* what the slots were made of; 0: of nothing, nobody has them */
     uint64_t local_ports, answer_ports, ports6; /* balance_settings */
     bool has_direct, ends; /* ends: balance_ends() */
@@ -54,22 +66,29 @@ struct balance
     int ask_fd; /* ask.c; -1: nobody can be asked or told */
 };
 
-/* Sets balance_error() and returns r. */
-PRINTF(2, 3) int balance_fail(int r, const char *format, ...);
-
 /* Of a table that has room for so many before it forgets one, as each processor may keep free entries for itself. */
 uint32_t balance_entries(uint32_t room, int processors);
 
-void mirror_begin(struct mirror *mirror, int fd, uint32_t key_size, uint32_t value_size); /* once */
-void mirror_end(struct mirror *mirror);
-void mirror_clear(struct mirror *mirror); /* nothing is wanted */
+struct mirror mirror_of(const struct bpf_map *map);
 NODISCARD int mirror_want(struct mirror *mirror, const void *key, const void *value); /* -ENOMEM */
 /* Writes what is wanted and was not there; of a key that is wanted twice, what was first. -errno: what is written is not known. */
 NODISCARD int mirror_write(struct mirror *mirror);
 /* What was written and is not wanted stays, as long as `ends` says so, which may change its value: how many entries. -errno. Before mirror_write(). */
 NODISCARD int mirror_let_end(struct mirror *mirror, bool (*ends)(void *value, uint32_t now_s), uint32_t now_s);
-/* Takes away what is not wanted. After mirror_write(). */
+/* Takes away what is not wanted; then nothing is wanted. After mirror_write(). */
 NODISCARD int mirror_prune(struct mirror *mirror);
+
+/* Both, if r is 0; else it returns that. */
+NODISCARD int mirror_sync(struct mirror *mirror, int r);
+/* The value that was written last; NULL: none. */
+void *mirror_written(const struct mirror *mirror, const void *key);
+
+#define MAP_ANY (&(const uint32_t){1}) /* value of a map that is a set */
+
+static inline uint32_t boottime_s(void)
+{
+    return (uint32_t)(clock_ns(CLOCK_BOOTTIME) / 1000000000);
+}
 
 /* How packets to an address leave this host. */
 struct route
@@ -92,11 +111,10 @@ void renew_later(struct balance *balance);
 
 /* Whether the other nodes know what this one sends on by this interface. */
 bool nodes_know(const struct balance *balance, unsigned ifindex);
-uint64_t mac_number(const uint8_t mac[MAC_SIZE]);
-/* Whether it was written last; and its value. */
-bool mirror_has(const struct mirror *mirror, const void *key);
-bool mirror_get(const struct mirror *mirror, const void *key, void *ret);
-
+/* The bits of the prefix alone; and as a key of `near`. */
+void prefix_words(const struct prefix *prefix, __u64 ret[2]);
+struct near_key near_key(const struct addr *addr, unsigned len);
+struct fence_key tuple_vip(const struct tuple *key);
 struct endpoint endpoint_of(const __u64 addr[2], uint16_t port, unsigned family);
 struct tuple packet_tuple(const struct endpoint *from, const struct endpoint *to, uint8_t protocol);
 /* A packet is to be sent on as one from `from` to `to`. */
@@ -110,14 +128,12 @@ void transit_tell(const struct balance *balance, const struct tuple *key, const 
 /* ... and back, of what others tell: the interface by which that client is reached; 0: it is no such client. */
 uint32_t transit_learn(const struct balance *balance, struct flow_copy *flow);
 /* The interface by which a client is reached; 0: unknown, until it speaks. */
-uint32_t way_to(const struct balance *balance, const struct addr *client);
+uint32_t client_ifindex(const struct balance *balance, const struct addr *client);
 /* A VIP is going to be here: balance_adopt() has something to do. */
 void transit_later(struct balance *balance, const struct fence_key *vip);
 
 void copy_make(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret);
 
-void ask_open(struct balance *balance);
-void ask_close(const struct balance *balance);
 enum ask_why
 {
     ASK_OPEN,   /* whether it is still there */
@@ -142,14 +158,9 @@ void ask_reset(const struct balance *balance, const struct tuple *key, const str
 void local_prepare(struct balance_bpf *skeleton, bool wanted);
 void local_attach(struct balance *balance, int root);
 int local_open_root(void); /* -1: there is none */
-void local_detach(struct balance *balance);
-
-#define LO_IFINDEX 1 /* in every network namespace */
 
 #define PLACE_HANDLE_BASE 0x76697100u
 /* Which programs of services, of any run, are there. */
 NODISCARD int place_read(const char *dev, unsigned ifindex, enum fence_side side, struct fence_hook *ret);
-/* balance_remove_all() */
-NODISCARD int place_remove_everywhere(void);
 
 #endif

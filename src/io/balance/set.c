@@ -4,15 +4,8 @@
 #include "io/balance/private.h"
 
 #include <arpa/inet.h>
-#include <bpf/bpf.h>
-#include <bpf/libbpf.h>
-#include <errno.h>
 #include <netinet/in.h>
-#include <string.h>
-#include <time.h>
 
-#include "balance.skel.h"
-#include "io/fence/map.h"
 #include "io/net/neighbours.h"
 #include "placement/slots.h"
 
@@ -55,7 +48,6 @@ static unsigned backend_flags(const struct balance *balance, const struct balanc
 static int want_backend(struct balance *balance, const struct balance_service *service, const struct balance_backend *backend,
                         __u64 ret_local[2])
 {
-    static const uint32_t any = 1;
     struct route route;
     int r = route_find(&backend->at.addr, &route);
     if (r < 0) {
@@ -70,7 +62,7 @@ static int want_backend(struct balance *balance, const struct balance_service *s
     r = mirror_want(&balance->backends, &number, &value);
     for (unsigned i = 0; r == 0 && i < (backend->at.port ? 1 : service->n_ports); i++) {
         struct service_key key = port_key(service, &backend->at.addr, backend->at.port ? backend->at.port : service->ports[i]);
-        r = mirror_want(&balance->sources, &key, &any);
+        r = mirror_want(&balance->sources, &key, MAP_ANY);
         balance->local_ports |= route.local ? BALANCE_PORT_BIT(key.port) : 0;
     }
     balance->has_direct = balance->has_direct || service->direct;
@@ -81,8 +73,9 @@ static int want_backend(struct balance *balance, const struct balance_service *s
 
 static int want_vip(struct balance *balance, const struct balance_service *service, const struct balance_vip *vip, const __u64 local[2])
 {
-    struct fence_key key = {.family = vip->addr.family};
-    struct place before, place = {.state = vip->state, .ifindex = vip->ifindex, .owner = (uint32_t)(vip->owner + 1),
+    const struct fence_key key = fence_key_of(&vip->addr);
+    const struct place *before = mirror_written(&balance->places, &key);
+    struct place place = {.state = vip->state, .ifindex = vip->ifindex, .owner = (uint32_t)(vip->owner + 1),
                           .before = (uint32_t)(vip->before + 1), .since_s = vip->since_s};
     struct service_value value = {
         .seed = service->clients ? service->clients : service->seed, .local = local[vip->addr.family == 6], .table = table_of(service, vip->addr.family)};
@@ -94,10 +87,9 @@ static int want_vip(struct balance *balance, const struct balance_service *servi
         place.until_s = gone ? vip->ends_s : 0;
         balance->ends = true;
     }
-    addr_words(&vip->addr, key.addr);
     addr_words(&vip->own, place.own);
     addr_words(&vip->beside, place.beside);
-    if (place.state == PLACE_HERE && !(mirror_get(&balance->places, &key, &before) && before.state == PLACE_HERE)) {
+    if (place.state == PLACE_HERE && !(before && before->state == PLACE_HERE)) {
         transit_later(balance, &key);
     }
     int r = mirror_want(&balance->places, &key, &place);
@@ -113,13 +105,9 @@ static int want_vip(struct balance *balance, const struct balance_service *servi
 
 static int want_allowed(struct balance *balance, const struct balance_service *service, const struct prefix *prefix)
 {
-    static const uint32_t any = 1;
     struct allow_key key = {.bits = 32u + prefix->len, .table = table_of(service, prefix->addr.family)};
-    uint8_t *bytes = (uint8_t *)key.client;
-    for (unsigned bit = 0; bit < prefix->len; bit++) {
-        bytes[bit / 8] |= (uint8_t)(prefix->addr.bytes[bit / 8] & 0x80 >> bit % 8);
-    }
-    return mirror_want(&balance->allowed, &key, &any);
+    prefix_words(prefix, key.client);
+    return mirror_want(&balance->allowed, &key, MAP_ANY);
 }
 
 /* ---------------------------------------------------------------- slots */
@@ -135,8 +123,7 @@ struct pool
 static void pool_make(const struct balance_service *service, unsigned family, struct pool *ret)
 {
     *ret = (struct pool){.mark = 1};
-    for (unsigned i = 0; i < service->n_backends; i++) {
-        const struct balance_backend *backend = &service->backends[i];
+    FOR_FIRST(backend, service->backends, service->n_backends) {
         if (backend->at.addr.family == family && backend->takes) {
             ret->backends[ret->n++] = (struct slots_backend){.at = backend->at, .weight = backend->weight, .place = backend->place};
             ret->mark = slot_mix(ret->mark + ((uint64_t)backend->weight << 8 | backend->place));
@@ -157,10 +144,7 @@ static int write_slots(const struct balance *balance, unsigned table, const uint
     for (uint32_t i = 0; i < BALANCE_WORDS; i++) {
         keys[i] = table * BALANCE_WORDS + i;
     }
-    if (bpf_map_update_batch(bpf_map__fd(balance->skeleton->maps.slots), keys, words, &n, NULL) != 0) {
-        return balance_fail(-errno, "cannot write the slots of a service: %s", strerror(errno));
-    }
-    return 0;
+    return fence_if_failed(bpf_map_update_batch(MAP_FD(balance, slots), keys, words, &n, NULL), "cannot write the slots of a service");
 }
 
 static int set_slots(struct balance *balance, const struct balance_service *service, unsigned family)
@@ -210,7 +194,7 @@ static bool is_valid(const struct balance_service *service)
 static int want_service(struct balance *balance, const struct balance_service *service)
 {
     __u64 local[2] = {0};
-    int r = is_valid(service) ? 0 : balance_fail(-EINVAL, "a service that is none");
+    int r = is_valid(service) ? 0 : fence_fail(-EINVAL, "a service that is none");
     for (unsigned i = 0; r == 0 && i < service->n_backends; i++) {
         r = want_backend(balance, service, &service->backends[i], local);
     }
@@ -226,13 +210,10 @@ static int want_service(struct balance *balance, const struct balance_service *s
 /* Each backend counts its flows from its first one. */
 static int begin_totals(struct balance *balance)
 {
-    const uint64_t none = 0;
-    const struct mirror *backends = &balance->backends;
-    size_t size = backends->key_size + backends->value_size;
-    int fd = bpf_map__fd(balance->skeleton->maps.totals);
-    for (size_t i = 0; i < backends->n_wanted; i++) {
-        if (bpf_map_update_elem(fd, backends->wanted + i * size, &none, BPF_NOEXIST) != 0 && errno != EEXIST) {
-            return balance_fail(-errno, "cannot count a backend's flows: %s", strerror(errno));
+    FOR_FIRST(backend, balance->backends.wanted, balance->backends.n_wanted) {
+        int r = bpf_map_update_elem(MAP_FD(balance, totals), backend->key, &(uint64_t){0}, BPF_NOEXIST);
+        if (r != 0 && r != -EEXIST) {
+            return fence_if_failed(r, "cannot count a backend's flows");
         }
     }
     return 0;
@@ -249,10 +230,7 @@ static int write_settings(const struct balance *balance)
                                               .mtu = balance->mtu,
                                               .changes = balance->changes,
                                               .narrow = balance->narrow ? balance->narrow : UINT32_MAX};
-    if (bpf_map_update_elem(bpf_map__fd(balance->skeleton->maps.settings), &zero, &settings, BPF_ANY) != 0) {
-        return balance_fail(-errno, "cannot write the settings of services: %s", strerror(errno));
-    }
-    return 0;
+    return fence_if_failed(bpf_map_update_elem(MAP_FD(balance, settings), &zero, &settings, BPF_ANY), "cannot write the settings of services");
 }
 
 static bool ends(uint32_t *until_s, uint32_t now_s)
@@ -284,13 +262,12 @@ static bool backend_ends(void *value, uint32_t now_s)
 /* Whose connections are still to be told that it is gone. */
 static int want_what_ends(struct balance *balance)
 {
-    struct timespec now;
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    int places = mirror_let_end(&balance->places, place_ends, (uint32_t)now.tv_sec);
-    int services = places < 0 ? places : mirror_let_end(&balance->services, service_ends, (uint32_t)now.tv_sec);
-    int backends = services < 0 ? services : mirror_let_end(&balance->backends, backend_ends, (uint32_t)now.tv_sec);
+    const uint32_t now_s = boottime_s();
+    int places = mirror_let_end(&balance->places, place_ends, now_s);
+    int services = places < 0 ? places : mirror_let_end(&balance->services, service_ends, now_s);
+    int backends = services < 0 ? services : mirror_let_end(&balance->backends, backend_ends, now_s);
     balance->ends = balance->ends || services > 0 || backends > 0;
-    return backends < 0 ? backends : 0;
+    return MIN(backends, 0);
 }
 
 bool balance_ends(const struct balance *balance)
@@ -300,10 +277,9 @@ bool balance_ends(const struct balance *balance)
 
 int balance_set(struct balance *balance, const struct balance_service *services, size_t n)
 {
-    struct mirror *all[] = {&balance->backends, &balance->pools, &balance->allowed, &balance->sources, &balance->services, &balance->places};
-    const size_t n_all = sizeof all / sizeof all[0];
-    for (size_t i = 0; i < n_all; i++) {
-        mirror_clear(all[i]);
+    struct mirror *const first = balance->maps, *const last = &balance->places;
+    for (struct mirror *map = first; map <= last; map++) {
+        map->n_wanted = 0;
     }
     balance->local_ports = balance->answer_ports = balance->ports6 = 0;
     balance->has_direct = balance->ends = false;
@@ -323,11 +299,11 @@ int balance_set(struct balance *balance, const struct balance_service *services,
         r = set_slots(balance, &services[i], 4);
         r = r ? r : set_slots(balance, &services[i], 6);
     }
-    for (size_t i = 2; r == 0 && i < n_all; i++) {
-        r = mirror_write(all[i]);
+    for (struct mirror *map = &balance->allowed; r == 0 && map <= last; map++) {
+        r = mirror_write(map);
     }
-    for (size_t i = n_all; r == 0 && i-- > 0;) {
-        r = mirror_prune(all[i]);
+    for (ptrdiff_t i = last - first; r == 0 && i >= 0; i--) {
+        r = mirror_prune(&first[i]);
     }
     balance->changes++;
     if (balance->here6 != here6) {
@@ -339,54 +315,39 @@ int balance_set(struct balance *balance, const struct balance_service *services,
 
 int balance_leave(struct balance *balance, const struct addr *vip)
 {
-    struct fence_key key = {.family = vip->family};
-    struct place place;
-    struct timespec now;
-    addr_words(vip, key.addr);
-    if (!mirror_get(&balance->places, &key, &place) || place.state != PLACE_HERE) {
+    const struct fence_key key = fence_key_of(vip);
+    const struct place *place = mirror_written(&balance->places, &key);
+    if (!place || place->state != PLACE_HERE) {
         return 0;
     }
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    const uint64_t until = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec + LEAVING_NS;
-    int r = neighbours_forget(place.ifindex, vip); /* who had it before this host */
-    if (r == 0 && bpf_map_update_elem(bpf_map__fd(balance->skeleton->maps.moving), &key, &until, BPF_ANY) != 0) {
-        r = -errno;
-    }
+    const uint64_t until = clock_ns(CLOCK_BOOTTIME) + LEAVING_NS;
+    int r = neighbours_forget(place->ifindex, vip); /* who had it before this host */
+    r = r ? r : bpf_map_update_elem(MAP_FD(balance, moving), &key, &until, BPF_ANY);
     int done = balance_hold(balance, vip, BALANCE_BETWEEN);
-    return done || r == 0 ? done : balance_fail(r, "packets for a VIP that leaves are lost: %s", strerror(-r));
+    return done ? done : fence_if_failed(r, "packets for a VIP that leaves are lost");
 }
 
 int balance_hold(struct balance *balance, const struct addr *vip, enum balance_state state)
 {
-    bool changed = false;
-    struct fence_key key = {.family = vip->family};
-    struct mirror *places = &balance->places;
-    size_t size = places->key_size + places->value_size;
-    addr_words(vip, key.addr);
-    for (size_t i = 0; i < places->n_written; i++) {
-        uint8_t *entry = places->written + i * size;
-        struct place place;
-        if (memcmp(entry, &key, sizeof key) != 0) {
-            continue;
-        }
-        memcpy(&place, entry + sizeof key, sizeof place);
-        if (place.state == (uint32_t)state) {
-            return 0;
-        }
-        place.state = state;
-        if (state == BALANCE_HERE) {
-            transit_later(balance, &key);
-        }
-        if (bpf_map_update_elem(places->fd, &key, &place, BPF_ANY) != 0) {
-            places->known = false;
-            return balance_fail(-errno, "cannot tell the kernel where a VIP is: %s", strerror(errno));
-        }
-        memcpy(entry + sizeof key, &place, sizeof place);
-        changed = true;
+    const struct fence_key key = fence_key_of(vip);
+    struct place *written = mirror_written(&balance->places, &key);
+    if (!written || written->state == (uint32_t)state) {
+        return 0;
     }
-    balance->changes += changed;
-    if (changed && vip->family == 6 && state == BALANCE_HERE) {
+    struct place place = *written;
+    place.state = state;
+    if (state == BALANCE_HERE) {
+        transit_later(balance, &key);
+    }
+    int r = bpf_map_update_elem(balance->places.fd, &key, &place, BPF_ANY);
+    if (r < 0) {
+        balance->places.known = false;
+        return fence_if_failed(r, "cannot tell the kernel where a VIP is");
+    }
+    *written = place;
+    balance->changes++;
+    if (vip->family == 6 && state == BALANCE_HERE) {
         renew_later(balance);
     }
-    return changed ? write_settings(balance) : 0;
+    return write_settings(balance);
 }

@@ -9,26 +9,13 @@
 #include "io/balance/private.h"
 
 #include <arpa/inet.h>
-#include <bpf/bpf.h>
-#include <bpf/libbpf.h>
-#include <errno.h>
 #include <netinet/in.h>
-#include <stdatomic.h>
-#include <string.h>
-#include <time.h>
 
-#include "balance.skel.h"
-#include "io/fence/map.h"
 #include "io/net/masquerade.h"
 
 #define PORT_TRIES 16
 #define ARRIVING_NS 1000000000ull /* until the kernel must have listed its connections */
 #define PORT_STEP 2029 /* a prime: the tries are far from each other */
-
-static int replies_fd(const struct balance *balance)
-{
-    return bpf_map__fd(balance->skeleton->maps.replies);
-}
 
 /* Its packets come by another interface than the VIP's. */
 static bool is_transit(const struct flow_value *flow, const struct place *place)
@@ -55,8 +42,8 @@ static struct endpoint lend(const struct balance *balance, const struct tuple *k
     const struct endpoint client = endpoint_of(key->source, key->source_port, key->family), vip = endpoint_of(key->target, key->target_port, key->family);
     struct backend_value backend;
     struct endpoint own = endpoint_of(place->own, 0, key->family);
-    int fd = replies_fd(balance);
-    if (flow->kind == FLOW_TRANSIT && bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.backends), &flow->backend, &backend) == 0) { /* the backend sees it already */
+    int fd = MAP_FD(balance, replies);
+    if (flow->kind == FLOW_TRANSIT && bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0) { /* the backend sees it already */
         own = endpoint_of(backend.own, flow->port, key->family);
     }
     for (unsigned i = 0; i < PORT_TRIES && !own.port && (place->own[0] || place->own[1]); i++) {
@@ -73,7 +60,7 @@ void transit_tell(const struct balance *balance, const struct tuple *key, const 
     if (!is_transit(flow, place)) {
         return;
     }
-    if (bpf_map_lookup_elem(replies_fd(balance), key, &as) == 0) {
+    if (bpf_map_lookup_elem(MAP_FD(balance, replies), key, &as) == 0) {
         ret->client = endpoint_of(as.vip, as.vip_port, key->family);
     } else if (place->state == PLACE_HERE && ret->begins) {
         struct endpoint own = lend(balance, key, flow, place);
@@ -81,30 +68,23 @@ void transit_tell(const struct balance *balance, const struct tuple *key, const 
     }
 }
 
-static struct near_key near_host(const struct addr *addr)
+uint32_t client_ifindex(const struct balance *balance, const struct addr *client)
 {
-    struct near_key key = {.bits = 32u + addr_bits(addr), .family = addr->family};
-    memcpy(key.client, addr->bytes, sizeof key.client);
-    return key;
-}
-
-uint32_t way_to(const struct balance *balance, const struct addr *client)
-{
-    const struct near_key key = near_host(client);
+    const struct near_key key = near_key(client, addr_bits(client));
     uint32_t ifindex = 0;
-    return bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.near), &key, &ifindex) == 0 ? ifindex : 0;
+    return bpf_map_lookup_elem(MAP_FD(balance, near), &key, &ifindex) == 0 ? ifindex : 0;
 }
 
 uint32_t transit_learn(const struct balance *balance, struct flow_copy *flow)
 {
-    const struct near_key key = near_host(&flow->client.addr);
-    uint32_t ifindex;
+    const struct near_key key = near_key(&flow->client.addr, addr_bits(&flow->client.addr));
+    const uint32_t *ifindex = mirror_written(&balance->near, &key);
     struct origin origin;
-    if (!mirror_get(&balance->near, &key, &ifindex) || ifindex != LO_IFINDEX) {
+    if (!ifindex || *ifindex != LO_IFINDEX) {
         return 0; /* most are no clients of this host */
     }
     const struct tuple answer = packet_tuple(&flow->vip, &flow->client, flow->udp ? IPPROTO_UDP : IPPROTO_TCP);
-    if (bpf_map_lookup_elem(replies_fd(balance), &answer, &origin) != 0) {
+    if (bpf_map_lookup_elem(MAP_FD(balance, replies), &answer, &origin) != 0) {
         return 0;
     }
     const struct endpoint client = endpoint_of(origin.client, origin.client_port, flow->client.addr.family);
@@ -112,7 +92,7 @@ uint32_t transit_learn(const struct balance *balance, struct flow_copy *flow)
         return 0; /* balance_probe() */
     }
     flow->client = client;
-    return way_to(balance, &client.addr);
+    return client_ifindex(balance, &client.addr);
 }
 
 /* ---------------------------------------------------------------- a VIP has come */
@@ -125,15 +105,15 @@ static void adopt(void *ud, const struct masquerade *one)
     const struct tuple told = packet_tuple(&one->seen, &one->server, protocol), key = packet_tuple(&one->client, &one->server, protocol);
     const struct tuple answer = packet_tuple(&one->server, &one->seen, protocol);
     const struct origin as = packet_shown(&one->seen, &one->server), back = packet_shown(&one->server, &one->client);
-    int flows = bpf_map__fd(balance->skeleton->maps.flows), replies = replies_fd(balance);
+    int flows = MAP_FD(balance, flows), replies = MAP_FD(balance, replies);
     struct flow_value flow;
     struct backend_value backend;
-    const uint32_t way = way_to(balance, &one->client.addr);
+    const uint32_t way = client_ifindex(balance, &one->client.addr);
     if (way == LO_IFINDEX) {
         return; /* a process of this host, whose packets go on passing netfilter */
     }
     if (bpf_map_lookup_elem(flows, &told, &flow) != 0 ||
-        bpf_map_lookup_elem(bpf_map__fd(balance->skeleton->maps.backends), &flow.backend, &backend) != 0) {
+        bpf_map_lookup_elem(MAP_FD(balance, backends), &flow.backend, &backend) != 0) {
         return;
     }
     const struct tuple from_backend = answer_tuple(&key, &backend, flow.port);
@@ -150,10 +130,8 @@ static void adopt(void *ud, const struct masquerade *one)
 
 void transit_later(struct balance *balance, const struct fence_key *vip)
 {
-    struct timespec now;
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    const uint64_t until = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec + ARRIVING_NS;
-    if (bpf_map_update_elem(bpf_map__fd(balance->skeleton->maps.moving), vip, &until, BPF_ANY) == 0) {
+    const uint64_t until = clock_ns(CLOCK_BOOTTIME) + ARRIVING_NS;
+    if (bpf_map_update_elem(MAP_FD(balance, moving), vip, &until, BPF_ANY) == 0) {
         atomic_store(&balance->arrivals, true);
     }
 }
@@ -165,7 +143,7 @@ bool balance_has_arrivals(const struct balance *balance)
 
 int balance_adopt(struct balance *balance)
 {
-    const int moving = bpf_map__fd(balance->skeleton->maps.moving), places = bpf_map__fd(balance->skeleton->maps.places);
+    const int moving = MAP_FD(balance, moving), places = MAP_FD(balance, places);
     struct fence_key key, leaving;
     const struct fence_key *last = NULL;
     int r = 0;
@@ -177,10 +155,9 @@ int balance_adopt(struct balance *balance)
             last = &leaving;
             continue;
         }
-        struct addr vip = {.family = (uint8_t)key.family};
-        memcpy(vip.bytes, key.addr, sizeof vip.bytes);
+        const struct addr vip = fence_key_addr(&key);
         r = masquerade_list(&vip, adopt, balance);
         (void)bpf_map_delete_elem(moving, &key);
     }
-    return r ? balance_fail(r, "connections of clients behind this host may be lost: %s", strerror(-r)) : 0;
+    return fence_if_failed(r, "connections of clients behind this host may be lost");
 }

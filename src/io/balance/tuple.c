@@ -4,9 +4,27 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
-#include <string.h>
 
 #include "io/balance/flow_open.h"
+
+void prefix_words(const struct prefix *prefix, __u64 ret[2])
+{
+    for (unsigned bit = 0; bit < prefix->len; bit++) {
+        ((uint8_t *)ret)[bit / 8] |= (uint8_t)(prefix->addr.bytes[bit / 8] & 0x80 >> bit % 8);
+    }
+}
+
+struct near_key near_key(const struct addr *addr, unsigned len)
+{
+    struct near_key key = {.bits = 32u + len, .family = addr->family};
+    prefix_words(&(struct prefix){.addr = *addr, .len = (uint8_t)len}, key.client);
+    return key;
+}
+
+struct fence_key tuple_vip(const struct tuple *key)
+{
+    return (struct fence_key){.family = key->family, .addr = {key->target[0], key->target[1]}};
+}
 
 struct endpoint endpoint_of(const __u64 addr[2], uint16_t port, unsigned family)
 {

@@ -5,65 +5,44 @@
 
 #include "io/bgp/bird.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include <sys/un.h>
+
+#include "io/net/sockaddr.h"
+#include "io/process/handles.h"
 
 #define LINE_MAX_BYTES 1024
 #define PATIENCE 6 /* questions that wait for an answer: a busy host may keep BIRD waiting, whose sessions last three seconds at least */
 
-struct bird
+struct bird_connection
 {
-    uv_loop_t *loop;
-    char path[BIRD_PATH_SIZE];
-    bird_told *told;
-    void *ud;
-    struct connection *connection; /* NULL: there is none */
-};
-
-/* Outlives its struct bird until the loop has closed it. */
-struct connection
-{
-    struct bird *bird; /* NULL: it is being closed */
-    uv_pipe_t pipe;
-    uv_connect_t connect;
-    bool connected, anew;
+    struct handles handles;
+    uv_poll_t poll;
+    struct bird *bird;
+    bool anew;
     unsigned waits; /* for the end of an answer, since so many questions */
     struct bird_session sessions[NEIGHBORS_MAX];
     size_t n;
     char line[LINE_MAX_BYTES];
 };
 
-static void on_closed(uv_handle_t *handle)
+void bird_close(struct bird *bird)
 {
-    free(handle->data);
+    handles_close(bird->connection);
+    bird->connection = NULL;
 }
 
-static void drop(struct connection *connection)
+static void fail(struct bird *bird)
 {
-    struct bird *bird = connection->bird;
-    if (bird) {
-        bird->connection = NULL;
-        connection->bird = NULL;
-        uv_close((uv_handle_t *)&connection->pipe, on_closed);
-    }
-}
-
-static void fail(struct connection *connection)
-{
-    struct bird *bird = connection->bird;
-    drop(connection);
-    if (bird) {
-        bird->told(bird->ud, NULL);
-    }
+    bird_close(bird);
+    bird->told(bird->ud, NULL);
 }
 
 /* "0000 " and others with a blank behind the number end an answer: 0001 greets, 0003 follows `configure`. */
-static void take_line(struct connection *connection, const char *line)
+static void take_line(struct bird_connection *connection, const char *line)
 {
     struct bird_session session;
     int i = bird_read_session(line, &session);
+
     if (i >= 0) {
         connection->sessions[i] = session;
     }
@@ -73,102 +52,58 @@ static void take_line(struct connection *connection, const char *line)
     }
 }
 
-static void on_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
+static void on_readable(uv_poll_t *poll, int status, int events)
 {
-    struct connection *connection = handle->data;
-    (void)suggested;
-    *ret = uv_buf_init(connection->line + connection->n, (unsigned)(sizeof connection->line - connection->n)); /* full: UV_ENOBUFS follows */
+    struct bird_connection *connection = poll->data;
+    ssize_t n = read(connection->handles.fd, connection->line + connection->n, sizeof connection->line - connection->n);
+
+    if (n == 0 || (n < 0 && errno != EAGAIN)) {
+        fail(connection->bird);
+    }
+    connection->n += (size_t)MAX(n, 0);
+    for (char *end; !connection->handles.closed && (end = memchr(connection->line, '\n', connection->n));) {
+        *end++ = '\0';
+        take_line(connection, connection->line);
+        connection->n -= (size_t)(end - connection->line);
+        memmove(connection->line, end, connection->n);
+    }
 }
 
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+/* A socket of this host takes or refuses a connection at once. */
+static int connect_to(struct bird *bird)
 {
-    struct connection *connection = stream->data;
-    (void)buf;
-    if (n < 0) {
-        fail(connection);
-        return;
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    struct bird_connection *connection = bird->connection = HANDLES_NEW(struct bird_connection, bird->loop, NULL);
+    int err = connection ? handles_poll(connection, &connection->poll, socket_open(AF_UNIX, SOCK_STREAM, 0), on_readable) : -ENOMEM;
+
+    if (err) {
+        return err;
     }
-    connection->n += (size_t)n;
-    char *end;
-    while (connection->bird && (end = memchr(connection->line, '\n', connection->n)) != NULL) {
-        size_t used = (size_t)(end - connection->line) + 1;
-        *end = '\0';
-        take_line(connection, connection->line);
-        connection->n -= used;
-        memmove(connection->line, connection->line + used, connection->n);
-    }
+    connection->bird = bird;
+    TEXT_COPY(at.sun_path, bird->path);
+    return connect(connection->handles.fd, (struct sockaddr *)&at, sizeof at);
 }
 
 /* What does not fit into the socket's buffer at once is never sent: BIRD does not read. */
-static void ask(struct connection *connection)
+void bird_ask(struct bird *bird, bool anew)
 {
+    char question[64];
+
+    if (!bird->connection && connect_to(bird) < 0) {
+        fail(bird);
+        return;
+    }
+    struct bird_connection *connection = bird->connection;
+    connection->anew |= anew;
     if (connection->waits > 0 && connection->waits++ < PATIENCE) {
         return;
     }
-    char question[64];
-    int n = snprintf(question, sizeof question, "%sshow protocols \"neighbor*\"\n", connection->anew ? "configure\n" : "");
-    uv_buf_t buf = uv_buf_init(question, (unsigned)n);
-    if (connection->waits || uv_try_write((uv_stream_t *)&connection->pipe, &buf, 1) != n) {
-        fail(connection); /* the last answer has not come in all that time */
+    int n = TEXT_PRINT(question, "%sshow protocols \"neighbor*\"\n", connection->anew ? "configure\n" : "");
+    if (connection->waits || send(connection->handles.fd, question, (size_t)n, MSG_NOSIGNAL) != n) {
+        fail(bird); /* the last answer has not come in all that time */
         return;
     }
     connection->anew = false;
     connection->waits = 1;
     memset(connection->sessions, 0, sizeof connection->sessions);
-}
-
-static void on_connected(uv_connect_t *connect, int status)
-{
-    struct connection *connection = connect->data;
-    if (!connection->bird) {
-        return;
-    }
-    if (status < 0 || uv_read_start((uv_stream_t *)&connection->pipe, on_buffer, on_read) < 0) {
-        fail(connection);
-        return;
-    }
-    connection->connected = true;
-    ask(connection);
-}
-
-int bird_open(struct bird **ret, uv_loop_t *loop, const char *path, bird_told *told, void *ud)
-{
-    struct bird *bird = strlen(path) < BIRD_PATH_SIZE ? calloc(1, sizeof *bird) : NULL;
-    if (!bird) {
-        return strlen(path) < BIRD_PATH_SIZE ? -ENOMEM : -ENAMETOOLONG;
-    }
-    *bird = (struct bird){.loop = loop, .told = told, .ud = ud};
-    snprintf(bird->path, sizeof bird->path, "%s", path);
-    *ret = bird;
-    return 0;
-}
-
-void bird_ask(struct bird *bird, bool anew)
-{
-    struct connection *connection = bird->connection;
-    if (connection) {
-        connection->anew = connection->anew || anew;
-        if (connection->connected) {
-            ask(connection);
-        }
-        return;
-    }
-    connection = calloc(1, sizeof *connection);
-    if (!connection) {
-        return; /* the next question may have more luck */
-    }
-    connection->bird = bird;
-    connection->anew = anew;
-    connection->pipe.data = connection->connect.data = connection;
-    (void)uv_pipe_init(bird->loop, &connection->pipe, 0); /* cannot fail */
-    bird->connection = connection;
-    uv_pipe_connect(&connection->connect, &connection->pipe, bird->path, on_connected);
-}
-
-void bird_close(struct bird *bird)
-{
-    if (bird && bird->connection) {
-        drop(bird->connection);
-    }
-    free(bird);
 }

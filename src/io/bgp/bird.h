@@ -3,12 +3,8 @@
 
 /* BIRD 2, which announces the routes of VIPs to the routers of this node: its configuration, and what it says of its sessions. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <uv.h>
 
-#include "base/err.h"
 #include "table/link.h"
 
 #define BIRD_CONFIG_SIZE 4096
@@ -39,15 +35,20 @@ struct bird_session
 /* Reads a line of the answer to `show protocols`: the number of its neighbor, or -1: it is about none. */
 int bird_read_session(const char *line, struct bird_session *ret);
 
-struct bird;
-
 /* Each time that BIRD has told of all sessions: in the order of the configuration, as many as it has. NULL: no BIRD answers at the socket. */
 typedef void bird_told(void *ud, const struct bird_session sessions[NEIGHBORS_MAX]);
 
-/* `path` is BIRD's control socket. Nothing is asked yet. -ENOMEM, -ENAMETOOLONG. */
-NODISCARD int bird_open(struct bird **ret, uv_loop_t *loop, const char *path, bird_told *told, void *ud);
+struct bird
+{
+    uv_loop_t *loop;
+    char path[BIRD_PATH_SIZE]; /* of its control socket */
+    bird_told *told;
+    void *ud;
+    struct bird_connection *connection; /* NULL, as at first: there is none */
+};
+
 /* Asks for the sessions; with `anew`, BIRD reads its configuration first. Connects if need be. */
 void bird_ask(struct bird *bird, bool anew);
-void bird_close(struct bird *bird); /* NULL is fine */
+void bird_close(struct bird *bird);
 
 #endif

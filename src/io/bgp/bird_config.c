@@ -4,25 +4,16 @@
 
 #include "io/bgp/bird.h"
 
-#include <arpa/inet.h>
-#include <stdio.h>
-
 #include "base/buffer.h"
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 
 #define PATH_STEPS 5 /* more than there are networks between two racks, so a shorter path wins everywhere */
 
-static bool is_link_local(const struct addr *addr)
-{
-    return addr->family == 6 && addr->bytes[0] == 0xfe && (addr->bytes[1] & 0xc0) == 0x80;
-}
-
 static void put_neighbor(struct buffer *text, const struct bird_config *config, unsigned i)
 {
     const struct neighbor *neighbor = &config->neighbors[i];
-    bool scoped = is_link_local(&neighbor->at.addr);
-    char addr[ADDR_TEXT_MAX];
+    bool scoped = addr_is_link_local(&neighbor->at.addr);
 
     buffer_print(text,
                  "protocol bgp neighbor%u {\n"
@@ -33,7 +24,7 @@ static void put_neighbor(struct buffer *text, const struct bird_config *config, 
                  "  graceful restart off;\n%s%s%s%s"
                  "  ipv%u { import none; export filter announce; };\n"
                  "}\n",
-                 i + 1, config->as, addr_format(&neighbor->at.addr, addr), scoped ? "%" : "", scoped ? neighbor->dev : "", neighbor->at.port, config->hold_s,
+                 i + 1, config->as, ADDR_TEXT(&neighbor->at.addr), scoped ? "%" : "", scoped ? neighbor->dev : "", neighbor->at.port, config->hold_s,
                  config->bfd ? "  bfd on;\n" : "", config->password[0] != '\0' ? "  password \"" : "", config->password, config->password[0] != '\0' ? "\";\n" : "",
                  neighbor->at.addr.family);
 }
@@ -53,7 +44,7 @@ size_t bird_config(const struct bird_config *config, char ret[BIRD_CONFIG_SIZE])
     }
     for (unsigned family = 4; family <= 6; family += 2) {
         if (config->table != 0) {
-            snprintf(table, sizeof table, "kernel table %u; ", config->table);
+            TEXT_PRINT(table, "kernel table %u; ", config->table);
         }
         buffer_print(&text, "protocol kernel vips%u { %slearn; scan time 2; ipv%u { import where krt_source = %d; export none; }; }\n", family, table, family,
                      GATEWAY_MARK_BGP);

@@ -2,8 +2,6 @@
  * the session, and the last error, if there was one. */
 
 #include <ctype.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "io/bgp/bird.h"
 

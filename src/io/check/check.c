@@ -1,133 +1,351 @@
-/* What every kind of check has in common: the time, the one answer, and the end.
- *
- * Happy path: the adapter starts, something comes back, check_tell() passes it on, everything is closed, gone(). Failure
- * modes: the time is up (told as failed, the adapter is closed); the adapter cannot even start (told by the return value);
- * given up (everything is closed, nobody is told). */
+/* Happy path: a connection, an echo or a program is started, something comes back, tell() passes it on, and everything is closed. Failure modes: the time is
+ * up, or it cannot even start (told as failed); given up (everything is closed, nobody is told). */
 
-#include <errno.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "base/buffer.h"
+#include "io/check/check.h"
 
+#include <ctype.h>
+#include <dirent.h>
+#include <sys/random.h>
+
+#include "base/file.h"
 #include "base/utf8.h"
-#include "io/check/private.h"
+#include "io/check/http_status.h"
+#include "io/net/echo.h"
+#include "io/process/child.h"
+#include "table/target.h"
 
-/* ----------------------------------------------------------------
- * The one answer of a check that runs, and its end: when all that it has opened is closed. */
+#define ANSWER_MAX 512 /* bytes of a line of an HTTP answer that are read */
 
-void check_opened(struct check_run *run)
+struct check_run
 {
-    run->open++;
-}
+    struct handles handles; /* closed: the result was told, or never will be. A child holds it */
+    uv_timer_t timer;
+    uv_poll_t poll;
+    struct check_run **place; /* NULL: it was given up */
+    check_result *result;
+    void *ud;
+    enum check_kind kind;
+    char text[CHECK_TARGET_SIZE]; /* the target's; `target` points into it */
+    struct target target;
 
-void check_closed(struct check_run *run)
-{
-    if (--run->open > 0) {
-        return;
-    }
-    if (!run->abandoned) {
-        run->ops.gone(run->ud);
-    }
-    free(run);
-}
+    char answer[ANSWER_MAX + 1]; /* http */
+    size_t n;
+    bool interim; /* within an answer that is not the final one */
 
-static void on_timer_closed(uv_handle_t *handle)
-{
-    check_closed(handle->data);
-}
+    struct echo echo; /* ping */
+    struct echo_tag tag;
+    int udp; /* connected, a datagram is on its way; -1: none */
 
-/* Closes the adapter and the timer. */
-static void check_finish(struct check_run *run)
-{
-    run->told = true;
-    uv_close((uv_handle_t *)&run->timer, on_timer_closed);
-    run->adapter->close(run);
-}
+    struct child *child; /* exec, file, process */
+};
 
-void check_tell(struct check_run *run, bool passed, const char *format, ...)
+/* Only the first word counts. */
+static void PRINTF(3, 4) tell(struct check_run *run, bool passed, const char *format, ...)
 {
     char detail[CHECK_DETAIL_SIZE];
     va_list args;
-    if (run->told) {
+
+    if (run->handles.closed) {
         return;
     }
     va_start(args, format);
-    vsnprintf(detail, sizeof(detail), format, args);
+    vsnprintf(detail, sizeof detail, format, args);
     va_end(args);
     utf8_clean(detail, ' '); /* some of it was written by others */
-    check_opened(run); /* until this is over */
-    check_finish(run);
-    run->ops.result(run->ud, passed, detail);
-    check_closed(run);
+    handles_close(run);
+    run->result(run->ud, passed, detail);
 }
 
-/* ---------------------------------------------------------------- the start */
+/* ------------------------------------------------------------------
+ * tcp: a connection stands. http: and its answer has a status of 2xx or 3xx; nothing behind that line is read. */
+
+/* Before the final answer others may come, with a status of 1xx and lines up to an empty one (RFC 9110, 15.2). */
+static void judge(struct check_run *run, const char *line)
+{
+    unsigned status = run->interim ? 0 : http_status(line);
+
+    if (run->interim) {
+        run->interim = line[0] != '\0';
+    } else if (status == 0) {
+        tell(run, false, "the answer is not HTTP: %.60s", line);
+    } else if (status < 200 && status != 101) {
+        run->interim = true;
+    } else {
+        tell(run, status >= 200 && status < 400, "status %u", status);
+    }
+}
+
+static void on_answer(uv_poll_t *poll, int status, int events)
+{
+    struct check_run *run = poll->data;
+    char *answer = run->answer, *end;
+    ssize_t n = read(run->handles.fd, answer + run->n, ANSWER_MAX - run->n);
+
+    if (status < 0) {
+        (void)uv_poll_start(poll, UV_READABLE, on_answer); /* libuv stops a handle whose socket has an error, before all is read */
+    }
+    if (n < 0 && errno == EAGAIN) {
+        return;
+    }
+    if (n <= 0 && (run->n == 0 || run->interim)) {
+        tell(run, false, "closed without an answer: %s", uv_strerror(n < 0 ? -errno : UV_EOF));
+    }
+    run->n += (size_t)MAX(n, 0);
+    answer[run->n] = '\0';
+    while ((end = strchr(answer, '\n'))) {
+        end[end > answer && end[-1] == '\r' ? -1 : 0] = '\0';
+        judge(run, answer);
+        run->n -= (size_t)(end + 1 - answer);
+        memmove(answer, end + 1, run->n + 1);
+    }
+    if (run->interim && run->n == ANSWER_MAX) {
+        run->n = 1; /* of a long line it is enough that it is not empty */
+    } else if (n <= 0 || run->n == ANSWER_MAX) {
+        judge(run, answer);
+    }
+}
+
+static void on_connected(uv_poll_t *poll, int status, int events)
+{
+    struct check_run *run = poll->data;
+    const struct target *target = &run->target;
+    char request[CHECK_TARGET_SIZE * 2 + 128];
+    int error = socket_await(run->handles.fd, 0);
+    if (error || run->kind == CHECK_TCP) {
+        tell(run, !error, "%s", error ? uv_strerror(error) : "connected");
+        return;
+    }
+    int n = TEXT_PRINT(request, "GET %s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: vipd/" VIPD_VERSION "\r\nAccept: */*\r\nConnection: close\r\n\r\n",
+                       target->text[0] == '\0' ? "/" : target->text, target->host_len, target->host);
+    if (send(run->handles.fd, request, (size_t)n, MSG_NOSIGNAL) < 0) { /* a new connection has room for it */
+        tell(run, false, "writing: %s", uv_strerror(-errno));
+    } else {
+        (void)uv_poll_start(poll, UV_READABLE, on_answer);
+    }
+}
+
+/* From a port that is known before the first packet. It goes to a host on the link, and no further than that. */
+static int open_from(int fd, const struct check_job *job, void *ud)
+{
+    struct sockaddr_storage from;
+    struct endpoint own = {.addr = *job->own};
+    socklen_t len = sockaddr_from(&own, &from);
+    bool four = own.addr.family == 4;
+
+    if (bind(fd, (struct sockaddr *)&from, len) < 0 || getsockname(fd, (struct sockaddr *)&from, &len) < 0 || !sockaddr_to(&from, &own)) {
+        return -errno;
+    }
+    int err = socket_set(fd, four ? IPPROTO_IP : IPPROTO_IPV6, four ? IP_TTL : IPV6_UNICAST_HOPS, 1);
+    return err ? err : job->opening(ud, &own);
+}
+
+static void start_connection(struct check_run *run, const struct check_job *job)
+{
+    struct sockaddr_storage to;
+    socklen_t len = sockaddr_from(&run->target.at, &to);
+    int fd = socket_open(to.ss_family, SOCK_STREAM, 0), err = handles_poll(run, &run->poll, fd, on_connected);
+
+    err = err || !job->own ? err : open_from(fd, job, run->ud);
+    err = err ? err : connect(fd, (struct sockaddr *)&to, len) < 0 && errno != EINPROGRESS ? -errno : uv_poll_start(&run->poll, UV_WRITABLE, on_connected);
+    if (err) {
+        tell(run, false, "%s", uv_strerror(err));
+    }
+}
+
+/* ------------------------------------------------------------------
+ * ping: one echo to an address, or to the default router of this node, and its answer. What is lost is what `fall` is for. */
+
+static void on_echo(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome)
+{
+    struct check_run *run = ud;
+    char byte;
+
+    if (tag->token != run->tag.token || !addr_equal(from, &run->target.at.addr)) {
+        return;
+    }
+    const char *why = outcome == ECHO_UNREACHABLE                                                        ? "host is unreachable"
+                      : run->udp >= 0 && recv(run->udp, &byte, sizeof byte, 0) < 0 && errno == ECONNREFUSED ? "nobody listens at the port"
+                                                                                                         : NULL;
+    tell(run, !why, "%s", why ? why : "answered");
+}
+
+static void on_echoes(uv_poll_t *poll, int status, int events)
+{
+    struct check_run *run = poll->data;
+
+    (void)uv_poll_start(poll, UV_READABLE, on_echoes); /* libuv stops a handle whose socket had an error, which may be another echo's */
+    echo_receive(&run->echo, 16, on_echo, run);
+}
+
+/* Before the echo goes a datagram without bytes: a port that nobody listens at is told by ICMP, and that before the echo's answer. */
+static void start_ping(struct check_run *run, const struct check_job *job)
+{
+    struct endpoint *to = &run->target.at;
+    struct echo_way way = {0};
+
+    if (to->addr.family == 0 && !job->gateway) {
+        tell(run, false, "there is no default route");
+        return;
+    }
+    if (to->addr.family == 0) {
+        to->addr = job->gateway->via;
+        way.ifindex = (unsigned)job->gateway->ifindex;
+    }
+    if (getrandom(&run->tag.token, sizeof run->tag.token, 0) != sizeof run->tag.token) {
+        abort();
+    }
+    run->echo = (struct echo){.family = to->addr.family, .id = (uint16_t)run->tag.token};
+    int err = handles_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
+    if (!err && job->udp_port) {
+        to->port = job->udp_port;
+        run->udp = socket_to(NULL, to, SOCK_DGRAM);
+        err = run->udp < 0 ? run->udp : send(run->udp, "", 0, 0) < 0 ? -errno : 0;
+    }
+    if ((err = err ? err : echo_send(&run->echo, &to->addr, &way, &run->tag))) {
+        tell(run, false, "%s", strerror(-err));
+    }
+}
+
+/* ------------------------------------------------------------------
+ * exec: a program of the node's directory of checks, run as the daemon's user, so only if nobody but root could have written it: the replicated table
+ * names it, and whoever may change the table must not by that run what he likes.
+ *
+ * file, process: what the file system says, which may take its time, and for ever if its server is dead; so in a process of its own, too. */
+
+static int look_at_file(const char *path)
+{
+    struct stat at;
+    bool exists = stat(path, &at) == 0;
+
+    dprintf(STDOUT_FILENO, "%s", exists ? "it exists" : strerror(errno));
+    return !exists;
+}
+
+/* proc(5): "PID (NAME) STATE ..."; the name may have anything in it. A zombie does not run. */
+static bool is_process(const char *pid, const char *name)
+{
+    char text[256] = "";
+
+    (void)file_read(PHRASE("/proc/%.20s/stat", pid), text, sizeof text - 1);
+    char *open = strchr(text, '('), *end = strrchr(text, ')');
+    if (!open || !end || end < open || end[1] != ' ' || end[2] == 'Z' || end[2] == 'X') {
+        return false;
+    }
+    *end = '\0';
+    return text_is(open + 1, name);
+}
+
+static int look_for_process(const char *name)
+{
+    DIR *proc = opendir("/proc");
+
+    for (const struct dirent *entry; proc && (entry = readdir(proc));) {
+        if (isdigit((unsigned char)entry->d_name[0]) && is_process(entry->d_name, name)) {
+            dprintf(STDOUT_FILENO, "process %.20s", entry->d_name);
+            return 0;
+        }
+    }
+    dprintf(STDOUT_FILENO, "no process %.150s", name);
+    return 1;
+}
+
+static void on_ended(void *ud, const struct child_result *result)
+{
+    struct check_run *run = ud;
+
+    if (run->kind != CHECK_EXEC) {
+        tell(run, result->passed, "%s", result->end == CHILD_TIMED_OUT ? CHECK_SILENT : result->output);
+    } else if (result->end == CHILD_REFUSED) {
+        tell(run, false, "program %s: %s", run->target.text, result->why);
+    } else {
+        tell(run, result->passed, "%s", result->why);
+    }
+}
+
+static void on_gone(void *ud)
+{
+    ((struct check_run *)ud)->child = NULL;
+    handles_drop(ud);
+}
+
+static void start_child(struct check_run *run, const struct check_job *job)
+{
+    static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
+    char path[PATH_MAX], check[NAME_SIZE + 16], node[NAME_SIZE + 16], backend[ENDPOINT_TEXT_MAX + 16];
+    const char *const env[] = {check, node, job->backend ? backend : NULL, NULL};
+    struct child_spec spec = {.program = {.path = run->target.text, .instead = run->kind == CHECK_FILE ? look_at_file : look_for_process},
+                              .timeout_ms = job->spec->timeout_ms};
+
+    if (run->kind == CHECK_EXEC) {
+        TEXT_PRINT(path, "%s/%s", job->dir, run->target.text);
+        TEXT_PRINT(check, "VIPD_CHECK=%s", job->spec->name);
+        TEXT_PRINT(node, "VIPD_NODE=%s", job->node);
+        TEXT_PRINT(backend, "VIPD_BACKEND=%s", job->backend ? job->backend : "");
+        spec.program = (struct program){.path = path, .trusted = true, .env = env};
+    }
+    int err = child_start(&run->child, job->launcher, &spec, &OPS, run);
+    if (err) {
+        tell(run, false, "%.150s: %s", spec.program.path, strerror(-err));
+    } else {
+        handles_hold(run);
+    }
+}
+
+/* ------------------------------------------------------------------ all of them */
 
 static void on_timer(uv_timer_t *timer)
 {
-    check_tell(timer->data, false, "no answer in time");
+    tell(timer->data, false, CHECK_SILENT);
 }
 
-static const struct check_adapter *adapter_of(enum check_kind kind)
+static void release(void *self)
 {
-    switch (kind) {
-    case CHECK_HTTP:
-    case CHECK_TCP:
-        return &CHECK_CONNECT;
-    case CHECK_EXEC:
-        return &CHECK_PROGRAM;
-    case CHECK_PROCESS:
-    case CHECK_FILE:
-        return &CHECK_LOOK;
-    case CHECK_PING:
-        return &CHECK_ECHO;
+    struct check_run *run = self;
+
+    fd_close(&run->udp);
+    if (run->place) {
+        *run->place = NULL;
     }
-    abort();
 }
 
-int check_start(struct check_run **ret, uv_loop_t *loop, const struct check_job *job, const struct check_run_ops *ops,
-                void *ud, char ret_detail[CHECK_DETAIL_SIZE])
+void check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, check_result *result, void *ud)
 {
-    struct check_run *run = calloc(1, sizeof(*run));
-    if (run == NULL) {
-        snprintf(ret_detail, CHECK_DETAIL_SIZE, "no memory");
-        return -ENOMEM;
+    struct check_run *run = *place ? NULL : HANDLES_NEW(struct check_run, loop, release);
+
+    if (!run) {
+        result(ud, false, *place ? "the run before has not ended yet" : "no memory");
+        return;
     }
-    run->loop = loop;
-    run->ops = *ops;
+    *place = run;
+    run->place = place;
+    run->result = result;
     run->ud = ud;
     run->kind = job->spec->kind;
-    run->adapter = adapter_of(run->kind);
-    snprintf(run->text, sizeof(run->text), "%s", job->spec->target);
+    run->udp = -1;
+    handles_timer(run, &run->timer);
+    TEXT_COPY(run->text, job->spec->target);
     const char *wrong = target_parse(run->kind, run->text, &run->target);
-    if (wrong != NULL) {
-        snprintf(ret_detail, CHECK_DETAIL_SIZE, "expected %s", wrong);
-        free(run);
-        return -EINVAL;
+    if (wrong) {
+        tell(run, false, "expected %s", wrong);
+    } else {
+        (run->kind == CHECK_TCP || run->kind == CHECK_HTTP ? start_connection : run->kind == CHECK_PING ? start_ping : start_child)(run, job);
     }
-    (void)uv_timer_init(loop, &run->timer);
-    run->timer.data = run;
-    check_opened(run);
-    int err = run->adapter->start(run, job, ret_detail);
-    if (err == 0) {
-        err = uv_timer_start(&run->timer, on_timer, job->spec->timeout_ms, 0);
-    }
-    if (err < 0) {
-        utf8_clean(ret_detail, ' ');
-        check_abandon(run);
-        return err;
-    }
-    *ret = run;
-    return 0;
+    (void)uv_timer_start(&run->timer, on_timer, job->spec->timeout_ms, 0); /* behind a child's own; refused once it is closed */
 }
 
-void check_abandon(struct check_run *run)
+void check_abandon(struct check_run **place)
 {
-    run->abandoned = true;
-    if (run->told) {
-        run->adapter->close(run); /* what may still be on its way out */
-    } else {
-        check_finish(run);
+    struct check_run *run = *place;
+
+    if (!run) {
+        return;
+    }
+    run->place = NULL;
+    *place = NULL;
+    handles_close(run);
+    if (run->child) {
+        child_abandon(run->child);
+        on_gone(run);
     }
 }

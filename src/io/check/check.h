@@ -4,25 +4,10 @@
 /* One run of a health check: looks once, tells once whether it passed and why. It decides nothing: how often, and what it
  * means, is the caller's and the core's. */
 
-#include <stdbool.h>
-#include <stdint.h>
-#include <uv.h>
-
-#include "base/err.h"
+#include "io/net/route.h"
 #include "io/process/launcher.h"
-#include "table/table.h"
 
 #define CHECK_DETAIL_SIZE 256
-
-struct check_run_ops
-{
-    /* Once, within timeout_ms and a turn of the loop. `detail` is one line without control characters and double quotes,
-     * valid during the call. */
-    void (*result)(void *ud, bool passed, const char *detail);
-    /* Once, after result(): nothing of the run is left, and its memory is freed. It may be long in coming when what it
-     * looked at does not answer even to being given up (a file on a dead server, a process that cannot be killed). */
-    void (*gone)(void *ud);
-};
 
 struct check_job
 {
@@ -34,16 +19,21 @@ struct check_job
     /* tcp and http, or NULL: before the connection is opened from `own`, an address and a port of this host. -errno: it is not opened. */
     int (*opening)(void *ud, const struct endpoint *own);
     const struct addr *own; /* ... which it comes from, then */
+    const struct next_hop *gateway; /* of a ping to `gateway`; NULL: there is no default route */
     uint16_t udp_port;             /* of a ping: the host must not refuse a datagram to it; 0: nothing is sent */
 };
 
 struct check_run;
 
-/* 0; or -errno with *ret_detail filled in, and nothing comes: it did not pass. */
-NODISCARD int check_start(struct check_run **ret, uv_loop_t *loop, const struct check_job *job,
-                          const struct check_run_ops *ops, void *ud, char ret_detail[CHECK_DETAIL_SIZE]);
+/* Once for each start, within timeout_ms and a turn of the loop. `detail` is one line without control characters and double quotes, valid during the call. */
+typedef void check_result(void *ud, bool passed, const char *detail);
+#define CHECK_SILENT "no answer in time" /* such a detail */
 
-/* Give it up; nothing comes any more. */
-void check_abandon(struct check_run *run);
+/* Starts a run, which is in *place for as long as anything of it is left: that may be long, where what it looked at does not answer even to being given up
+ * (a file on a dead server, a process that cannot be killed). If one is there already, or this one cannot start, result() says so before this returns. */
+void check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, check_result *result, void *ud);
+
+/* Gives up the run in *place, if there is one; nothing comes any more. */
+void check_abandon(struct check_run **place);
 
 #endif

@@ -12,11 +12,6 @@
 
 #include "io/control/private.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
 #define SWEEP_MS 1000
 #define TAKEN_MAX 8 /* connections that are taken in ... */
 #define TAKEN_MS 4  /* ... so many milliseconds: libuv would go on for as long as there are others, and the loop has more to do */
@@ -27,16 +22,9 @@
 static void read_on(struct client *client);
 static void take_waiting(struct control *control);
 
-static void handle_gone(struct control *control)
+static void release_client(void *self)
 {
-    if (--control->n_handles == 0) {
-        free(control);
-    }
-}
-
-static void on_client_closed(uv_handle_t *handle)
-{
-    struct client *client = handle->data;
+    struct client *client = self;
     struct control *control = client->control;
 
     for (struct client **at = &control->clients; *at != NULL; at = &(*at)->next) {
@@ -49,43 +37,32 @@ static void on_client_closed(uv_handle_t *handle)
         control->queued -= client->reply_len;
     }
     free(client->reply);
-    free(client->body);
-    free(client);
-    control->stats.clients--;
-    take_waiting(control);
-    handle_gone(control);
-}
-
-static void client_close(struct client *client)
-{
-    if (client->closing) {
-        return;
-    }
-    client->closing = true;
     if (client->call != NULL) {
         client->call->client = NULL;
-        client->call = NULL;
     }
-    uv_close((uv_handle_t *)&client->pipe, on_client_closed);
+    free(client->body);
+    control->stats.clients--;
+    take_waiting(control);
+    handles_drop(control);
 }
 
 static void set_deadline(struct client *client, uint64_t in_ms)
 {
-    client->deadline_ms = uv_now(client->control->loop) + in_ms;
+    client->deadline_ms = uv_now(client->control->handles.loop) + in_ms;
 }
 
 static void on_written(uv_write_t *write, int status)
 {
     struct client *client = write->data;
 
-    if (client->closing) {
-        return; /* on_client_closed frees the reply */
+    if (client->handles.closed) {
+        return; /* release_client() frees the reply */
     }
     client->control->queued -= client->reply_len;
     free(client->reply);
     client->reply = NULL;
     if (status < 0 || client->last) {
-        client_close(client);
+        handles_close(client);
         return;
     }
     read_on(client);
@@ -98,7 +75,7 @@ static void client_write(struct client *client, void *frame, size_t len)
 
     if (len > CONTROL_QUEUED_MAX - control->queued) {
         free(frame);
-        client_close(client);
+        handles_close(client);
         return;
     }
     client->reply = frame;
@@ -108,7 +85,7 @@ static void client_write(struct client *client, void *frame, size_t len)
     client->write.data = client;
     uv_buf_t buf = uv_buf_init(frame, (unsigned)len);
     if (uv_write(&client->write, (uv_stream_t *)&client->pipe, &buf, 1, on_written) < 0) {
-        client_close(client);
+        handles_close(client);
     }
 }
 
@@ -121,7 +98,7 @@ static void client_refuse(struct client *client, enum control_code code, const c
 
     client->last = true;
     if (control_reply_encode(&reply, &frame, &len) < 0) {
-        client_close(client);
+        handles_close(client);
         return;
     }
     client_write(client, frame, len);
@@ -136,7 +113,7 @@ static void deliver(struct client *client)
 
     uv_read_stop((uv_stream_t *)&client->pipe);
     if (call == NULL) {
-        client_close(client);
+        handles_close(client);
         return;
     }
     call->client = client;
@@ -166,7 +143,7 @@ static void on_length(struct client *client)
     }
     client->body = malloc(client->body_len);
     if (client->body == NULL) {
-        client_close(client);
+        handles_close(client);
     }
 }
 
@@ -187,7 +164,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     struct client *client = stream->data;
 
     if (n < 0) {
-        client_close(client);
+        handles_close(client);
         return;
     }
     if (n == 0) {
@@ -208,10 +185,10 @@ static void read_on(struct client *client)
 {
     client->have = 0;
     client->body_len = 0;
-    client->turn_ms = uv_now(client->control->loop);
+    client->turn_ms = uv_now(client->control->handles.loop);
     set_deadline(client, client->control->idle_ms);
     if (uv_read_start((uv_stream_t *)&client->pipe, on_buffer, on_read) < 0) {
-        client_close(client);
+        handles_close(client);
     }
 }
 
@@ -219,7 +196,7 @@ static void read_on(struct client *client)
 
 bool control_in_group(const struct control_call *call, gid_t group)
 {
-    return call->client != NULL && place_in_group(call->client, group);
+    return call->client != NULL && !call->client->handles.closed && place_in_group(call->client, group);
 }
 
 static void on_pause(uv_timer_t *timer);
@@ -227,7 +204,7 @@ static void on_pause(uv_timer_t *timer);
 /* Takes the connection that the listener has. */
 static void take(struct control *control)
 {
-    struct client *client = calloc(1, sizeof *client), *victim;
+    struct client *client = HANDLES_NEW(struct client, control->handles.loop, release_client), *victim;
     const char *full;
 
     control->waiting = client == NULL;
@@ -235,14 +212,14 @@ static void take(struct control *control)
         return;
     }
     client->control = control;
-    client->pipe.data = client;
-    (void)uv_pipe_init(control->loop, &client->pipe, 0); /* cannot fail */
-    control->n_handles++;
+    (void)uv_pipe_init(control->handles.loop, &client->pipe, 0); /* cannot fail */
+    handles_add(client, &client->pipe);
+    handles_hold(control);
     control->stats.clients++;
     client->next = control->clients;
     control->clients = client;
     if (uv_accept((uv_stream_t *)control->listener, (uv_stream_t *)&client->pipe) < 0 || place_owner(client) < 0) {
-        client_close(client);
+        handles_close(client);
         return;
     }
     if (!place_find(control, client, &victim, &full)) {
@@ -252,7 +229,7 @@ static void take(struct control *control)
     }
     if (victim != NULL) {
         control->stats.evicted++;
-        client_close(victim);
+        handles_close(victim);
     }
     control->stats.accepted++;
     read_on(client);
@@ -261,7 +238,7 @@ static void take(struct control *control)
 /* Now, or when it is time. */
 static void take_in_turn(struct control *control)
 {
-    uint64_t now_ms = uv_now(control->loop);
+    uint64_t now_ms = uv_now(control->handles.loop);
 
     if (now_ms - control->taken_ms >= TAKEN_MS) {
         control->taken_ms = now_ms;
@@ -278,7 +255,7 @@ static void take_in_turn(struct control *control)
 
 static void take_waiting(struct control *control)
 {
-    if (control->waiting && !control->ending && !uv_is_active((uv_handle_t *)&control->pause)) {
+    if (control->waiting && !control->handles.closed && !uv_is_active((uv_handle_t *)&control->pause)) {
         take_in_turn(control);
     }
 }
@@ -300,67 +277,51 @@ static void on_listener_closed(uv_handle_t *handle)
     struct control *control = handle->data;
 
     free(handle);
-    handle_gone(control);
+    handles_drop(control);
 }
 
-/* From here on control_close() cleans up. */
-static int start(struct control *control, int fd)
+static void close_listener(struct control *control)
 {
-    uv_pipe_t *listener = calloc(1, sizeof *listener);
+    if (control->listener != NULL) {
+        uv_close((uv_handle_t *)control->listener, on_listener_closed);
+    }
+}
+
+/* A new listener takes the place of the one before. */
+static int start(struct control *control)
+{
+    AUTO_CLOSE int fd = control_socket_bind(control->group, &control->at);
+    uv_pipe_t *listener = fd < 0 ? NULL : calloc(1, sizeof *listener);
 
     if (listener == NULL) {
-        close(fd);
-        return -ENOMEM;
+        return fd < 0 ? fd : -ENOMEM;
     }
-    (void)uv_pipe_init(control->loop, listener, 0); /* cannot fail */
+    close_listener(control);
+    (void)uv_pipe_init(control->handles.loop, listener, 0); /* cannot fail */
     listener->data = control;
     control->listener = listener;
-    control->n_handles++;
-    int r = uv_pipe_open(listener, fd);
-    if (r < 0) {
-        close(fd);
-        return r;
-    }
-    return uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
-}
-
-/* Somebody has removed the socket's file, and no client finds the daemon. */
-static void put_back(struct control *control)
-{
-    struct control_socket at;
-    uv_pipe_t *old = control->listener;
-    int fd;
-
-    if (control_socket_bind(control->at.path, control->group, &at, &fd) < 0) {
-        return; /* tried again with the next sweep */
-    }
-    control->at = at;
     control->waiting = false;
-    if (start(control, fd) == 0 || control->listener != old) {
-        uv_close((uv_handle_t *)old, on_listener_closed);
-    }
+    handles_hold(control);
+    int r = uv_pipe_open(listener, fd);
+    fd = r < 0 ? fd : -1;
+    return r < 0 ? r : uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
 }
 
 static void on_sweep(uv_timer_t *timer)
 {
     struct control *control = timer->data;
-    uint64_t now_ms = uv_now(control->loop);
+    uint64_t now_ms = uv_now(control->handles.loop);
 
     for (struct client *client = control->clients; client != NULL; client = client->next) {
-        if (!client->closing && client->deadline_ms != 0 && now_ms >= client->deadline_ms) {
+        if (!client->handles.closed && client->deadline_ms != 0 && now_ms >= client->deadline_ms) {
             control->stats.stalled += client->have > 0;
-            client_close(client);
+            handles_close(client);
         }
     }
-    if (control_socket_is_gone(&control->at)) {
-        put_back(control);
+    if (control_socket_is_gone(&control->at)) { /* somebody has removed its file, and no client finds the daemon */
+        (void)start(control);                   /* tried again with the next sweep */
     }
     take_waiting(control);
-}
-
-static void on_own_closed(uv_handle_t *handle)
-{
-    handle_gone(handle->data);
 }
 
 void control_favour(struct control *control, gid_t admins)
@@ -374,33 +335,23 @@ void control_patience(struct control *control, uint64_t idle_ms, uint64_t stall_
     control->stall_ms = stall_ms;
 }
 
-int control_open(struct control **ret, uv_loop_t *loop, const char *path, gid_t group, const struct control_ops *ops,
-                 void *ud)
+int control_open(struct control **ret, uv_loop_t *loop, const char *path, gid_t group, const struct control_ops *ops, void *ud)
 {
-    struct control *control = calloc(1, sizeof *control);
-    int fd = -1;
+    struct control *control = HANDLES_NEW(struct control, loop, NULL);
 
     if (control == NULL) {
         return -ENOMEM;
     }
-    control->loop = loop;
     control->ops = ops;
     control->ud = ud;
     control->admins = (gid_t)-1;
-    control_patience(control, CONTROL_IDLE_MS, CONTROL_STALL_MS);
     control->group = group;
-    int r = control_socket_bind(path, group, &control->at, &fd);
-    if (r < 0) {
-        free(control);
-        return r;
-    }
-    (void)uv_timer_init(loop, &control->sweep); /* cannot fail */
-    (void)uv_timer_init(loop, &control->pause);
+    control_patience(control, CONTROL_IDLE_MS, CONTROL_STALL_MS);
+    handles_timer(control, &control->sweep);
+    handles_timer(control, &control->pause);
     uv_unref((uv_handle_t *)&control->sweep);
-    control->sweep.data = control->pause.data = control;
-    control->n_handles = 2;
-    r = start(control, fd);
-    r = r < 0 ? r : uv_timer_start(&control->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
+    uv_timer_start(&control->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
+    int r = !TEXT_COPY(control->at.path, path) ? -ENAMETOOLONG : path[0] == '\0' ? -EINVAL : start(control);
     if (r < 0) {
         control_close(control);
         return r;
@@ -414,16 +365,12 @@ void control_close(struct control *control)
     if (control == NULL) {
         return;
     }
-    control->ending = true;
     control_socket_remove(&control->at);
     for (struct client *client = control->clients; client != NULL; client = client->next) {
-        client_close(client);
+        handles_close(client);
     }
-    if (control->listener != NULL) {
-        uv_close((uv_handle_t *)control->listener, on_listener_closed);
-    }
-    uv_close((uv_handle_t *)&control->sweep, on_own_closed);
-    uv_close((uv_handle_t *)&control->pause, on_own_closed);
+    close_listener(control);
+    handles_close(control);
 }
 
 /* Ends the call; the client that waits for it, or NULL. */
@@ -436,31 +383,18 @@ static struct client *call_end(struct control_call *call)
     }
     free(call->body);
     free(call);
-    return client;
+    return client != NULL && !client->handles.closed ? client : NULL;
 }
 
 void control_reply(struct control_call *call, const void *frame, size_t len)
 {
     struct client *client = call_end(call);
-    void *copy = client == NULL ? NULL : malloc(len);
+    void *copy = client != NULL && frame != NULL ? malloc(len) : NULL;
 
-    if (client == NULL) {
-        return;
-    }
-    if (copy == NULL) {
-        client_close(client);
-        return;
-    }
-    memcpy(copy, frame, len);
-    client_write(client, copy, len);
-}
-
-void control_drop(struct control_call *call)
-{
-    struct client *client = call_end(call);
-
-    if (client != NULL) {
-        client_close(client);
+    if (copy != NULL) {
+        client_write(client, memcpy(copy, frame, len), len);
+    } else {
+        handles_close(client);
     }
 }
 

@@ -4,13 +4,10 @@
 /* The control socket: takes whole requests from local clients and gives back whole replies. What a request means is the
  * daemon's business (wire/control.h decodes it). */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/types.h>
 #include <uv.h>
 
-#include "base/err.h"
+#include "base/base.h"
 
 #define CONTROL_CLIENTS_MAX 64
 #define CONTROL_RESERVED 16 /* further ones, for root and administrators */
@@ -29,7 +26,7 @@ struct control_call;
 
 struct control_ops
 {
-    /* A whole request arrived. bytes stay valid until control_reply() or control_drop(), one of which must be called
+    /* A whole request arrived. bytes stay valid until control_reply(), which must be called
      * exactly once for the call: now or at any later time, before or after the client went away or the server was
      * closed. uid is that of the client's process when it connected, or CONTROL_PROGRAM. */
     void (*request)(void *ud, struct control_call *call, const void *bytes, size_t len, uid_t uid);
@@ -65,11 +62,8 @@ void control_patience(struct control *control, uint64_t idle_ms, uint64_t stall_
 /* Stop listening, remove the socket, close every connection. The loop frees it. Takes NULL. */
 void control_close(struct control *control);
 
-/* Answer; frame as control_reply_encode() makes it, length in front. It is copied. */
+/* Answer; frame as control_reply_encode() makes it, length in front. It is copied. NULL, when there is no memory for a reply: the connection is closed. */
 void control_reply(struct control_call *call, const void *frame, size_t len);
-
-/* Answer by closing the connection: when there is no memory for a reply. */
-void control_drop(struct control_call *call);
 
 struct control_stats control_stats(const struct control *control);
 

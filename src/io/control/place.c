@@ -2,13 +2,8 @@
 
 #include "io/control/private.h"
 
-#include <errno.h>
-#include <limits.h>
 #include <linux/capability.h>
-#include <stdlib.h>
-#include <sys/socket.h>
 #include <sys/syscall.h>
-#include <unistd.h>
 
 /* What the daemon starts has no capability (io/process/launcher.h), and cannot get one. A process that is gone may have been such a program; 0 is one of
  * another PID namespace, which none is. */
@@ -65,7 +60,7 @@ size_t place_large_bytes(const struct control *control, uid_t uid)
 
     for (const struct client *client = control->clients; client != NULL; client = client->next) {
         bool has = client->body != NULL || client->call != NULL;
-        bytes += has && !client->closing && client->uid == uid && client->body_len > CONTROL_LARGE_BYTES ? client->body_len : 0;
+        bytes += has && !client->handles.closed && client->uid == uid && client->body_len > CONTROL_LARGE_BYTES ? client->body_len : 0;
     }
     return bytes;
 }
@@ -75,7 +70,7 @@ static unsigned count(const struct control *control, const uid_t *uid)
     unsigned n = 0;
 
     for (const struct client *client = control->clients; client != NULL; client = client->next) {
-        n += !client->closing && (uid == NULL || client->uid == *uid);
+        n += !client->handles.closed && (uid == NULL || client->uid == *uid);
     }
     return n;
 }
@@ -88,7 +83,7 @@ static struct client *idlest(const struct control *control, const uid_t *uid, co
     unsigned most = 0;
 
     for (struct client *client = control->clients; client != NULL; client = client->next) {
-        if (client == newcomer || client->closing || client->call != NULL || client->reply != NULL ||
+        if (client == newcomer || client->handles.closed || client->call != NULL || client->reply != NULL ||
             (uid != NULL && client->uid != *uid) || (client->favoured && !newcomer->favoured)) {
             continue;
         }

@@ -5,10 +5,12 @@
 
 #include "io/control/control.h"
 #include "io/control/socket.h"
+#include "io/process/handles.h"
 #include "wire/control.h"
 
 struct client
 {
+    struct handles handles; /* it holds the server */
     uv_pipe_t pipe;
     uv_write_t write;
     struct control *control;
@@ -26,7 +28,6 @@ struct client
     gid_t gid;
     bool favoured; /* root's or an administrator's */
     bool last;    /* close after this reply */
-    bool closing;
 };
 
 struct control_call
@@ -37,14 +38,13 @@ struct control_call
 
 struct control
 {
-    uv_loop_t *loop;
+    struct handles handles;
     uv_pipe_t *listener; /* a new one when somebody has removed its file */
     uv_timer_t sweep;
     uv_timer_t pause; /* until more connections are taken */
     const struct control_ops *ops;
     void *ud;
     struct client *clients; /* closing ones included */
-    unsigned n_handles;     /* that libuv still knows */
     size_t queued;
     struct control_stats stats;
     struct control_socket at;
@@ -54,7 +54,6 @@ struct control
     bool waiting; /* a connection that could not be taken yet; libuv tells of it only once */
     unsigned taken;    /* connections since ... */
     uint64_t taken_ms; /* ... this loop time */
-    bool ending;  /* control_close() was called */
 };
 
 /* place.c */

@@ -1,11 +1,9 @@
+#include "base/heap.h"
 #include "io/control/socket.h"
 
-#include <errno.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 static int make_directory(const char *path)
 {
@@ -21,19 +19,7 @@ static int make_directory(const char *path)
     return 0;
 }
 
-/* Whether a live process listens there: -EADDRINUSE; 0: nobody does. */
-static int probe(const struct sockaddr_un *at)
-{
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-
-    if (fd < 0) {
-        return -errno;
-    }
-    int r = connect(fd, (const struct sockaddr *)at, sizeof *at) < 0 ? errno : 0;
-    close(fd);
-    return r == ECONNREFUSED || r == ENOENT ? 0 : -EADDRINUSE;
-}
-
+/* -EADDRINUSE: a live process listens there. */
 static int remove_stale(const struct sockaddr_un *at)
 {
     struct stat st;
@@ -44,59 +30,33 @@ static int remove_stale(const struct sockaddr_un *at)
     if (!S_ISSOCK(st.st_mode)) {
         return -ENOTSOCK;
     }
-    int r = probe(at);
-    if (r < 0) {
-        return r;
+    AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd >= 0 && (connect(fd, (const struct sockaddr *)at, sizeof *at) == 0 || (errno != ECONNREFUSED && errno != ENOENT))) {
+        return -EADDRINUSE;
     }
-    return unlink(at->sun_path) < 0 && errno != ENOENT ? -errno : 0;
+    return fd < 0 || (unlink(at->sun_path) < 0 && errno != ENOENT) ? -errno : 0;
 }
 
 /* The mode is set before the name exists, so that the socket is never open to more than 0660. */
-static int bind_at(const struct sockaddr_un *at, gid_t group, int *ret_fd)
-{
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-
-    if (fd < 0) {
-        return -errno;
-    }
-    if (fchmod(fd, 0660) < 0 || bind(fd, (const struct sockaddr *)at, sizeof *at) < 0 ||
-        lchown(at->sun_path, (uid_t)-1, group) < 0 || chmod(at->sun_path, 0660) < 0) {
-        int r = -errno;
-        close(fd);
-        return r;
-    }
-    *ret_fd = fd;
-    return 0;
-}
-
-int control_socket_bind(const char *path, gid_t group, struct control_socket *ret, int *ret_fd)
+int control_socket_bind(gid_t group, struct control_socket *own)
 {
     struct sockaddr_un at = { .sun_family = AF_UNIX };
     struct stat st;
-    int fd = -1;
 
-    if (path[0] == '\0') {
-        return -EINVAL;
-    }
-    if (strlen(path) >= sizeof at.sun_path) {
-        return -ENAMETOOLONG;
-    }
-    strcpy(at.sun_path, path);
-    int r = make_directory(path);
+    TEXT_COPY(at.sun_path, own->path);
+    int r = make_directory(own->path);
     r = r < 0 ? r : remove_stale(&at);
-    r = r < 0 ? r : bind_at(&at, group, &fd);
     if (r < 0) {
         return r;
     }
-    if (stat(at.sun_path, &st) < 0) {
-        r = -errno;
-        close(fd);
-        return r;
+    AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0 || fchmod(fd, 0660) < 0 || bind(fd, (const struct sockaddr *)&at, sizeof at) < 0 || lchown(own->path, (uid_t)-1, group) < 0 ||
+        chmod(own->path, 0660) < 0 || stat(own->path, &st) < 0) {
+        return -errno;
     }
-    *ret = (struct control_socket){ .dev = st.st_dev, .ino = st.st_ino };
-    strcpy(ret->path, path);
-    *ret_fd = fd;
-    return 0;
+    own->dev = st.st_dev;
+    own->ino = st.st_ino;
+    return fd_take(&fd);
 }
 
 bool control_socket_is_gone(const struct control_socket *socket)

@@ -3,10 +3,9 @@
 
 /* The control socket's name in the file system: made, taken over from a dead process, and removed again. */
 
-#include <stdbool.h>
 #include <sys/types.h>
 
-#include "base/err.h"
+#include "base/base.h"
 
 #define CONTROL_PATH_SIZE 108 /* of sockaddr_un, unix(7) */
 
@@ -17,8 +16,8 @@ struct control_socket
     ino_t ino;
 };
 
-/* A socket bound to `path`, of `group` unless that is (gid_t)-1, not yet listening. Errors: see control_open(). */
-NODISCARD int control_socket_bind(const char *path, gid_t group, struct control_socket *ret, int *ret_fd);
+/* A socket bound to its path, of `group` unless that is (gid_t)-1, not yet listening: the descriptor, or an error of control_open(). */
+NODISCARD int control_socket_bind(gid_t group, struct control_socket *socket);
 
 /* Whether there is nothing of that name any more. */
 bool control_socket_is_gone(const struct control_socket *socket);

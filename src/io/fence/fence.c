@@ -2,25 +2,16 @@
 
 #include "io/fence/private.h"
 
-#include <bpf/bpf.h>
-#include <bpf/libbpf.h>
-#include <errno.h>
 #include <linux/capability.h>
 #include <linux/pkt_cls.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/utsname.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "fence.skel.h"
-#include "io/fence/map.h"
+#include "io/process/clock.h"
 
 /* An abstract socket lives in its network namespace and dies with its process: the name is a lock on the namespace's
  * hooks. Two daemons there would replace each other's programs, and each would believe itself fenced. */
@@ -37,8 +28,6 @@ static bool has_capability(unsigned capability)
     }
     return (data[CAP_TO_INDEX(capability)].effective & CAP_TO_MASK(capability)) != 0;
 }
-
-#define LOAD_TRIES 50
 
 /* Turns what the kernel said to a load into what is missing. */
 static int explain_load(int r)
@@ -72,19 +61,11 @@ int fence_lock(int *ret_fd)
     struct sockaddr_un name = {.sun_family = AF_UNIX};
     memcpy(name.sun_path + 1, LOCK_NAME, sizeof(LOCK_NAME) - 1); /* the leading NUL makes it abstract */
     socklen_t len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + sizeof(LOCK_NAME));
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) {
-        return fence_fail(-errno, "cannot lock the kernel fence: %s", strerror(errno));
+    AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || bind(fd, (const struct sockaddr *)&name, len) != 0) {
+        return errno == EADDRINUSE ? fence_fail(-errno, "another vipd runs in this network namespace") : fence_if_failed(-errno, "cannot lock the kernel fence");
     }
-    if (bind(fd, (const struct sockaddr *)&name, len) != 0) {
-        int r = -errno;
-        (void)close(fd);
-        if (r == -EADDRINUSE) {
-            return fence_fail(r, "another vipd runs in this network namespace");
-        }
-        return fence_fail(r, "cannot lock the kernel fence: %s", strerror(-r));
-    }
-    *ret_fd = fd;
+    *ret_fd = fd_take(&fd);
     return 0;
 }
 
@@ -97,23 +78,9 @@ static int map_time(const struct bpf_map *map, uint64_t **ret)
 {
     void *memory = mmap(NULL, lease_size(), PROT_READ | PROT_WRITE, MAP_SHARED, bpf_map__fd(map), 0);
     if (memory == MAP_FAILED) {
-        return fence_fail(-errno, "cannot map the kernel fence's lease: %s", strerror(errno));
+        return fence_if_failed(-errno, "cannot map the kernel fence's lease");
     }
     *ret = memory;
-    return 0;
-}
-
-static int note_program(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id)
-{
-    struct bpf_prog_info info = {0};
-    uint32_t len = sizeof(info);
-    int fd = bpf_program__fd(program);
-    int r = bpf_obj_get_info_by_fd(fd, &info, &len);
-    if (r < 0) {
-        return fence_fail(r, "cannot read the kernel fence's program id: %s", strerror(-r));
-    }
-    *ret_fd = fd;
-    *ret_id = info.id;
     return 0;
 }
 
@@ -130,7 +97,7 @@ static void list_first(const struct fence_bpf *skeleton, struct bpf_program *ret
 static bool has_tcx(void)
 {
     struct tcx_list list;
-    return tcx_read(1, FENCE_IN, &list) != -EOPNOTSUPP; /* `lo`, in every network namespace */
+    return tcx_read(LO_IFINDEX, FENCE_IN, &list) != -EOPNOTSUPP;
 }
 
 static int note_programs(struct fence *fence)
@@ -145,9 +112,9 @@ static int note_programs(struct fence *fence)
     list_first(skeleton, first);
     for (uint32_t i = 0; r == 0 && i < PROGRAMS_N; i++) {
         int *fd = &fence->prog_fd[i / FENCE_SIDES_N][i % FENCE_SIDES_N];
-        r = note_program(filters[i], fd, &fence->prog_id[i / FENCE_SIDES_N][i % FENCE_SIDES_N]);
+        r = fence_program_id(filters[i], fd, &fence->prog_id[i / FENCE_SIDES_N][i % FENCE_SIDES_N]);
         if (r == 0 && bpf_program__fd(first[i]) >= 0) {
-            r = note_program(first[i], &fence->first_fd[i / FENCE_SIDES_N][i % FENCE_SIDES_N], &fence->first_id[i / FENCE_SIDES_N][i % FENCE_SIDES_N]);
+            r = fence_program_id(first[i], &fence->first_fd[i / FENCE_SIDES_N][i % FENCE_SIDES_N], &fence->first_id[i / FENCE_SIDES_N][i % FENCE_SIDES_N]);
             r = r ? r : bpf_map_update_elem(bpf_map__fd(skeleton->maps.filters), &i, fd, BPF_ANY);
         }
     }
@@ -175,15 +142,6 @@ static struct fence_bpf *load(bool tcx)
     return skeleton;
 }
 
-static uint64_t boottime_ns(void)
-{
-    struct timespec now;
-    if (clock_gettime(CLOCK_BOOTTIME, &now) != 0) {
-        abort(); /* Linux 2.6.39 has it */
-    }
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
 /* An ARP request for 192.0.2.1 (RFC 5737: nobody's) under a lease that runs and under one that ends now. */
 static int self_test(struct fence *fence)
 {
@@ -198,9 +156,9 @@ static int self_test(struct fence *fence)
     if (r < 0) {
         return r;
     }
-    fence_set_lease(fence, boottime_ns() + 60 * 1000000000ull);
+    fence_set_lease(fence, clock_ns(CLOCK_BOOTTIME) + 60 * 1000000000ull);
     r = fence_try(fence, FENCE_IN, false, frame, sizeof(frame), 1, &while_leased, &ns);
-    fence_set_lease(fence, boottime_ns());
+    fence_set_lease(fence, clock_ns(CLOCK_BOOTTIME));
     r = r ? r : fence_try(fence, FENCE_IN, false, frame, sizeof(frame), 1, &afterwards, &ns);
     fence_set_lease(fence, 0);
     int deleted = fence_vip_del(fence, &nobody);
@@ -227,7 +185,7 @@ int fence_open(struct fence **ret)
     if (r == 0) {
         bool tcx = has_tcx();
         fence_libbpf_listen();
-        for (int i = 0; !fence->skeleton && (i == 0 || (errno == EAGAIN && i < LOAD_TRIES)); i++) { /* the thread may be interrupted */
+        for (int i = 0; !fence->skeleton && (i == 0 || (errno == EAGAIN && i < LOAD_TRIES)); i++) {
             fence->skeleton = load(tcx);
         }
         r = fence->skeleton ? 0 : explain_load(-errno);
@@ -260,9 +218,7 @@ int fence_close(struct fence *fence, bool remove)
         (void)munmap(fence->lifetime, lease_size());
     }
     fence_bpf__destroy(fence->skeleton);
-    if (fence->lock_fd >= 0) {
-        (void)close(fence->lock_fd);
-    }
+    fd_close(&fence->lock_fd);
     free(fence);
     return r;
 }
@@ -319,25 +275,10 @@ uint64_t fence_lease(const struct fence *fence)
 
 int fence_stats(const struct fence *fence, struct fence_stats *ret)
 {
-    int n_cpus = libbpf_num_possible_cpus();
-    if (n_cpus < 0) {
-        return fence_fail(n_cpus, "cannot count the CPUs: %s", strerror(-n_cpus));
-    }
-    uint64_t *each = calloc((size_t)n_cpus, sizeof(*each));
-    if (!each) {
-        return fence_fail(-ENOMEM, "cannot read the kernel fence's counters: out of memory");
-    }
     uint64_t sums[FENCE_DROPS_N] = {0};
     int r = 0;
     for (uint32_t i = 0; r == 0 && i < FENCE_DROPS_N; i++) {
-        r = bpf_map_lookup_elem(bpf_map__fd(fence->skeleton->maps.drops), &i, each);
-        for (int cpu = 0; r == 0 && cpu < n_cpus; cpu++) {
-            sums[i] += each[cpu];
-        }
-    }
-    free(each);
-    if (r < 0) {
-        return fence_fail(r, "cannot read the kernel fence's counters: %s", strerror(-r));
+        r = fence_sum(MAP_FD(fence, drops), &i, &sums[i], 1);
     }
     *ret = (struct fence_stats){
         .arp_in = sums[FENCE_DROP_ARP_IN],
@@ -348,7 +289,7 @@ int fence_stats(const struct fence *fence, struct fence_stats *ret)
         .ip_out = sums[FENCE_DROP_IP_OUT],
         .unreadable = sums[FENCE_DROP_UNREADABLE],
     };
-    return 0;
+    return r;
 }
 
 int fence_try(const struct fence *fence, enum fence_side side, bool bare, const void *frame, size_t len,
@@ -357,7 +298,7 @@ int fence_try(const struct fence *fence, enum fence_side side, bool bare, const 
     LIBBPF_OPTS(bpf_test_run_opts, opts, .data_in = frame, .data_size_in = (uint32_t)len, .repeat = (int)repeat);
     int r = bpf_prog_test_run_opts(fence->prog_fd[bare][side], &opts);
     if (r < 0) {
-        return fence_fail(r, "cannot try the kernel fence: %s", strerror(-r));
+        return fence_if_failed(r, "cannot try the kernel fence");
     }
     if (opts.retval != TC_ACT_SHOT && opts.retval != (uint32_t)TC_ACT_UNSPEC) {
         return fence_fail(-EPROTO, "the kernel fence gave verdict %u", opts.retval);

@@ -19,12 +19,7 @@
  * thread-safe, but fence_set_lease and fence_lease may be called from any thread, and all that has to do with interfaces from
  * another one than what has to do with VIPs. Times are CLOCK_BOOTTIME. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "base/addr.h"
-#include "base/err.h"
 #include "io/fence/hook.h"
 #include "io/fence/map.h"
 
@@ -38,7 +33,7 @@ enum fence_outcome
     FENCE_FILTER,     /* in force as a tc filter alone: a program that somebody puts at the tcx hook would be asked first */
 };
 
-/* What the last call that did not return 0 has to say, for people: one or two lines, valid until the next call of this
+/* What the last call of the fence or of io/balance that did not return 0 has to say, for people: one or two lines, valid until the next call of this
  * thread. Never NULL. */
 const char *fence_error(void);
 
@@ -71,6 +66,9 @@ NODISCARD int fence_check(const struct fence *fence, const char *dev);
 /* Whether an earlier run's programs, or this one's, are asked first on both sides of dev: 0, FENCE_ABSENT, FENCE_BEHIND,
  * -ENODEV, -EOPNOTSUPP (no fence can stand there), -errno. */
 NODISCARD int fence_check_any(const char *dev);
+
+/* Calls each() for every interface, also after a failure; returns the first result that was not 0. */
+int fence_each_link(int (*each)(const char *dev, unsigned ifindex, void *ud), void *ud);
 
 /* Takes ours off every interface of this network namespace (uninstall). -EBUSY while a fence is open in it. */
 NODISCARD int fence_remove_all(void);
@@ -114,10 +112,6 @@ uint32_t fence_first(const struct fence *fence, int ifindex, enum fence_side sid
 
 /* For programs beside the fence that look at its set of VIPs and at its lease: descriptors of both maps (map.h), valid until fence_close(). */
 void fence_share(const struct fence *fence, int *ret_vips_fd, int *ret_lease_fd);
-
-/* libbpf's first warning since fence_libbpf_listen(), or "". */
-const char *fence_libbpf_text(void);
-void fence_libbpf_listen(void);
 
 /* Frames dropped since fence_open, by reason. */
 struct fence_stats

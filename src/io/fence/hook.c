@@ -1,15 +1,13 @@
 #include "io/fence/hook.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>
-#include <unistd.h>
 
 #include "io/net/rtnetlink.h"
 
 #define READINGS_MAX 8
-#define HANDLE_MASK (FENCE_SEATS_MAX * 2u - 1u) /* seat and mark */
+#define HANDLE_MASK (FENCE_HANDLES_MAX * 2u - 1u) /* number and mark */
 
 struct search
 {
@@ -27,13 +25,11 @@ static int read_list(uint16_t type, uint32_t parent, rtnl_cb *visit, struct sear
     const struct search begun = *search;
     struct rtnl_message request = rtnl_message(type, NLM_F_DUMP);
     request.tc = (struct tcmsg){.tcm_ifindex = begun.ifindex, .tcm_parent = parent};
-    int fd = rtnl_open(NETLINK_ROUTE), r = fd < 0 ? fd : RTNL_INTERRUPTED;
+    AUTO_CLOSE int fd = rtnl_open(NETLINK_ROUTE);
+    int r = fd < 0 ? fd : RTNL_INTERRUPTED;
     for (unsigned i = 0; i < READINGS_MAX && r == RTNL_INTERRUPTED; i++) {
         *search = begun;
         r = rtnl_ask(fd, &request.header, visit, search);
-    }
-    if (fd >= 0) {
-        (void)close(fd);
     }
     return r == RTNL_INTERRUPTED ? -EAGAIN : r;
 }
@@ -50,7 +46,7 @@ static void note_place(const struct fence_hook_kind *kind, struct fence_hook *ho
         hook->priorities_taken |= 1u << (priority - 1);
     }
     if ((tc->tcm_handle & ~HANDLE_MASK) == kind->handle_base) {
-        hook->seats_taken |= 1u << ((tc->tcm_handle & HANDLE_MASK) >> 1);
+        hook->handles_taken |= 1u << ((tc->tcm_handle & HANDLE_MASK) >> 1);
     }
 }
 
@@ -61,29 +57,27 @@ static bool visit_filter(void *ud, const struct nlmsghdr *message)
     struct search *search = ud;
     struct fence_hook *hook = &search->hook;
     const struct tcmsg *tc = NLMSG_DATA(message);
-    const struct rtattr *at[TCA_CHAIN + 1], *options[TCA_BPF_ID + 1];
     uint32_t priority = TC_H_MAJ(tc->tcm_info) >> 16, chain = 0, prog_id = 0;
     if (message->nlmsg_type != RTM_NEWTFILTER) {
         return true;
     }
-    rtnl_attributes(message, at, TCA_CHAIN + 1);
-    rtnl_nested(at[TCA_OPTIONS], options, TCA_BPF_ID + 1);
-    if (rtnl_read(at[TCA_CHAIN], &chain, sizeof(chain)) && chain != 0) {
+    const struct rtattr *options = rtnl_find(message, TCA_OPTIONS);
+    if (rtnl_read(rtnl_find(message, TCA_CHAIN), &chain, sizeof(chain)) && chain != 0) {
         hook->n_others++;
         return true;
     }
-    bool bpf = rtnl_is_text(at[TCA_KIND], "bpf");
+    bool bpf = rtnl_is_text(rtnl_find(message, TCA_KIND), "bpf");
     note_place(search->kind, hook, tc, priority, bpf);
     if (tc->tcm_handle == 0) {
         return true;
     }
-    if (!bpf || !is_ours(search->kind, tc->tcm_handle, options[TCA_BPF_NAME])) {
+    if (!bpf || !is_ours(search->kind, tc->tcm_handle, rtnl_within(options, TCA_BPF_NAME))) {
         hook->n_others++;
         search->n_asked++;
         search->last = priority;
         return true;
     }
-    if (hook->n_ours == FENCE_SEATS_MAX) {
+    if (hook->n_ours == FENCE_HANDLES_MAX) {
         return true; /* the same handle at many priorities, by hand */
     }
     if (hook->n_ours == 0) {
@@ -91,8 +85,8 @@ static bool visit_filter(void *ud, const struct nlmsghdr *message)
         hook->before = search->n_asked;
         hook->beside = !hook->first && search->last == priority;
     }
-    (void)rtnl_read(options[TCA_BPF_ID], &prog_id, sizeof(prog_id));
-    hook->ours[hook->n_ours++] = (struct fence_seat){.handle = tc->tcm_handle, .priority = (uint16_t)priority, .prog_id = prog_id};
+    (void)rtnl_read(rtnl_within(options, TCA_BPF_ID), &prog_id, sizeof(prog_id));
+    hook->ours[hook->n_ours++] = (struct fence_filter){.handle = tc->tcm_handle, .priority = (uint16_t)priority, .prog_id = prog_id};
     return true;
 }
 
@@ -116,10 +110,8 @@ static bool visit_qdisc(void *ud, const struct nlmsghdr *message)
 {
     struct search *search = ud;
     const struct tcmsg *tc = NLMSG_DATA(message);
-    const struct rtattr *at[TCA_KIND + 1];
     if (message->nlmsg_type == RTM_NEWQDISC && tc->tcm_ifindex == search->ifindex && tc->tcm_parent == TC_H_CLSACT) {
-        rtnl_attributes(message, at, TCA_KIND + 1);
-        search->qdisc = rtnl_is_text(at[TCA_KIND], "clsact") ? FENCE_QDISC_CLSACT : FENCE_QDISC_INGRESS;
+        search->qdisc = rtnl_is_text(rtnl_find(message, TCA_KIND), "clsact") ? FENCE_QDISC_CLSACT : FENCE_QDISC_INGRESS;
     }
     return true;
 }

@@ -2,12 +2,9 @@
 #define VIPD_IO_FENCE_HOOK_H
 
 /* What sits at the tc hooks of an interface, read from the kernel (rtnetlink, this network namespace): which filters
- * are ours, whether another's is asked first, which seats are free. It changes nothing. */
+ * are ours, whether another's is asked first, which handles are free. It changes nothing. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 /* Our filters' names begin so (libbpf: "PROGRAM:[ID]") and their handles lie in this range. Bit 0 of the handle tells
  * that this product made the clsact qdisc too: a qdisc has no room for a mark of its own, and only who made it may
@@ -15,8 +12,8 @@
 #define FENCE_PROGRAM_PREFIX "vipd_"
 #define FENCE_HANDLE_BASE 0x76697000u
 #define FENCE_HANDLE_MADE 1u
-#define FENCE_SEATS_MAX 16      /* handles of ours, without the mark */
-#define FENCE_PRIORITIES_MAX 32 /* priorities that are looked at for a seat, from 1 */
+#define FENCE_HANDLES_MAX 16      /* handles of ours, without the mark */
+#define FENCE_PRIORITIES_MAX 32 /* priorities that are looked at for a place, from 1 */
 
 enum fence_side
 {
@@ -32,7 +29,7 @@ enum fence_qdisc
     FENCE_QDISC_INGRESS, /* the older kind: it has no egress side, and clsact cannot stand beside it */
 };
 
-struct fence_seat
+struct fence_filter
 {
     uint32_t handle;
     uint16_t priority; /* 1..; the lowest is asked first */
@@ -41,20 +38,15 @@ struct fence_seat
 
 struct fence_hook
 {
-    struct fence_seat ours[FENCE_SEATS_MAX]; /* in the order in which they are asked */
+    struct fence_filter ours[FENCE_HANDLES_MAX]; /* in the order in which they are asked */
     unsigned n_ours;
     unsigned n_others;
     bool first;                /* no filter of another is asked before ours[0]; false without one of ours */
     unsigned before;           /* how many of them are */
     bool beside;               /* ... one at the same priority: a new filter of ours would be asked before it */
-    uint32_t seats_taken;      /* bit i: the i-th handle of the range, by whomever */
+    uint32_t handles_taken;      /* bit i: the i-th handle of the range, by whomever */
     uint32_t priorities_taken; /* bit p - 1: at priority p is something that our filter cannot sit beside */
 };
-
-static inline uint32_t fence_hook_handle(unsigned seat, bool made)
-{
-    return FENCE_HANDLE_BASE | seat << 1 | (made ? FENCE_HANDLE_MADE : 0);
-}
 
 /* Whose filters are `ours`. */
 struct fence_hook_kind

@@ -3,15 +3,9 @@
 
 #include "io/fence/private.h"
 
-#include <bpf/libbpf.h>
-#include <errno.h>
-#include <net/if.h>
 #include <net/if_arp.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 struct place
 {
@@ -34,14 +28,10 @@ static int find_place(const char *dev, struct place *ret)
 static int find_kind(struct place *place)
 {
     struct ifreq request = {0};
-    (void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", place->dev);
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    int r = fd < 0 || ioctl(fd, SIOCGIFHWADDR, &request) != 0 ? -errno : 0;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    if (r < 0) {
-        return fence_fail(r, "%s: cannot read its link type: %s", place->dev, strerror(-r));
+    AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    TEXT_COPY(request.ifr_name, place->dev);
+    if (fd < 0 || ioctl(fd, SIOCGIFHWADDR, &request) != 0) {
+        return fence_if_failed(-errno, "%s: cannot read its link type", place->dev);
     }
     switch (request.ifr_hwaddr.sa_family) {
     case ARPHRD_ETHER:
@@ -63,34 +53,23 @@ static int find_kind(struct place *place)
     }
 }
 
-static struct bpf_tc_hook tc_hook(const struct place *place, unsigned sides)
-{
-    return (struct bpf_tc_hook){
-        .sz = sizeof(struct bpf_tc_hook), .ifindex = place->ifindex, .attach_point = (enum bpf_tc_attach_point)sides};
-}
-
-static struct bpf_tc_hook tc_hook_of(const struct place *place, enum fence_side side)
-{
-    return tc_hook(place, side == FENCE_IN ? BPF_TC_INGRESS : BPF_TC_EGRESS);
-}
-
 static int tc_failed(int r, const struct place *place, const char *what)
 {
-    return fence_fail(r, "%s: cannot %s: %s (%s)", place->dev, what, strerror(-r), fence_libbpf_text());
+    return r < 0 ? fence_fail(r, "%s: cannot %s: %s (%s)", place->dev, what, strerror(-r), fence_libbpf_text()) : 0;
 }
 
 static int read_hooks(const struct place *place, struct fence_hook ret[FENCE_SIDES_N])
 {
     int r = fence_hook_read(place->ifindex, FENCE_IN, &ret[FENCE_IN]);
     r = r ? r : fence_hook_read(place->ifindex, FENCE_OUT, &ret[FENCE_OUT]);
-    return r ? fence_fail(r, "%s: cannot read its tc filters: %s", place->dev, strerror(-r)) : 0;
+    return fence_if_failed(r, "%s: cannot read its tc filters", place->dev);
 }
 
 static bool made_by_us(const struct fence_hook hooks[FENCE_SIDES_N])
 {
-    for (unsigned side = 0; side < FENCE_SIDES_N; side++) {
-        for (unsigned i = 0; i < hooks[side].n_ours; i++) {
-            if (hooks[side].ours[i].handle & FENCE_HANDLE_MADE) {
+    FOR_FIRST(hook, hooks, FENCE_SIDES_N) {
+        FOR_FIRST(our, hook->ours, hook->n_ours) {
+            if (our->handle & FENCE_HANDLE_MADE) {
                 return true;
             }
         }
@@ -103,8 +82,7 @@ static int ensure_qdisc(const struct place *place, bool *ret_made)
     enum fence_qdisc qdisc;
     int r = fence_qdisc_read(place->ifindex, &qdisc);
     if (r == 0 && qdisc == FENCE_QDISC_NONE) {
-        struct bpf_tc_hook hook = tc_hook(place, BPF_TC_INGRESS | BPF_TC_EGRESS);
-        r = bpf_tc_hook_create(&hook);
+        r = fence_qdisc_make((unsigned)place->ifindex);
         if (r == 0) {
             *ret_made = true;
             return 0;
@@ -124,69 +102,37 @@ static int ensure_qdisc(const struct place *place, bool *ret_made)
     return 0;
 }
 
-static int take_seat(const struct fence *fence, const struct place *place, enum fence_side side,
-                     const struct fence_seat *seat, uint32_t flags)
+static int add_filter(const struct fence *fence, const struct place *place, enum fence_side side, const struct fence_filter *filter)
 {
-    struct bpf_tc_hook hook = tc_hook_of(place, side);
-    struct bpf_tc_opts opts = {.sz = sizeof(opts), .prog_fd = fence->prog_fd[place->bare][side], .flags = flags,
-                               .handle = seat->handle, .priority = seat->priority};
-    int r = bpf_tc_attach(&hook, &opts);
-    if (r < 0) {
-        return tc_failed(r, place, "attach the kernel fence");
-    }
-    return 0;
+    return tc_failed(fence_filter_add((unsigned)place->ifindex, side, filter, fence->prog_fd[place->bare][side]), place, "attach the kernel fence");
 }
 
-static int leave_seat(const struct place *place, enum fence_side side, const struct fence_seat *seat)
+static int remove_filter(const struct place *place, enum fence_side side, const struct fence_filter *filter)
 {
-    struct bpf_tc_hook hook = tc_hook_of(place, side);
-    struct bpf_tc_opts opts = {.sz = sizeof(opts), .handle = seat->handle, .priority = seat->priority};
-    int r = bpf_tc_detach(&hook, &opts);
-    if (r < 0 && r != -ENOENT) {
-        return tc_failed(r, place, "detach the kernel fence");
-    }
-    return 0;
+    return tc_failed(fence_filter_remove((unsigned)place->ifindex, side, filter), place, "detach the kernel fence");
 }
 
-/* The lowest priority where nothing stands or only filters like ours; among those the newest is asked first. */
-static int choose_seat(const struct place *place, const struct fence_hook *hook, bool made, struct fence_seat *ret)
-{
-    unsigned seat = 0, priority = 1;
-    while (seat < FENCE_SEATS_MAX && (hook->seats_taken & 1u << seat)) {
-        seat++;
-    }
-    while (priority <= FENCE_PRIORITIES_MAX && (hook->priorities_taken & 1u << (priority - 1))) {
-        priority++;
-    }
-    if (seat == FENCE_SEATS_MAX || priority > FENCE_PRIORITIES_MAX) {
-        return fence_fail(-ENOSPC, "%s: others' tc filters take the first %d priorities", place->dev,
-                          FENCE_PRIORITIES_MAX);
-    }
-    *ret = (struct fence_seat){.handle = fence_hook_handle(seat, made), .priority = (uint16_t)priority};
-    return 0;
-}
-
-/* Gapless either way: an earlier program that is asked first, or as early as can be, is replaced in its seat, which the kernel does in one
+/* Gapless either way: an earlier program that is asked first, or as early as can be, is replaced in its place, which the kernel does in one
  * step for every packet; one that is not gets a successor before it, and leaves when that is in force. */
 static int attach_side(const struct fence *fence, const struct place *place, enum fence_side side,
                        const struct fence_hook *hook, bool made)
 {
-    struct fence_seat seat = {0};
+    struct fence_filter filter = {0};
     unsigned stale = 0; /* ours[stale..] leave */
     bool early = hook->n_ours > 0 && hook->first;
-    int r = early ? 0 : choose_seat(place, hook, made, &seat);
-    early = early || (r == 0 && hook->n_ours > 0 && !hook->beside && seat.priority >= hook->ours[0].priority);
+    int r = early ? 0 : fence_filter_choose(place->dev, hook, FENCE_HANDLE_BASE | (made ? FENCE_HANDLE_MADE : 0), 1, &filter);
+    early = early || (r == 0 && hook->n_ours > 0 && !hook->beside && filter.priority >= hook->ours[0].priority);
     if (early) {
         stale = 1;
-        seat = hook->ours[0];
-        if (seat.prog_id != fence->prog_id[place->bare][side]) {
-            r = take_seat(fence, place, side, &seat, BPF_TC_F_REPLACE);
+        filter = hook->ours[0];
+        if (filter.prog_id != fence->prog_id[place->bare][side]) {
+            r = add_filter(fence, place, side, &filter);
         }
     } else {
-        r = r ? r : take_seat(fence, place, side, &seat, 0);
+        r = r ? r : add_filter(fence, place, side, &filter);
     }
     for (unsigned i = stale; r == 0 && i < hook->n_ours; i++) {
-        r = leave_seat(place, side, &hook->ours[i]);
+        r = remove_filter(place, side, &hook->ours[i]);
     }
     return r;
 }
@@ -250,7 +196,7 @@ static int judge_side(const struct fence *fence, const struct place *place, enum
     struct tcx_list list;
     int r = tcx_read(place->ifindex, side, &list);
     if (r < 0 && r != -EOPNOTSUPP) {
-        return fence_fail(r, "%s: cannot read its tcx programs: %s", place->dev, strerror(-r));
+        return fence_if_failed(r, "%s: cannot read its tcx programs", place->dev);
     }
     bool first = is_first(fence, place, side, &list);
     if (list.n > 0 && !first && !is_first(NULL, place, side, &list)) {
@@ -328,24 +274,23 @@ int fence_check(const struct fence *fence, const char *dev)
     return r ? r : judge(fence, &place);
 }
 
-bool fence_is_alone(void)
+static int has_others(const char *dev, unsigned ifindex, void *ud)
 {
-    struct if_nameindex *links = if_nameindex();
-    bool alone = links != NULL;
-    for (const struct if_nameindex *link = links; alone && link->if_index != 0; link++) {
-        for (unsigned i = 0; alone && i < FENCE_SIDES_N; i++) {
-            struct tcx_list list;
-            int r = tcx_read((int)link->if_index, i, &list);
-            alone = r == -ENODEV || r == -EOPNOTSUPP || r == 0;
-            for (unsigned k = 0; r == 0 && k < list.n; k++) {
-                alone = alone && (tcx_knows(list.ids[k], TCX_FENCE) || tcx_knows(list.ids[k], TCX_SERVICES));
-            }
+    bool alone = true;
+    for (enum fence_side side = 0; alone && side < FENCE_SIDES_N; side++) {
+        struct tcx_list list;
+        int r = tcx_read((int)ifindex, side, &list);
+        alone = r == -ENODEV || r == -EOPNOTSUPP || r == 0;
+        FOR_FIRST(id, list.ids, list.n) {
+            alone = alone && (tcx_knows(*id, TCX_FENCE) || tcx_knows(*id, TCX_SERVICES));
         }
     }
-    if (links) {
-        if_freenameindex(links);
-    }
-    return alone;
+    return !alone;
+}
+
+bool fence_is_alone(void)
+{
+    return fence_each_link(has_others, NULL) == 0;
 }
 
 static int detach(const struct place *place)
@@ -358,17 +303,12 @@ static int detach(const struct place *place)
     }
     for (unsigned side = 0; side < FENCE_SIDES_N; side++) {
         for (unsigned i = 0; r == 0 && i < hooks[side].n_ours; i++) {
-            r = leave_seat(place, side, &hooks[side].ours[i]);
+            r = remove_filter(place, side, &hooks[side].ours[i]);
         }
         r = r ? r : tcx_take(place->ifindex, side, TCX_FENCE);
     }
     if (r == 0 && made_by_us(hooks) && hooks[FENCE_IN].n_others == 0 && hooks[FENCE_OUT].n_others == 0) {
-        struct bpf_tc_hook hook = tc_hook(place, BPF_TC_INGRESS | BPF_TC_EGRESS);
-        r = bpf_tc_hook_destroy(&hook);
-        if (r < 0 && r != -ENOENT) {
-            return tc_failed(r, place, "remove its clsact qdisc");
-        }
-        r = 0;
+        r = tc_failed(fence_qdisc_remove((unsigned)place->ifindex), place, "remove its clsact qdisc");
     }
     return r;
 }
@@ -380,18 +320,12 @@ int fence_detach(struct fence *fence, const char *dev)
     return r ? r : detach(&place);
 }
 
-/* Goes on after a failure, and returns the first. */
+static int detach_link(const char *dev, unsigned ifindex, void *ud)
+{
+    return detach(&(struct place){.dev = dev, .ifindex = (int)ifindex});
+}
+
 int fence_place_remove_everywhere(void)
 {
-    struct if_nameindex *links = if_nameindex();
-    if (!links) {
-        return fence_fail(-errno, "cannot list the interfaces: %s", strerror(errno));
-    }
-    int first = 0;
-    for (const struct if_nameindex *link = links; link->if_index != 0; link++) {
-        int r = detach(&(struct place){.dev = link->if_name, .ifindex = (int)link->if_index});
-        first = first ? first : r;
-    }
-    if_freenameindex(links);
-    return first;
+    return fence_each_link(detach_link, NULL);
 }

@@ -4,8 +4,7 @@
 /* What the files of the fence share: fence.c loads and times, place.c puts it on interfaces, vips.c keeps
  * the set. libbpf is theirs alone. */
 
-#include "io/fence/fence.h"
-#include "io/fence/tcx.h"
+#include "io/fence/programs.h"
 
 struct fence_bpf;
 
@@ -22,9 +21,6 @@ struct fence
     int first_fd[2][FENCE_SIDES_N]; /* those for tcx; 0: the kernel has none */
     uint32_t first_id[2][FENCE_SIDES_N];
 };
-
-/* Sets fence_error() and returns r. */
-PRINTF(2, 3) int fence_fail(int r, const char *format, ...);
 
 /* fence_remove_all without asking for the lock. */
 NODISCARD int fence_place_remove_everywhere(void);

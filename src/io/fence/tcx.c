@@ -1,12 +1,7 @@
-#include "io/fence/tcx.h"
+#include "io/fence/programs.h"
 
-#include <bpf/bpf.h>
-#include <errno.h>
 #include <fcntl.h>
-#include <net/if.h>
-#include <string.h>
 #include <sys/syscall.h>
-#include <unistd.h>
 
 /* Of Linux 6.6, younger than the headers that this is built with: enum bpf_attach_type, flags, and what BPF_PROG_ATTACH takes. */
 #define TCX_INGRESS 46
@@ -175,31 +170,21 @@ int tcx_take(int ifindex, enum fence_side side, enum tcx_kind kind)
     return r == -EOPNOTSUPP ? 0 : r ? r : take_all(ifindex, side, &list, kind, 0);
 }
 
-static bool inherit_side(int ifindex, enum fence_side side)
+static int inherit_link(const char *dev, unsigned ifindex, void *ud)
 {
     struct tcx_list list;
-    if (tcx_read(ifindex, side, &list) != 0) {
-        return false;
-    }
-    for (unsigned i = 0; i < list.n; i++) {
-        int fd = tcx_knows(list.ids[i], TCX_FENCE) || tcx_knows(list.ids[i], TCX_SERVICES) ? -1 : bpf_prog_get_fd_by_id(list.ids[i]);
-        if (fd >= 0) {
-            tcx_know(fd);
-            (void)close(fd);
+    for (enum fence_side side = 0; side < FENCE_SIDES_N && tcx_read((int)ifindex, side, &list) == 0; side++) {
+        FOR_FIRST(id, list.ids, list.n) {
+            AUTO_CLOSE int fd = tcx_knows(*id, TCX_FENCE) || tcx_knows(*id, TCX_SERVICES) ? -1 : bpf_prog_get_fd_by_id(*id);
+            if (fd >= 0) {
+                tcx_know(fd);
+            }
         }
     }
-    return true;
+    return 0;
 }
 
 void tcx_inherit(void)
 {
-    struct if_nameindex *links = if_nameindex();
-    for (const struct if_nameindex *link = links; link && link->if_index != 0; link++) {
-        if (inherit_side((int)link->if_index, FENCE_IN)) {
-            (void)inherit_side((int)link->if_index, FENCE_OUT);
-        }
-    }
-    if (links) {
-        if_freenameindex(links);
-    }
+    (void)fence_each_link(inherit_link, NULL);
 }

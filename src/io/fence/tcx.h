@@ -7,10 +7,6 @@
  *
  * Everything acts on the network namespace of the calling thread, and is for one thread at a time. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/err.h"
 #include "io/fence/hook.h"
 
 #define TCX_MAX 64 /* programs at one side of an interface: the kernel's limit */

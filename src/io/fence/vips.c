@@ -2,13 +2,7 @@
 
 #include "io/fence/private.h"
 
-#include <bpf/bpf.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "table/limits.h"
-#include "io/fence/map.h"
 
 _Static_assert(FENCE_VIPS_MAX == VIPS_MAX, "the kernel's set must have room for the whole table");
 
@@ -22,8 +16,7 @@ static int key_make(const struct addr *vip, struct fence_key *ret)
     if (vip->family != 4 && vip->family != 6) {
         return fence_fail(-EINVAL, "the kernel fence was given something that is not an address");
     }
-    *ret = (struct fence_key){.family = vip->family};
-    memcpy(ret->addr, vip->bytes, addr_bits(vip) / 8);
+    *ret = fence_key_of(vip);
     return 0;
 }
 
@@ -32,7 +25,7 @@ static int vips_fail(int r)
     if (r == -E2BIG) {
         return fence_fail(-ENOSPC, "the kernel fence has room for %d VIPs and no more", FENCE_VIPS_MAX);
     }
-    return fence_fail(r, "cannot change the kernel fence's VIPs: %s", strerror(-r));
+    return fence_if_failed(r, "cannot change the kernel fence's VIPs");
 }
 
 /* The set as it is in the kernel, sorted; keys has room for FENCE_VIPS_MAX. The map is asked and not a copy of ours, so
@@ -53,10 +46,10 @@ static int vips_read(const struct fence *fence, struct fence_key *keys, uint8_t 
 static uint32_t keys_minus(struct fence_key *keys, uint32_t n, const struct fence_key *others, uint32_t n_others)
 {
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < n; i++) {
-        bool again = kept > 0 && key_compare(&keys[kept - 1], &keys[i]) == 0;
-        if (!again && !bsearch(&keys[i], others, n_others, sizeof(*others), key_compare)) {
-            keys[kept++] = keys[i];
+    FOR_FIRST(key, keys, n) {
+        bool again = kept > 0 && key_compare(&keys[kept - 1], key) == 0;
+        if (!again && !bsearch(key, others, n_others, sizeof(*others), key_compare)) {
+            keys[kept++] = *key;
         }
     }
     return kept;

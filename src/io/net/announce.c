@@ -1,10 +1,10 @@
-#include "io/net/announce_private.h"
+#include "io/net/announce.h"
 
 /* One AF_PACKET socket that never receives, one timer, one heap of VIPs by the time of their next announcement.
  *
  * Happy path: start sends the first announcement at once and puts the VIP into the heap; the timer, which stands at the
- * earliest time of the heap, takes what is due, at most VIPS_PER_TURN, and sends it with one system call for each
- * BATCH. After the burst a VIP comes up once in refresh_ms: at rest 10,000 VIPs cost 10,000 heap steps a
+ * earliest time of the heap, takes what is due, at most VIPS_PER_TURN, and sends it.
+ * After the burst a VIP comes up once in refresh_ms: at rest 10,000 VIPs cost 10,000 heap steps a
  * refresh and nothing between. What goes out first, for a VIP that came or on an interface that came back, goes as soon
  * as it can and before all else; repeats are paced, for they are broadcasts that every host of the link has to take in,
  * and those of 10,000 VIPs at once would crowd out the heartbeats on the way. While first ones still come, repeats go more
@@ -16,20 +16,15 @@
  * who says no knows why. The interface was recreated: index and hardware address are looked up
  * once in a turn, so what is sent is never older than that. */
 
-#include <errno.h>
-#include <fcntl.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <net/if.h>
 #include <net/if_arp.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/log.h"
+#include "io/net/device.h"
+#include "io/process/handles.h"
 #include "wire/arp_nd.h"
 
 #define VIPS_PER_TURN 256
@@ -46,6 +41,55 @@
 #define RETRY_MS 1000 /* at the least, after an interface failed: it comes back with announce_again */
 #define SEND_BUFFER (4 * 1024 * 1024)
 _Static_assert(VIPS_MAX < UINT16_MAX, "a place in the heap fits");
+
+#define REFUSED 1 /* besides 0 and -errno, of what was to be sent */
+
+/* What is sent for a VIP at a time. */
+enum part
+{
+    ANNOUNCES = 1,
+    DOUBTS = 2,
+    ASKS_USERS = 4,
+    DEFENDS = 8, /* it announces with one frame */
+};
+
+struct vip_entry
+{
+    bool active, queued;
+    bool users; /* they are asked next, from there on: */
+    uint32_t users_at;
+    uint16_t position; /* in the heap, if it is queued */
+    uint16_t left;     /* of the burst */
+    char dev[DEV_SIZE];
+    struct addr addr;
+    struct announce_burst burst;
+    uint64_t due_ms;               /* loop time, or AT_ONCE, or SOON */
+    uint64_t refresh_ms, doubt_ms; /* loop time of both, once the burst is over */
+};
+
+struct announce
+{
+    struct handles handles; /* with the socket */
+    uv_timer_t timer;
+    struct announce_ops ops;
+    void *ud;
+    struct announce_stats stats;
+    uint64_t repeats_from_ms; /* loop time; no repeat before */
+    uint64_t firsts_until_ms; /* loop time; more of them are expected */
+    uint32_t per_s;           /* the limit, 0 = none */
+    uint64_t free_us;         /* loop time from which on it permits the next frame */
+    struct                    /* the interface of the last VIP in this turn */
+    {
+        char name[DEV_SIZE];
+        struct device_address is;
+        int err;
+        int forwards; /* its switch of IPv6; 0: not read yet */
+    } device;
+    int heap_n;
+    int end;                 /* one past the highest key that was ever in use: what is behind takes no memory */
+    uint16_t heap[VIPS_MAX]; /* keys, by due_ms */
+    struct vip_entry vips[VIPS_MAX];
+};
 
 /* ---- the heap ---- */
 
@@ -112,6 +156,83 @@ static void queue(struct announce *an, uint16_t key, uint64_t due_ms)
     settle(an, an->heap_n - 1);
 }
 
+/* ---- frames ---- */
+
+static void send_frame(struct announce *an, const uint8_t *frame, size_t size, int *err)
+{
+    int sent = device_send(an->handles.fd, &an->device.is, frame, size);
+
+    *err = sent ? sent : *err;
+    an->free_us += an->per_s > 0 ? 1000000 / an->per_s : 0;
+}
+
+static bool is_router(struct announce *an)
+{
+    char own[IF_NAMESIZE]; /* it may be named by an alternative one */
+
+    if (!an->device.forwards) {
+        an->device.forwards = if_indextoname((unsigned)an->device.is.ifindex, own) ? device_switch(6, own, "forwarding") : '0';
+    }
+    return an->device.forwards > '0';
+}
+
+/* 0, -errno or REFUSED. */
+static int send_frames(struct announce *an, uint16_t key, int parts)
+{
+    static const uint8_t UNKNOWN[ARP_ND_MAC_SIZE];
+    struct vip_entry *vip = &an->vips[key];
+    struct announce_user users[ANNOUNCE_USERS_MAX];
+    uint8_t frame[ARP_ND_FRAME_MAX];
+    const uint8_t *mac = an->device.is.mac;
+    int n = parts & ASKS_USERS ? an->ops.users(an->ud, key, &vip->users_at, users) : 0, err = 0;
+    bool announces = parts & (ANNOUNCES | DEFENDS), router = announces && vip->addr.family == 6 && is_router(an);
+
+    if ((announces || n > 0) && !an->ops.may(an->ud, key)) { /* after everything that takes time */
+        return REFUSED;
+    }
+    if (announces && vip->addr.family == 6) {
+        send_frame(an, frame, arp_nd_build_na(frame, mac, &vip->addr, router), &err);
+    }
+    for (int reply = 0; reply < 2 && announces && vip->addr.family == 4; reply++) {
+        if (an->per_s > 0 ? reply == (vip->left > 0 ? (vip->burst.count - vip->left) % 2 : 0) : !reply || !(parts & DEFENDS)) {
+            send_frame(an, frame, arp_nd_build_arp(frame, mac, &vip->addr, reply), &err);
+        }
+    }
+    FOR_FIRST(user, users, n) {
+        size_t size = arp_nd_build_question(frame, mac, &vip->addr, &user->addr);
+        if (memcmp(user->mac, UNKNOWN, sizeof UNKNOWN) != 0) {
+            memcpy(frame, user->mac, sizeof UNKNOWN);
+        }
+        send_frame(an, frame, size, &err);
+    }
+    an->stats.sent += announces && !err;
+    return err;
+}
+
+/* Likewise, and counts it: against the limit, too. */
+static int send_parts(struct announce *an, uint16_t key, int parts)
+{
+    const struct vip_entry *vip = &an->vips[key];
+
+    if (!text_is(an->device.name, vip->dev)) {
+        TEXT_COPY(an->device.name, vip->dev);
+        an->device.err = device_address(an->handles.fd, vip->dev, &an->device.is);
+        an->device.forwards = 0;
+    }
+    an->free_us = MAX(an->free_us, uv_now(an->handles.loop) * 1000);
+    int err = an->device.err || !an->device.is.ethernet ? an->device.err : send_frames(an, key, parts);
+    if (parts & DOUBTS) {
+        an->ops.doubt(an->ud, key);
+        an->free_us += an->per_s > 0 ? 1000000 / an->per_s : 0;
+    }
+    an->stats.refused += err == REFUSED;
+    if (err < 0) {
+        an->stats.failed++;
+        log_write(LOG_ANNOUNCE, "address=%s dev=%s error=\"%s\"", ADDR_TEXT(&vip->addr), vip->dev, strerror(-err));
+    }
+    return err;
+}
+
 /* ---- schedule ---- */
 
 /* 0 to most - 1, differently for each VIP and turn. */
@@ -138,14 +259,14 @@ static uint64_t interval_of(const struct announce *an, uint16_t key)
     const struct vip_entry *vip = &an->vips[key];
     uint64_t interval = vip->burst.interval_ms, spread = (uint64_t)(an->stats.active - 1) * SPREAD_MS;
     interval = vip->addr.family == 6 && interval < NA_INTERVAL_MS ? NA_INTERVAL_MS : interval;
-    return interval + scatter(key, vip->left, spread < interval ? spread : interval);
+    return interval + scatter(key, vip->left, MIN(spread, interval));
 }
 
 /* These parts have been sent: what follows, and when. */
 static void go_on(struct announce *an, uint16_t key, int parts)
 {
     struct vip_entry *vip = &an->vips[key];
-    uint64_t now = uv_now(an->loop), doubt_ms = (uint64_t)an->stats.active * DOUBT_EACH_MS;
+    uint64_t now = uv_now(an->handles.loop), doubt_ms = (uint64_t)an->stats.active * DOUBT_EACH_MS;
     if (parts & ANNOUNCES) {
         bool first = vip->left == burst_count(vip), last = vip->left == 1;
         vip->users = an->ops.users != NULL && (first || last);
@@ -153,217 +274,99 @@ static void go_on(struct announce *an, uint16_t key, int parts)
         vip->refresh_ms = vip->burst.refresh_ms > 0 ? now + early(key, vip->burst.refresh_ms) : UINT64_MAX;
     }
     if (parts & DOUBTS) {
-        vip->doubt_ms = now + early(key, doubt_ms > DOUBT_MS ? doubt_ms : DOUBT_MS);
+        vip->doubt_ms = now + early(key, MAX(doubt_ms, DOUBT_MS));
     }
     if (parts & ASKS_USERS) {
         vip->users = vip->users_at != 0;
     }
-    uint64_t next = vip->doubt_ms < vip->refresh_ms ? vip->doubt_ms : vip->refresh_ms;
+    uint64_t next = MIN(vip->doubt_ms, vip->refresh_ms);
     next = vip->users ? SOON : vip->left > 0 ? now + interval_of(an, key) : next;
     if (next != UINT64_MAX) {
         queue(an, key, next);
     }
 }
 
-static void reschedule(struct announce *an, uint16_t key, int parts, int err)
+/* Sends what is due for the VIP, which is not queued, and queues what follows. */
+static int send_due(struct announce *an, uint16_t key)
 {
     struct vip_entry *vip = &an->vips[key];
-    uint64_t now = uv_now(an->loop), interval = vip->burst.interval_ms;
-    if (err != 0) {
+    uint64_t now = uv_now(an->handles.loop), interval = vip->burst.interval_ms;
+    int parts = vip->users ? ASKS_USERS : vip->left > 0 ? ANNOUNCES : (vip->refresh_ms <= now ? ANNOUNCES : 0) | (vip->doubt_ms <= now ? DOUBTS : 0);
+
+    an->firsts_until_ms = vip->due_ms == AT_ONCE ? now + FIRSTS_MS : an->firsts_until_ms;
+    int err = send_parts(an, key, parts);
+    if (err) {
         vip->left = vip->left == 0 && (parts & ANNOUNCES) ? 1 : vip->left;
-        bool busy = err == REFUSED || err == -ENOBUFS || err == -EAGAIN;
-        queue(an, key, now + (busy || interval > RETRY_MS ? interval : RETRY_MS));
+        queue(an, key, now + (err == REFUSED || err == -ENOBUFS || err == -EAGAIN ? interval : MAX(interval, RETRY_MS)));
     } else {
         go_on(an, key, parts);
     }
-}
-
-static int parts_of(const struct announce *an, uint16_t key)
-{
-    const struct vip_entry *vip = &an->vips[key];
-    uint64_t now = uv_now(an->loop);
-    if (vip->users) {
-        return ASKS_USERS;
-    }
-    return vip->left > 0 ? ANNOUNCES : (vip->refresh_ms <= now ? ANNOUNCES : 0) | (vip->doubt_ms <= now ? DOUBTS : 0);
-}
-
-/* Builds what is due for the VIP, and counts it against the limit. */
-static void gather(struct announce *an, uint16_t key, int parts)
-{
-    uint64_t now_us = uv_now(an->loop) * 1000;
-    announce_gather(an, key, parts);
-    if (parts & DOUBTS) {
-        an->ops.doubt(an->ud, key);
-    }
-    if (an->per_s > 0) {
-        int frames = an->batch->items[an->batch->n - 1].frames + ((parts & DOUBTS) != 0);
-        an->free_us = (an->free_us > now_us ? an->free_us : now_us) + (uint64_t)frames * 1000000 / an->per_s;
-    }
+    return err;
 }
 
 static bool is_limited(const struct announce *an)
 {
-    return an->per_s > 0 && an->free_us >= (uv_now(an->loop) + 1) * 1000;
-}
-
-static void log_failure(const struct announce *an, uint16_t key, int err)
-{
-    char text[ADDR_TEXT_MAX];
-    log_write(LOG_ANNOUNCE, "address=%s dev=%s error=\"%s\"", addr_format(&an->vips[key].addr, text),
-              an->vips[key].dev, strerror(-err));
-}
-
-/* Sends what was gathered, and counts and reschedules it; the outcome of the last one. */
-static int finish(struct announce *an)
-{
-    struct batch *batch = an->batch;
-    announce_send_batch(an);
-    int err = 0;
-    for (int i = 0; i < batch->n; i++) {
-        err = batch->items[i].err;
-        if (err == REFUSED) {
-            an->stats.refused++;
-        } else if (err < 0) {
-            an->stats.failed++;
-            log_failure(an, batch->items[i].key, err);
-        } else if (batch->items[i].frames > 0 && (batch->items[i].parts & ANNOUNCES)) {
-            an->stats.sent++;
-        }
-        reschedule(an, batch->items[i].key, batch->items[i].parts, err);
-    }
-    batch->n = batch->messages_n = 0;
-    return err;
+    return an->per_s > 0 && an->free_us >= (uv_now(an->handles.loop) + 1) * 1000;
 }
 
 static void on_timer(uv_timer_t *timer);
 
 /* From on_timer least_ms is 1: libuv 1.44 calls a timer of 0 ms again before the loop does anything else. */
-static void arm_after(struct announce *an, uint64_t least_ms)
+static void arm(struct announce *an, uint64_t least_ms)
 {
-    if (an->closing) {
-        return;
-    }
+    uint64_t now = uv_now(an->handles.loop), due = an->vips[an->heap[0]].due_ms;
+
+    an->device.name[0] = '\0'; /* the turn is over */
+    due = MAX(due == AT_ONCE ? due : MAX(due, an->repeats_from_ms), is_limited(an) ? an->free_us / 1000 : 0);
     if (an->heap_n == 0) {
         uv_timer_stop(&an->timer);
-        return;
+    } else {
+        (void)uv_timer_start(&an->timer, on_timer, due > now ? due - now : least_ms, 0); /* refused once it is closed */
     }
-    uint64_t now = uv_now(an->loop), due = an->vips[an->heap[0]].due_ms;
-    if (due != AT_ONCE && due < an->repeats_from_ms) {
-        due = an->repeats_from_ms;
-    }
-    if (is_limited(an) && due < an->free_us / 1000) {
-        due = an->free_us / 1000;
-    }
-    (void)uv_timer_start(&an->timer, on_timer, due > now ? due - now : least_ms, 0); /* has a callback: cannot fail */
-}
-
-static void arm(struct announce *an)
-{
-    arm_after(an, 0);
-}
-
-/* Whether the next one's time has come, when so many repeats may still go in this turn. */
-static bool may_go(const struct announce *an, uint64_t now, uint32_t repeats)
-{
-    if (an->heap_n == 0 || is_limited(an)) {
-        return false;
-    }
-    uint64_t due = an->vips[an->heap[0]].due_ms;
-    return due == AT_ONCE || (due <= now && now >= an->repeats_from_ms && repeats > 0);
-}
-
-static void note_first(struct announce *an)
-{
-    an->firsts_until_ms = uv_now(an->loop) + FIRSTS_MS;
 }
 
 static void on_timer(uv_timer_t *timer)
 {
     struct announce *an = timer->data;
-    uint64_t now = uv_now(an->loop);
-    uint32_t per_ms = now < an->firsts_until_ms ? ANNOUNCE_REPEATS_BESIDE_FIRSTS_PER_MS : ANNOUNCE_REPEATS_PER_MS;
-    uint32_t repeats = per_ms * TURN_MS, left = repeats;
-    announce_forget_devices(an);
-    for (int i = 0; i < VIPS_PER_TURN && may_go(an, now, left); i++) {
+    uint64_t now = uv_now(an->handles.loop);
+    uint32_t per_ms = now < an->firsts_until_ms ? ANNOUNCE_REPEATS_BESIDE_FIRSTS_PER_MS : ANNOUNCE_REPEATS_PER_MS, repeats = 0;
+
+    for (int i = 0; i < VIPS_PER_TURN && an->heap_n > 0 && !is_limited(an); i++) {
         uint16_t key = an->heap[0];
-        if (an->vips[key].due_ms == AT_ONCE) {
-            note_first(an);
-        } else {
-            left--;
+        uint64_t due = an->vips[key].due_ms;
+        if (due != AT_ONCE && (due > now || now < an->repeats_from_ms || repeats == per_ms * TURN_MS)) {
+            break;
         }
+        repeats += due != AT_ONCE;
         unqueue(an, key);
-        gather(an, key, parts_of(an, key));
-        if (announce_is_full(an->batch)) {
-            (void)finish(an);
-        }
+        (void)send_due(an, key);
     }
-    if (left < repeats) {
-        an->repeats_from_ms = now + (repeats - left + per_ms - 1) / per_ms;
+    if (repeats > 0) {
+        an->repeats_from_ms = now + (repeats + per_ms - 1) / per_ms;
     }
-    (void)finish(an);
-    arm_after(an, 1);
+    arm(an, 1);
 }
 
 /* ---- what is called from outside ---- */
 
-static void announce_free(struct announce *an)
-{
-    if (an->fd >= 0) {
-        close(an->fd);
-    }
-    free(an->vips);
-    free(an->batch);
-    free(an);
-}
-
-/* Protocol 0: the socket sends, and receives nothing. */
-static int open_socket(void)
-{
-    int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), size = SEND_BUFFER;
-    if (fd < 0) {
-        return -errno;
-    }
-    if (setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size)) < 0) {
-        (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
-    }
-    return fd;
-}
-
 int announce_init(struct announce **ret, uv_loop_t *loop, const struct announce_ops *ops, void *ud)
 {
-    struct announce *an = calloc(1, sizeof(*an));
-    if (an == NULL) {
+    struct announce *an = HANDLES_NEW(struct announce, loop, NULL);
+
+    if (!an) {
         return -ENOMEM;
     }
-    an->loop = loop;
     an->ops = *ops;
     an->ud = ud;
-    an->vips = calloc(VIPS_MAX, sizeof(*an->vips));
-    an->batch = calloc(1, sizeof(*an->batch));
-    an->fd = open_socket();
-    int err = an->fd < 0 ? an->fd : an->vips == NULL || an->batch == NULL ? -ENOMEM : uv_timer_init(loop, &an->timer);
-    if (err < 0) {
-        announce_free(an);
-        return err;
-    }
-    an->timer.data = an;
-    *ret = an;
-    return 0;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    announce_free(handle->data);
+    handles_timer(an, &an->timer);
+    int err = handles_fd(an, socket_open(AF_PACKET, SOCK_RAW, 0)); /* protocol 0: it receives nothing */
+    socket_room(an->handles.fd, SO_SNDBUF, SEND_BUFFER);
+    return handles_opened(an, err, ret);
 }
 
 void announce_close(struct announce *an)
 {
-    if (an == NULL) {
-        return;
-    }
-    an->closing = true;
-    uv_close((uv_handle_t *)&an->timer, on_closed);
+    handles_close(an);
 }
 
 int announce_start(struct announce *an, uint16_t key, const char *dev, const struct addr *addr,
@@ -378,44 +381,26 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
     struct vip_entry *vip = &an->vips[key];
     *vip = (struct vip_entry){.active = true, .addr = *addr, .burst = *burst};
     vip->left = burst_count(vip);
-    vip->doubt_ms = an->ops.doubt != NULL ? uv_now(an->loop) + FIRST_DOUBT_MS : UINT64_MAX;
-    snprintf(vip->dev, sizeof(vip->dev), "%s", dev);
+    vip->doubt_ms = an->ops.doubt != NULL ? uv_now(an->handles.loop) + FIRST_DOUBT_MS : UINT64_MAX;
+    TEXT_COPY(vip->dev, dev);
     an->stats.active++;
     an->per_s = burst->per_s;
-    note_first(an);
-    if (is_limited(an)) {
+    an->firsts_until_ms = uv_now(an->handles.loop) + FIRSTS_MS;
+    bool waits = is_limited(an);
+    if (waits) {
         queue(an, key, AT_ONCE);
-        arm(an);
-        return ANNOUNCE_LATER;
     }
-    announce_forget_devices(an);
-    gather(an, key, ANNOUNCES);
-    int err = finish(an);
-    arm(an);
-    return err == 0 ? 0 : ANNOUNCE_LATER;
+    waits = waits || send_due(an, key) != 0;
+    arm(an, 0);
+    return waits ? ANNOUNCE_LATER : 0;
 }
 
 void announce_once(struct announce *an, uint16_t key)
 {
-    if (key >= VIPS_MAX || !an->vips[key].active) {
-        return;
+    if (key < VIPS_MAX && an->vips[key].active) {
+        (void)send_parts(an, key, DEFENDS);
+        arm(an, 0);
     }
-    struct vip_entry *vip = &an->vips[key], before = *vip;
-    unqueue(an, key);
-    announce_forget_devices(an);
-    gather(an, key, ANNOUNCES);
-    if (an->batch->items[0].frames > 1) {
-        an->batch->items[0].frames = an->batch->messages_n = 1; /* the first one is the request form */
-    }
-    (void)finish(an);
-    unqueue(an, key);
-    vip->left = before.left;
-    vip->users = before.users;
-    vip->refresh_ms = before.refresh_ms;
-    if (before.queued) {
-        queue(an, key, before.due_ms);
-    }
-    arm(an);
 }
 
 void announce_stop(struct announce *an, uint16_t key)
@@ -424,30 +409,30 @@ void announce_stop(struct announce *an, uint16_t key)
         unqueue(an, key);
         an->vips[key].active = false;
         an->stats.active--;
-        arm(an);
+        arm(an, 0);
     }
 }
 
 bool announce_is_elsewhere(const struct announce *an, uint16_t key, const char *dev)
 {
-    return an->vips[key].active && strcmp(an->vips[key].dev, dev) != 0;
+    return an->vips[key].active && !text_is(an->vips[key].dev, dev);
 }
 
 void announce_again(struct announce *an, const char *dev)
 {
     for (int key = 0; key < an->end; key++) {
         struct vip_entry *vip = &an->vips[key];
-        if (vip->active && strcmp(vip->dev, dev) == 0) {
+        if (vip->active && text_is(vip->dev, dev)) {
             vip->left = burst_count(vip);
             vip->users = false;
             vip->users_at = 0;
             queue(an, (uint16_t)key, AT_ONCE);
         }
     }
-    arm(an);
+    arm(an, 0);
 }
 
-void announce_stats(const struct announce *an, struct announce_stats *ret)
+struct announce_stats announce_stats(const struct announce *an)
 {
-    *ret = an->stats;
+    return an->stats;
 }

@@ -6,13 +6,9 @@
  * pass no announcement. It also tells when to look for other hosts that have the VIP. What it is told to
  * announce it announces; whether it may is asked each time. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include <uv.h>
 
 #include "base/addr.h"
-#include "base/err.h"
 #include "table/limits.h"
 
 struct announce;
@@ -89,6 +85,6 @@ bool announce_is_elsewhere(const struct announce *announce, uint16_t key, const 
  * out in the coming loop turns. */
 void announce_again(struct announce *announce, const char *dev);
 
-void announce_stats(const struct announce *announce, struct announce_stats *ret);
+struct announce_stats announce_stats(const struct announce *announce);
 
 #endif

@@ -4,16 +4,9 @@
 
 #include "io/net/connections.h"
 
-#include <errno.h>
 #include <linux/inet_diag.h>
 #include <linux/sock_diag.h>
-#include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "io/net/rtnetlink.h"
 #include "io/process/priority.h"
@@ -38,7 +31,7 @@ struct filter
 
 static uint16_t condition_len(const struct addr *addr)
 {
-    return (uint16_t)(sizeof(struct inet_diag_bc_op) + sizeof(struct inet_diag_hostcond) + (addr->family == 4 ? 4 : 16));
+    return (uint16_t)(sizeof(struct inet_diag_bc_op) + sizeof(struct inet_diag_hostcond) + addr_size(addr));
 }
 
 static void put(struct filter *filter, const void *bytes, size_t len)
@@ -57,11 +50,11 @@ static void build_filter(const struct addr *addrs, uint32_t n, struct filter *re
     for (uint32_t i = 0; i < n; i++) {
         uint16_t len = condition_len(&addrs[i]);
         struct inet_diag_bc_op op = {.code = INET_DIAG_BC_S_COND, .yes = (uint8_t)len, .no = (uint16_t)(len + sizeof(op))};
-        struct inet_diag_hostcond cond = {.family = addrs[i].family == 4 ? AF_INET : AF_INET6,
+        struct inet_diag_hostcond cond = {.family = socket_family(addrs[i].family),
                                           .prefix_len = addr_bits(&addrs[i]), .port = -1};
         put(ret, &op, sizeof(op));
         put(ret, &cond, sizeof(cond));
-        put(ret, addrs[i].bytes, addrs[i].family == 4 ? 4 : 16);
+        put(ret, RTNL_ADDR(addrs[i]));
         if (i + 1 < n) {
             struct inet_diag_bc_op jump = {.code = INET_DIAG_BC_JMP, .yes = sizeof(jump), .no = (uint16_t)(total - ret->len)};
             put(ret, &jump, sizeof(jump));
@@ -98,7 +91,7 @@ struct sweep
 {
     uint32_t n_addrs;
     const struct addr *addrs; /* sorted */
-    uint32_t n_found, n_room;
+    uint32_t n_found;
     struct found *found;
     struct connections_result *result;
 };
@@ -112,7 +105,7 @@ static struct addr own_address(const struct inet_diag_msg *socket)
         addr.family = 4;
         bytes += sizeof(mapped);
     }
-    memcpy(addr.bytes, bytes, addr.family == 4 ? 4 : 16);
+    memcpy(addr.bytes, bytes, addr_size(&addr));
     return addr;
 }
 
@@ -129,17 +122,11 @@ static bool note(void *ud, const struct nlmsghdr *message)
     if (!bsearch(&own, sweep->addrs, sweep->n_addrs, sizeof(*sweep->addrs), compare)) {
         return true;
     }
-    if (sweep->n_found == sweep->n_room) {
-        uint32_t room = sweep->n_room == 0 ? 256 : sweep->n_room * 2;
-        struct found *more = room > CONNECTIONS_MAX ? NULL : realloc(sweep->found, room * sizeof(*more));
-        if (more == NULL) {
-            sweep->result->left++;
-            return true;
-        }
-        sweep->found = more;
-        sweep->n_room = room;
+    if (sweep->n_found < CONNECTIONS_MAX && HEAP_GROW(sweep->found, sweep->n_found)) {
+        sweep->found[sweep->n_found++] = (struct found){.family = socket->idiag_family, .id = socket->id};
+    } else {
+        sweep->result->left++;
     }
-    sweep->found[sweep->n_found++] = (struct found){.family = socket->idiag_family, .id = socket->id};
     return true;
 }
 
@@ -152,7 +139,7 @@ static int list(int fd, uint8_t family, struct sweep *sweep)
         request.head.nlmsg_len += request.attr.nla_len;
     }
     int err = rtnl_ask(fd, &request.head, note, sweep);
-    return err < 0 ? err : 0;
+    return MIN(err, 0);
 }
 
 static int destroy(int fd, const struct found *found)
@@ -166,10 +153,10 @@ static int destroy(int fd, const struct found *found)
 void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret)
 {
     struct sweep sweep = {.n_addrs = n, .addrs = addrs, .result = ret};
-    int fd = rtnl_open(NETLINK_SOCK_DIAG);
-    *ret = (struct connections_result){.err = fd < 0 ? fd : 0};
+    AUTO_CLOSE int fd = rtnl_open(NETLINK_SOCK_DIAG);
+    *ret = (struct connections_result){0};
     qsort(addrs, n, sizeof(*addrs), compare);
-    if (fd >= 0 && addrs[0].family == 4) { /* the families of addresses are in order: IPv4 first */
+    if (addrs[0].family == 4) { /* the families of addresses are in order: IPv4 first */
         ret->err = list(fd, AF_INET, &sweep);
     }
     ret->err = ret->err != 0 ? ret->err : list(fd, AF_INET6, &sweep);
@@ -180,9 +167,6 @@ void connections_reset(struct addr *addrs, uint32_t n, struct connections_result
         priority_breathe();
     }
     free(sweep.found);
-    if (fd >= 0) {
-        close(fd);
-    }
 }
 
 static bool skip(void *ud, const struct nlmsghdr *message)
@@ -195,12 +179,7 @@ int connections_can_reset(void)
 {
     const struct request question = request_of(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, AF_INET);
     const struct found nobody = {.family = AF_INET, .id.idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}};
-    int fd = rtnl_open(NETLINK_SOCK_DIAG);
-    if (fd < 0) {
-        return fd;
-    }
+    AUTO_CLOSE int fd = rtnl_open(NETLINK_SOCK_DIAG);
     int err = rtnl_ask(fd, &question.head, skip, NULL);
-    err = err == -ENOENT ? -EOPNOTSUPP : err < 0 ? err : destroy(fd, &nobody);
-    close(fd);
-    return err;
+    return err == -ENOENT ? -EOPNOTSUPP : err < 0 ? err : destroy(fd, &nobody);
 }

@@ -4,10 +4,7 @@
 /* Resets the TCP connections of local addresses: sockets whose own end is there are aborted by the kernel (sock_diag's
  * SOCK_DESTROY), which sends a RST to the other end and tells the program ECONNABORTED. Sockets that listen stay. */
 
-#include <stdint.h>
-
 #include "base/addr.h"
-#include "base/err.h"
 
 #define CONNECTIONS_MAX 65536 /* sockets that are reset at a time; who meets more says so */
 

@@ -1,12 +1,9 @@
 #ifndef VIPD_IO_DEVICE_H
 #define VIPD_IO_DEVICE_H
 
-/* One interface, asked for by its name and without netlink: its switches below /proc/sys/net, and its hardware address. */
+/* One interface, asked for by its name and without netlink: its switches below /proc/sys/net, its hardware address, and frames that leave by it. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "io/net/sockaddr.h"
 
 /* The first character of a switch of IPv4 or IPv6 (family 4 or 6), or -errno. */
 NODISCARD int device_switch(int family, const char *dev, const char *name);
@@ -23,5 +20,7 @@ struct device_address
 
 /* fd: any socket. 0 or -errno. */
 NODISCARD int device_address(int fd, const char *dev, struct device_address *ret);
+/* A whole frame of Ethernet, by a socket of AF_PACKET. 0 or -errno. */
+NODISCARD int device_send(int fd, const struct device_address *device, const uint8_t *frame, size_t size);
 
 #endif

@@ -7,14 +7,16 @@
  * A repeated echo also asks the daemon of the other side whether its host lets answers out: it sends the answer once more, which a firewall there
  * treats as that of the kernel, and learns whether it was dropped. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "io/net/sockaddr.h"
 
-#include "base/addr.h"
-#include "base/err.h"
-
-struct echo;
+/* A socket of one family. */
+struct echo
+{
+    int fd; /* the caller closes it; -errno: there is none, and nothing goes out */
+    uint8_t family;
+    uint16_t id;
+    bool answers; /* repeated echoes of others */
+};
 
 /* What goes out and comes back: a stranger does not know the token. */
 struct echo_tag
@@ -32,9 +34,8 @@ enum echo_outcome
     ECHO_MUTE,        /* `from`, an address of this host, got a repeated echo, and a firewall here drops the answer */
 };
 
-/* -ENOMEM, or -errno: neither family can be had. */
-NODISCARD int echo_open(struct echo **ret);
-void echo_close(struct echo *echo); /* NULL is fine */
+/* Sets `fd`, by the other members, and returns it. */
+NODISCARD int echo_open(struct echo *echo);
 
 /* What is 0 the kernel chooses. */
 struct echo_way
@@ -44,14 +45,10 @@ struct echo_way
 };
 
 /* way: or NULL. 0 or -errno: nothing went out. */
-NODISCARD int echo_send(struct echo *echo, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag);
+NODISCARD int echo_send(const struct echo *echo, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag);
 
-/* Writes the checksum into an echo of n bytes, n being even. */
-void echo_seal(uint8_t *packet, size_t n);
-
-/* Calls cb for what has come since, at most `max` of each family; `from` is whom the echo was sent to. Answers
- * repeated echoes of others. */
-void echo_receive(struct echo *echo, unsigned max,
-                  void (*cb)(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome), void *ud);
+/* Calls cb for what has come since, at most `max` answers and as many errors; `from` is whom the echo was sent to. */
+typedef void echo_cb(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome);
+void echo_receive(const struct echo *echo, unsigned max, echo_cb *cb, void *ud);
 
 #endif

@@ -5,10 +5,11 @@
  * removed. Each call waits for the kernel. */
 
 #include "io/net/route.h"
-#include "table/route.h"
 
 #define GATEWAY_MARK 0x77 /* `proto 119` */
 #define GATEWAY_MARK_BGP 0x78 /* `proto 120`: BIRD announces them */
+
+#define ROUTE_THERE 1 /* what was to be added was there already */
 
 struct gateway
 {
@@ -18,12 +19,10 @@ struct gateway
     uint8_t mark;   /* 0: GATEWAY_MARK */
 };
 
-NODISCARD int gateway_add(const struct gateway *gateway);    /* 0, ROUTE_THERE, -ENODEV: no such VRF, or another -errno */
-NODISCARD int gateway_delete(const struct gateway *gateway); /* one that has the mark; not there: 0. -errno */
-
+/* Adds it: 0, ROUTE_THERE, -ENODEV: no such VRF. Or removes the one that has the mark; not there: 0. Other -errno. */
+NODISCARD int gateway_set(const struct gateway *gateway, bool adds);
 /* Likewise a rule of that family. */
-NODISCARD int gateway_rule_add(const struct vip_rule *rule, uint8_t family);
-NODISCARD int gateway_rule_delete(const struct vip_rule *rule, uint8_t family);
+NODISCARD int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds);
 
 /* Removes all that have that mark, from every table: 0, or the first -errno. */
 NODISCARD int gateway_flush(uint8_t mark);

@@ -1,257 +1,239 @@
-#include "io/net/interfaces.h"
+/* What the mirror says: of addresses, and of the interfaces as the table wants them. */
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
+#include "io/net/device.h"
+#include "io/net/netlink_private.h"
+
+/* ------------------------------------------------------------------ questions */
+
+const struct mirror *netlink_mirror(const struct netlink *nl)
+{
+    return &nl->mirror;
+}
+
+const struct mirror_link *netlink_link(const struct netlink *nl, const char *name)
+{
+    return mirror_link_named(&nl->mirror, name);
+}
+
+bool netlink_is_up(const struct netlink *nl, const char *name)
+{
+    const struct mirror_link *link = netlink_link(nl, name);
+    return link && link->up;
+}
+
+unsigned netlink_index(const struct netlink *nl, const char *dev)
+{
+    const struct mirror_link *link = netlink_link(nl, dev);
+    return link ? (unsigned)link->ifindex : 0;
+}
+
+static bool knows_mac(const struct netlink *nl, const uint8_t mac[6])
+{
+    FOR_MIRROR_LINKS(link, &nl->mirror) {
+        if (memcmp(link->mac, mac, sizeof link->mac) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool netlink_has_mac(struct netlink *nl, const uint8_t mac[6])
+{
+    return knows_mac(nl, mac) || (netlink_sync(nl) == 0 && knows_mac(nl, mac));
+}
+
+bool netlink_comes(const struct netlink *nl, const struct addr *addr)
+{
+    FOR_FIRST(request, nl->submission.requests, nl->late ? nl->submission.n : 0) {
+        if (request->act != RTSOCK_DELETE && addr_equal(&request->address.addr, addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool netlink_has(const struct netlink *nl, const struct addr *addr)
+{
+    return mirror_find(&nl->mirror, addr) || netlink_comes(nl, addr);
+}
+
+bool netlink_expires(const struct netlink *nl, const struct addr *addr)
+{
+    FOR_ENTRIES_OF(at, &nl->mirror, addr) {
+        if (!at->marked) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool netlink_is_ours(const struct netlink *nl, const char *dev, const struct addr *addr)
+{
+    const struct mirror_address *at = mirror_find(&nl->mirror, addr);
+    return at && at->marked && at->len == addr_bits(addr) && at->ifindex == (int)netlink_index(nl, dev) && !mirror_next(at->next, addr);
+}
+
+/* ------------------------------------------------------------------ the prefixes of an interface */
 
 /* Whether it is the host's own, and to be told: it can be no VIP. A temporary address would make the answer change by itself every
  * day; link-local ones are no VIPs anyway. */
 static bool is_own(const struct mirror_address *address)
 {
-    bool link_local = address->addr.family == 6 && address->addr.bytes[0] == 0xfe &&
-                      (address->addr.bytes[1] & 0xc0) == 0x80;
-    return !address->marked && !address->temporary && !link_local;
+    return !address->marked && !address->temporary && !addr_is_link_local(&address->addr);
 }
 
-/* Whether it gives its interface a subnet that VIPs may belong to: a host prefix contains no other address. */
-static bool gives_subnet(const struct mirror_address *address)
+void link_add_prefix(struct link *link, const struct prefix *prefix)
 {
-    return is_own(address) && address->len < addr_bits(&address->addr);
-}
+    int at = 0, order = 1;
 
-/* Sorted, each once; the first LINK_PREFIXES_MAX stay, so the answer depends on no order of arrival. */
-static void insert_prefix(struct link *link, const struct prefix *prefix)
-{
-    int p = 0;
-    for (; p < link->n_prefixes; p++) {
-        int order = addr_compare(&prefix->addr, &link->prefixes[p].addr);
-        order = order != 0 ? order : prefix->len - link->prefixes[p].len;
-        if (order == 0) {
-            return;
-        }
-        if (order < 0) {
-            break;
-        }
+    while (at < link->n_prefixes && (order = memcmp(prefix, &link->prefixes[at], sizeof *prefix)) > 0) {
+        at++;
     }
-    if (p == LINK_PREFIXES_MAX) {
-        return;
+    if (order != 0 && at < LINK_PREFIXES_MAX) {
+        link->n_prefixes = (uint8_t)MIN(link->n_prefixes + 1, LINK_PREFIXES_MAX);
+        memmove(&link->prefixes[at + 1], &link->prefixes[at], (size_t)(link->n_prefixes - 1 - at) * sizeof *prefix);
+        link->prefixes[at] = *prefix;
     }
-    int moved = link->n_prefixes - p;
-    if (link->n_prefixes == LINK_PREFIXES_MAX) {
-        moved--;
-    } else {
-        link->n_prefixes++;
-    }
-    memmove(&link->prefixes[p + 1], &link->prefixes[p], (size_t)moved * sizeof(*link->prefixes));
-    link->prefixes[p] = *prefix;
 }
 
 /* The networks that an interface is in, each by the lowest address that it has there and the age of the oldest. */
 struct networks
 {
     int n;
-    struct prefix lowest[LINK_PREFIXES_MAX];
-    uint32_t born[LINK_PREFIXES_MAX];
+    struct network
+    {
+        struct prefix lowest;
+        uint32_t born;
+    } of[LINK_PREFIXES_MAX];
 };
 
-static int find_network(const struct networks *networks, const struct prefix *prefix)
+/* The one that was there before; NULL: it is new. Of more than there is room for the oldest stay: VIPs may be in them. */
+static struct network *add_network(struct networks *networks, const struct prefix *prefix, uint32_t born)
 {
-    for (int p = 0; p < networks->n; p++) {
-        if (networks->lowest[p].len == prefix->len && prefix_contains(&networks->lowest[p], &prefix->addr)) {
-            return p;
+    struct network *youngest = networks->of;
+
+    FOR_FIRST(network, networks->of, networks->n) {
+        if (network->lowest.len == prefix->len && prefix_contains(&network->lowest, &prefix->addr)) {
+            network->born = MIN(born, network->born);
+            return network;
         }
+        youngest = network->born > youngest->born ? network : youngest;
     }
-    return -1;
+    if (networks->n < LINK_PREFIXES_MAX || born < youngest->born) {
+        *(networks->n < LINK_PREFIXES_MAX ? &networks->of[networks->n++] : youngest) = (struct network){.lowest = *prefix, .born = born};
+    }
+    return NULL;
 }
 
-/* Of more than there is room for the oldest stay: VIPs may be in them. */
-static void add_network(struct networks *networks, const struct prefix *prefix, uint32_t born)
+/* Of each subnet the lowest address comes before further ones of any: where VIPs may be counts for more than which addresses are no VIPs. */
+static void fill_prefixes(const struct netlink *nl, int ifindex, struct link *ret)
 {
-    int at = networks->n;
-    if (at < LINK_PREFIXES_MAX) {
-        networks->n++;
-    } else {
-        at = 0;
-        for (int p = 1; p < LINK_PREFIXES_MAX; p++) {
-            at = networks->born[p] > networks->born[at] ? p : at;
-        }
-        if (networks->born[at] <= born) {
-            return;
-        }
-    }
-    networks->lowest[at] = *prefix;
-    networks->born[at] = born;
-}
+    struct networks networks = {0};
+    struct link further = {0};
 
-/* Of each subnet the lowest address comes before further ones of any: where VIPs may be counts for more than which
- * addresses are no VIPs. */
-static void insert_address(struct networks *networks, struct link *further, const struct mirror_address *address)
-{
-    struct prefix own = {.addr = address->addr, .len = address->len};
-    int p = gives_subnet(address) ? find_network(networks, &own) : -1;
-
-    if (p >= 0) {
-        networks->born[p] = address->born < networks->born[p] ? address->born : networks->born[p];
-        if (addr_compare(&own.addr, &networks->lowest[p].addr) < 0) {
-            struct prefix later = networks->lowest[p];
-            networks->lowest[p] = own;
-            own = later;
-        }
-    } else if (gives_subnet(address)) {
-        add_network(networks, &own, address->born);
-        return;
-    }
-    insert_prefix(further, &own);
-}
-
-/* A subnet by a route alone, as hosts have it whose own address is a host prefix; the youngest of all. */
-static void add_routed(struct networks *networks, const struct mirror_link *link, const struct route_list *on_link)
-{
-    for (int i = 0; i < on_link->n && link != NULL; i++) {
-        if (on_link->routes[i].ifindex == link->ifindex && find_network(networks, &on_link->routes[i].subnet) < 0) {
-            add_network(networks, &on_link->routes[i].subnet, UINT32_MAX);
-        }
-    }
-}
-
-static void add_hops(struct link *ret, const struct mirror_link *link, const struct route_list *routes)
-{
-    for (int i = 0; i < routes->n_hops && link != NULL; i++) {
-        const struct next_hop *hop = &routes->hops[i];
-        if (hop->ifindex != link->ifindex) {
+    FOR_ADDRESSES(at, &nl->mirror) {
+        if (at->ifindex != ifindex || !is_own(at)) {
             continue;
         }
-        if (hop->everywhere) {
+        struct prefix own = {.addr = at->addr, .len = at->len};
+        struct network *network = prefix_is_subnet(&own) ? add_network(&networks, &own, at->born) : NULL;
+        if (network && addr_compare(&own.addr, &network->lowest.addr) < 0) {
+            link_add_prefix(&further, &network->lowest);
+            network->lowest = own;
+        } else if (network || !prefix_is_subnet(&own)) {
+            link_add_prefix(&further, &own);
+        }
+    }
+    FOR_FIRST(route, nl->on_link.routes, nl->on_link.n) {
+        if (route->ifindex == ifindex) { /* a subnet by a route alone, as hosts have it whose own address is a host prefix; the youngest of all */
+            (void)add_network(&networks, &route->subnet, UINT32_MAX);
+        }
+    }
+    FOR_FIRST(network, networks.of, networks.n) {
+        link_add_prefix(ret, &network->lowest);
+    }
+    FOR_FIRST(prefix, further.prefixes, ret->n_prefixes < LINK_PREFIXES_MAX ? further.n_prefixes : 0) {
+        link_add_prefix(ret, prefix);
+    }
+}
+
+/* ------------------------------------------------------------------ the interfaces that may carry VIPs */
+
+/* Switched off by hand, or the interface has no IPv6 at all: its MTU is below 1280, or the kernel has none. The kernel tells when it
+ * is back (RTSOCK_IPV6), not when it goes: that shows by addresses that went or were refused. It also tells of an interface's new name before that is
+ * in its files. */
+static bool refuses_ipv6(const struct netlink *nl, const char *dev)
+{
+    int value = device_switch(6, dev, "disable_ipv6");
+    return value == -ENOENT ? clock_ms() >= nl->renamed_ms : value > '0';
+}
+
+/* By the name under which the kernel tells of it. Every byte is set, so that two answers can be compared. */
+static void fill_link(const struct netlink *nl, const char *name, struct link *ret)
+{
+    const struct mirror_link *link = netlink_link(nl, name);
+
+    memset(ret, 0, sizeof *ret);
+    TEXT_COPY(ret->name, link ? link->name : name);
+    if (!link) {
+        return;
+    }
+    ret->up = link->up && !link->loopback /* that carries no VIP, though it was named */ && !(link->port && clock_ms() >= link->port_ms);
+    ret->no_ipv6 = ret->up && refuses_ipv6(nl, ret->name);
+    memcpy(ret->mac, link->mac, sizeof ret->mac);
+    fill_prefixes(nl, link->ifindex, ret);
+    FOR_FIRST(hop, nl->on_link.hops, nl->on_link.n_hops) {
+        if (hop->ifindex == link->ifindex && hop->everywhere) {
             ret->out |= hop->via.family == 6 ? LINK_IPV6 : LINK_IPV4;
         }
-        if (ret->n_hops < LINK_HOPS_MAX) {
+        if (hop->ifindex == link->ifindex && ret->n_hops < LINK_HOPS_MAX) {
             ret->hops[ret->n_hops++] = hop->via;
         }
     }
 }
 
-static void insert_addresses(const struct mirror *mirror, const struct mirror_link *const *links, int n, const struct route_list *on_link,
-                             struct link *ret)
+static int by_name(const void *a, const void *b)
 {
-    struct networks networks[LINKS_MAX];
-    struct link further[LINKS_MAX];
+    return strcmp(a, b);
+}
 
-    memset(networks, 0, sizeof(networks));
-    memset(further, 0, sizeof(further));
-    for (int p = 0; p < mirror_addresses_end(mirror); p++) {
-        const struct mirror_address *address = mirror_address_at(mirror, p);
-        for (int i = 0; i < n && address != NULL && is_own(address); i++) {
-            if (links[i] != NULL && links[i]->ifindex == address->ifindex) {
-                insert_address(&networks[i], &further[i], address);
+/* Who has a subnet first, then who is older: a network that is made for containers later displaces none. */
+static int choose(struct netlink *nl, char ret[LINKS_MAX][DEV_SIZE], int max)
+{
+    const struct mirror *mirror = &nl->mirror;
+    int n = 0;
+
+    memset(nl->has_subnet, 0, (size_t)mirror->n_links);
+    FOR_ADDRESSES(at, mirror) {
+        if (is_own(at) && at->len < addr_bits(&at->addr)) {
+            nl->has_subnet[mirror_link(mirror, at->ifindex) - mirror->links] = true;
+        }
+    }
+    for (int has_subnet = 1; has_subnet >= 0; has_subnet--) {
+        FOR_MIRROR_LINKS(link, mirror) {
+            if (n < max && nl->has_subnet[link - mirror->links] == has_subnet && !link->loopback && !mirror_is_vmac(link)) {
+                memcpy(ret[n++], link->name, DEV_SIZE);
             }
         }
     }
-    for (int i = 0; i < n; i++) {
-        add_routed(&networks[i], links[i], on_link);
-        add_hops(&ret[i], links[i], on_link);
-        for (int p = 0; p < networks[i].n; p++) {
-            insert_prefix(&ret[i], &networks[i].lowest[p]);
-        }
-        for (int p = 0; p < further[i].n_prefixes && ret[i].n_prefixes < LINK_PREFIXES_MAX; p++) {
-            insert_prefix(&ret[i], &further[i].prefixes[p]);
-        }
-    }
-}
-
-struct choice
-{
-    const struct mirror_link *link;
-    bool subnet;
-};
-
-/* Who has a subnet first, then who is older: a network that is made for containers later displaces none. */
-static bool is_older(const struct choice *a, const struct choice *b)
-{
-    return a->subnet != b->subnet ? a->subnet : a->link->ifindex < b->link->ifindex;
-}
-
-static bool is_named_before(const struct choice *a, const struct choice *b)
-{
-    return strcmp(a->link->name, b->link->name) < 0;
-}
-
-/* Inserts in that order; beyond max the last falls off. */
-static void insert_choice(struct choice *choices, int *n, int max, struct choice choice,
-                          bool (*before)(const struct choice *a, const struct choice *b))
-{
-    int p = *n;
-    while (p > 0 && before(&choice, &choices[p - 1])) {
-        p--;
-    }
-    if (p == max) {
-        return;
-    }
-    int moved = *n - p;
-    if (*n == max) {
-        moved--;
-    } else {
-        (*n)++;
-    }
-    memmove(&choices[p + 1], &choices[p], (size_t)moved * sizeof(*choices));
-    choices[p] = choice;
-}
-
-static int choose_all(const struct mirror *mirror, const struct mirror_link **chosen, int max)
-{
-    int links = mirror_links_n(mirror), n = 0;
-    bool *subnet = calloc(links > 0 ? (size_t)links : 1, sizeof(*subnet));
-    if (subnet == NULL) {
-        return -ENOMEM;
-    }
-    for (int p = 0; p < mirror_addresses_end(mirror); p++) {
-        const struct mirror_address *address = mirror_address_at(mirror, p);
-        const struct mirror_link *link = address == NULL ? NULL : mirror_link(mirror, address->ifindex);
-        if (link != NULL && gives_subnet(address)) {
-            subnet[link - mirror_link_at(mirror, 0)] = true;
-        }
-    }
-    struct choice choices[LINKS_MAX];
-    for (int p = 0; p < links; p++) {
-        const struct mirror_link *link = mirror_link_at(mirror, p);
-        if (!link->loopback && !mirror_is_vmac(link)) {
-            insert_choice(choices, &n, max, (struct choice){.link = link, .subnet = subnet[p]}, is_older);
-        }
-    }
-    free(subnet);
-    int chosen_n = 0;
-    struct choice by_name[LINKS_MAX];
-    for (int i = 0; i < n; i++) {
-        insert_choice(by_name, &chosen_n, max, choices[i], is_named_before);
-    }
-    for (int i = 0; i < n; i++) {
-        chosen[i] = by_name[i].link;
-    }
+    qsort(ret, (size_t)n, DEV_SIZE, by_name);
     return n;
 }
 
-int interfaces_fill(const struct mirror *mirror, const char (*names)[DEV_SIZE], int n, const struct route_list *on_link, struct link *ret, int max)
+int netlink_links(struct netlink *nl, struct link *ret, int max)
 {
-    const struct mirror_link *chosen[LINKS_MAX] = {NULL};
-    max = max < LINKS_MAX ? max : LINKS_MAX;
-    bool all = n == 0;
-    if (all) {
-        n = choose_all(mirror, chosen, max);
-        if (n < 0) {
-            return n;
-        }
-    }
-    n = n < max ? n : max;
-    memset(ret, 0, (size_t)n * sizeof(*ret));
+    char chosen[LINKS_MAX][DEV_SIZE];
+    int n = nl->config.n ? MIN(nl->config.n, max) : choose(nl, chosen, MIN(max, LINKS_MAX)), all = n;
+
     for (int i = 0; i < n; i++) {
-        if (!all) {
-            chosen[i] = mirror_link_named(mirror, names[i]);
-        }
-        memcpy(ret[i].name, all ? chosen[i]->name : names[i], DEV_SIZE - 1);
-        ret[i].up = chosen[i] != NULL && chosen[i]->up && !chosen[i]->loopback; /* that carries no VIP, though it was named */
-        if (chosen[i] != NULL) {
-            memcpy(ret[i].mac, chosen[i]->mac, sizeof(ret[i].mac));
+        fill_link(nl, nl->config.n ? nl->interfaces[i] : chosen[i], &ret[i]);
+        /* The same again, behind all others, by the names that it has besides, as far as there is room; the last place stays free, for where all are
+         * taken there may be more interfaces than are looked at. */
+        const struct mirror_link *link = netlink_link(nl, ret[i].name);
+        for (int k = 0; link && k < MIRROR_ALTNAMES_MAX && link->altnames[k][0] && all < MIN(max, LINKS_MAX - 1); k++) {
+            ret[all] = ret[i];
+            memcpy(ret[all++].name, link->altnames[k], DEV_SIZE);
         }
     }
-    insert_addresses(mirror, chosen, n, on_link, ret);
-    return n;
+    return all;
 }

@@ -6,9 +6,7 @@
  * copied into a separate table (LINK_LOCAL_TABLE), with the host's own address as source, and two rules send packets that have no source yet to
  * that table. Other packets, such as a VIP's answers, use the main table. */
 
-#include <stdbool.h>
-
-#include "base/err.h"
+#include "io/net/rtnetlink.h"
 
 #define LINK_LOCAL_TABLE 0x76000000
 #define LINK_LOCAL_PRIORITY 32765 /* of both rules: behind all others, before the main table's */
@@ -18,8 +16,7 @@
  * is not, or -errno. -E2BIG: more than LINK_LOCAL_ROUTES_MAX. */
 NODISCARD int link_local_set(bool wanted);
 
-/* A socket that hears of IPv6 routes while it listens; -errno. */
-NODISCARD int link_local_open(void);
+/* Whether a socket of rtnl_listen() hears of IPv6 routes. */
 void link_local_listen(int fd, bool on);
 /* Takes what it has heard; whether routes have changed, but for the copies. */
 bool link_local_heard(int fd);

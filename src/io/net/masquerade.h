@@ -3,10 +3,7 @@
 
 /* Connections through this host whose client other hosts see at an address of this host, as with Docker's MASQUERADE: netfilter translates them. */
 
-#include <stdbool.h>
-
 #include "base/addr.h"
-#include "base/err.h"
 
 struct masquerade
 {

@@ -2,15 +2,11 @@
 #define VIPD_IO_MIRROR_H
 
 /* What the kernel has by its own account: interfaces, and the addresses on those that are not loopback. A plain
- * container without I/O; io/net/netlink keeps it true. */
+ * container without I/O, which is zeros at first and takes memory only for what it has; io/net/netlink keeps it true. */
 
 #include <net/if.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
 #include "base/addr.h"
-#include "base/err.h"
 
 #define MIRROR_ADDRESSES_MAX 131072 /* eight times VIPS_MAX: beyond it the host is no host for VIPs */
 #define MIRROR_LINKS_MAX 16384
@@ -29,7 +25,7 @@ struct mirror_link
     int parent; /* ifindex of the interface that it is on, as of VLANs and macvlans; 0 = none */
     uint8_t mac[6]; /* zero where it has none of six bytes */
     bool mac_changed; /* for the owner of the mirror; no part of "just so" */
-    bool seen; /* by mirror_sweep */
+    bool seen; /* since a dump began */
 };
 
 /* One address of one interface. Its key is address, interface and length: the kernel allows an IPv4 address several
@@ -46,19 +42,29 @@ struct mirror_address
     bool temporary; /* IPv6 privacy address */
     bool deprecated; /* IPv6: not the source of new connections where there is another */
     bool duplicate; /* IPv6: another host had it first, so the kernel does not use it */
-    bool seen;      /* by mirror_sweep */
+    bool tentative; /* IPv6: it is not known yet whether that is so; no part of "just so" */
+    bool seen;      /* since a dump began */
+    struct mirror_address *next; /* with the same hash, or the next free one */
 };
 
-struct mirror;
+struct mirror
+{
+    int n_links, end;
+    struct mirror_address *free, *hashed[8192];
+    struct mirror_link links[MIRROR_LINKS_MAX];            /* by ifindex */
+    struct mirror_address addresses[MIRROR_ADDRESSES_MAX]; /* up to `end`; of family 0: free */
+};
 
-NODISCARD int mirror_init(struct mirror **ret); /* 0 or -ENOMEM */
-void mirror_free(struct mirror *mirror);
+/* Loops, which declare the pointer: over all interfaces; over all addresses, of which some may be removed meanwhile; over the entries of one. */
+#define FOR_MIRROR_LINKS(link, mirror) FOR_FIRST(link, (mirror)->links, (mirror)->n_links)
+#define FOR_ADDRESSES(at, mirror) FOR_FIRST(at, (mirror)->addresses, (mirror)->end) if ((at)->addr.family != 0)
+#define FOR_ENTRIES_OF(at, mirror, address) \
+    for (const struct mirror_address *at = mirror_find(mirror, address); at; at = mirror_next((at)->next, address)) // NOLINT(bugprone-macro-parentheses)
 
 /* Outcome of a put that changed something. */
 #define MIRROR_CHANGED 1
 
-/* Inserts or updates; 0 when it was just so before, MIRROR_CHANGED, -ENOMEM, or -ENOSPC beyond the limit. A put marks
- * the entry as seen. */
+/* Inserts or updates; 0 when it was just so before, MIRROR_CHANGED, or -ENOSPC beyond the limit. A put marks the entry as seen. */
 NODISCARD int mirror_put_link(struct mirror *mirror, const struct mirror_link *link);
 NODISCARD int mirror_put_address(struct mirror *mirror, const struct mirror_address *address);
 
@@ -66,25 +72,18 @@ NODISCARD int mirror_put_address(struct mirror *mirror, const struct mirror_addr
 bool mirror_remove_link(struct mirror *mirror, int ifindex);
 bool mirror_remove_address(struct mirror *mirror, const struct mirror_address *address);
 
+/* NULL: there is none. */
 const struct mirror_link *mirror_link(const struct mirror *mirror, int ifindex);
 /* By its name, or an alternative one. */
 const struct mirror_link *mirror_link_named(const struct mirror *mirror, const char *name);
-
+/* The name of that interface; "": there is none. */
+const char *mirror_name(const struct mirror *mirror, int ifindex);
 /* Whether it is there for the virtual MAC address of a VIP (netlink_vmac_add()). */
 #define MIRROR_VMAC_PREFIX "vipd."
 bool mirror_is_vmac(const struct mirror_link *link);
 
-/* The entries of one address, in no stated order: i = 0, 1, ... until NULL. Any put or removal ends the pointers. */
-const struct mirror_address *mirror_find(const struct mirror *mirror, const struct addr *addr, int i);
-
-/* All entries by position; position p of 0..mirror_links_n or mirror_addresses_end. An address position may be empty
- * (NULL). Links come in the order of ifindex. Removing while walking addresses is allowed, links not. */
-int mirror_links_n(const struct mirror *mirror);
-const struct mirror_link *mirror_link_at(const struct mirror *mirror, int p);
-int mirror_addresses_end(const struct mirror *mirror);
-const struct mirror_address *mirror_address_at(const struct mirror *mirror, int p);
-
-/* Mark and sweep around a dump: mirror_unsee clears every `seen`; what stays without is for the caller to remove. */
-void mirror_unsee(struct mirror *mirror);
+/* An entry of the address; the next one, from that entry on. NULL: there is none. */
+const struct mirror_address *mirror_find(const struct mirror *mirror, const struct addr *addr);
+const struct mirror_address *mirror_next(const struct mirror_address *from, const struct addr *addr);
 
 #endif

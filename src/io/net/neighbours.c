@@ -1,24 +1,15 @@
 #include "io/net/neighbours.h"
 
-#include <errno.h>
-#include <stdbool.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include "io/net/rtnetlink.h"
 
 #define KNOWN (NUD_REACHABLE | NUD_STALE | NUD_DELAY | NUD_PROBE)
 
-/* About one neighbour, or all. */
 static struct rtnl_message ask_about(uint16_t type, unsigned ifindex, const struct addr *addr)
 {
     struct rtnl_message request = rtnl_message(type, 0);
 
-    request.neighbour = (struct ndmsg){.ndm_family = addr == NULL ? AF_UNSPEC : addr->family == 6 ? AF_INET6 : AF_INET, .ndm_ifindex = (int)ifindex};
-    if (addr != NULL) {
-        rtnl_put(&request, NDA_DST, addr->bytes, addr->family == 6 ? 16 : 4);
-    }
+    request.neighbour = (struct ndmsg){.ndm_family = socket_family(addr->family), .ndm_ifindex = (int)ifindex};
+    rtnl_put(&request, NDA_DST, RTNL_ADDR(*addr));
     return request;
 }
 
@@ -30,132 +21,86 @@ int neighbours_forget(unsigned ifindex, const struct addr *addr)
     return err == -ENOENT ? 0 : err;
 }
 
+static bool read_neighbour(void *ret, const struct nlmsghdr *header)
+{
+    const struct ndmsg *message = NLMSG_DATA(header);
+    struct neighbour *neighbour = ret;
+    struct nda_cacheinfo info;
+
+    *neighbour = (struct neighbour){.ifindex = (unsigned)message->ndm_ifindex, .confirmed_ms = UINT32_MAX};
+    neighbour->is = message->ndm_state & (NUD_PERMANENT | NUD_NOARP)     ? NEIGHBOUR_FIXED
+                    : message->ndm_state & KNOWN                         ? NEIGHBOUR_KNOWN
+                    : message->ndm_state & (NUD_INCOMPLETE | NUD_FAILED) ? NEIGHBOUR_SOUGHT
+                                                                         : NEIGHBOUR_NONE;
+    (void)rtnl_read(rtnl_find(header, NDA_LLADDR), RTNL_VALUE(neighbour->mac));
+    if (neighbour->is == NEIGHBOUR_KNOWN && rtnl_read(rtnl_find(header, NDA_CACHEINFO), RTNL_VALUE(info))) {
+        neighbour->confirmed_ms = (uint32_t)MIN((uint64_t)info.ndm_confirmed * 1000 / (uint64_t)sysconf(_SC_CLK_TCK), UINT32_MAX);
+    }
+    return header->nlmsg_type == RTM_NEWNEIGH && !(message->ndm_state & NUD_NOARP) && rtnl_read_addr(rtnl_find(header, NDA_DST), &neighbour->addr);
+}
+
+int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *ret)
+{
+    struct rtnl_message request = ask_about(RTM_GETNEIGH, ifindex, addr);
+
+    ret->is = NEIGHBOUR_NONE;
+    int err = rtnl_get(NETLINK_ROUTE, &request.header, read_neighbour, ret);
+    return err == -ENOENT ? 0 : err;
+}
+
 /* ------------------------------------------------------------------ all of them */
 
-struct found
+struct search
 {
-    const struct addr *addrs;
-    unsigned n_addrs;
-    struct next
-    {
-        unsigned ifindex;
-        struct addr addr;
-    } list[NEIGHBOURS_MAX];
+    const struct addr *addrs; /* those with these addresses, that were not written down; or */
+    const unsigned *ifindex;  /* those on these interfaces that have a hardware address */
     unsigned n;
-};
-
-static bool look_at(void *ud, const struct nlmsghdr *header)
-{
-    struct found *found = ud;
-    const struct ndmsg *neighbour = NLMSG_DATA(header);
-    const struct rtattr *at[NDA_DST + 1];
-    struct next next = {.ifindex = (unsigned)neighbour->ndm_ifindex};
-
-    rtnl_attributes(header, at, NDA_DST + 1);
-    if (header->nlmsg_type != RTM_NEWNEIGH || (neighbour->ndm_state & (NUD_PERMANENT | NUD_NOARP)) != 0 || !rtnl_read_addr(at[NDA_DST], &next.addr)) {
-        return true;
-    }
-    for (unsigned i = 0; i < found->n_addrs && found->n < NEIGHBOURS_MAX; i++) {
-        if (addr_equal(&found->addrs[i], &next.addr)) {
-            found->list[found->n++] = next;
-            break;
-        }
-    }
-    return true;
-}
-
-int neighbours_ask_again(const struct addr *addrs, unsigned n)
-{
-    struct found found = {.addrs = addrs, .n_addrs = n};
-    struct rtnl_message request = ask_about(RTM_GETNEIGH, 0, NULL);
-    int r = rtnl_list(&request, 0, look_at, &found);
-
-    for (unsigned i = 0; i < found.n && r == 0; i++) {
-        r = neighbours_forget(found.list[i].ifindex, &found.list[i].addr);
-    }
-    return r;
-}
-
-struct looking
-{
-    const unsigned *ifindex;
-    unsigned n;
-    struct neighbours *seen;
+    struct neighbours *found;
 };
 
 /* Keeps those that were confirmed last. */
-static void keep(struct neighbours *seen, const struct neighbour *neighbour)
+static bool look_at(void *ud, const struct nlmsghdr *header)
 {
-    struct neighbour *oldest = &seen->list[0];
+    const struct search *search = ud;
+    struct neighbours *found = search->found;
+    struct neighbour neighbour, *oldest = found->list;
+    bool wanted = false, is_read = read_neighbour(&neighbour, header);
 
-    if (seen->n < NEIGHBOURS_SEEN_MAX) {
-        seen->list[seen->n++] = *neighbour;
-        return;
+    for (unsigned i = 0; i < search->n && is_read; i++) {
+        wanted |= search->addrs ? neighbour.is != NEIGHBOUR_FIXED && addr_equal(&search->addrs[i], &neighbour.addr)
+                                : neighbour.is >= NEIGHBOUR_KNOWN && search->ifindex[i] == neighbour.ifindex;
     }
-    for (unsigned i = 1; i < seen->n; i++) {
-        oldest = seen->list[i].confirmed_ms > oldest->confirmed_ms ? &seen->list[i] : oldest;
+    if (wanted && found->n < NEIGHBOURS_MAX) {
+        found->list[found->n++] = neighbour;
+    } else if (wanted) {
+        FOR_ALL(other, found->list) {
+            oldest = other->confirmed_ms > oldest->confirmed_ms ? other : oldest;
+        }
+        *oldest = neighbour.confirmed_ms < oldest->confirmed_ms ? neighbour : *oldest;
     }
-    if (neighbour->confirmed_ms < oldest->confirmed_ms) {
-        *oldest = *neighbour;
-    }
+    return true;
 }
 
-static bool see(void *ud, const struct nlmsghdr *header)
+static int find_all(struct search *search)
 {
-    const struct looking *looking = ud;
-    const struct ndmsg *message = NLMSG_DATA(header);
-    const struct rtattr *at[NDA_CACHEINFO + 1];
-    struct neighbour neighbour = {.ifindex = (unsigned)message->ndm_ifindex, .confirmed_ms = UINT32_MAX};
-    struct nda_cacheinfo info;
-    bool wanted = false;
+    struct rtnl_message request = rtnl_message(RTM_GETNEIGH, 0);
 
-    for (unsigned i = 0; i < looking->n; i++) {
-        wanted = wanted || looking->ifindex[i] == neighbour.ifindex;
-    }
-    rtnl_attributes(header, at, NDA_CACHEINFO + 1);
-    if (!wanted || header->nlmsg_type != RTM_NEWNEIGH || (message->ndm_state & (KNOWN | NUD_PERMANENT)) == 0 || !rtnl_read_addr(at[NDA_DST], &neighbour.addr)) {
-        return true;
-    }
-    (void)rtnl_read(at[NDA_LLADDR], neighbour.mac, sizeof neighbour.mac);
-    if ((message->ndm_state & NUD_PERMANENT) == 0 && rtnl_read(at[NDA_CACHEINFO], &info, sizeof info)) { /* else by a person, and by no answer */
-        uint64_t ms = (uint64_t)info.ndm_confirmed * 1000 / (uint64_t)sysconf(_SC_CLK_TCK);
-        neighbour.confirmed_ms = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
-    }
-    keep(looking->seen, &neighbour);
-    return true;
+    search->found->n = 0;
+    return rtnl_list(&request, 0, look_at, search);
 }
 
 int neighbours_look(const unsigned *ifindex, unsigned n, struct neighbours *ret)
 {
-    struct looking looking = {.ifindex = ifindex, .n = n, .seen = ret};
-    struct rtnl_message request = ask_about(RTM_GETNEIGH, 0, NULL);
-
-    ret->n = 0;
-    return rtnl_list(&request, 0, see, &looking);
+    return find_all(&(struct search){.ifindex = ifindex, .n = n, .found = ret});
 }
 
-/* ------------------------------------------------------------------ one of them */
-
-static bool take_entry(void *ud, const struct nlmsghdr *header)
+int neighbours_ask_again(const struct addr *addrs, unsigned n)
 {
-    struct neighbour_entry *entry = ud;
-    const struct ndmsg *message = NLMSG_DATA(header);
-    const struct rtattr *at[NDA_LLADDR + 1];
+    struct neighbours found;
+    int err = find_all(&(struct search){.addrs = addrs, .n = n, .found = &found});
 
-    entry->is = (message->ndm_state & (NUD_PERMANENT | NUD_NOARP)) != 0     ? NEIGHBOUR_FIXED
-                : (message->ndm_state & KNOWN) != 0                         ? NEIGHBOUR_KNOWN
-                : (message->ndm_state & (NUD_INCOMPLETE | NUD_FAILED)) != 0 ? NEIGHBOUR_SOUGHT
-                                                                            : NEIGHBOUR_NONE;
-    rtnl_attributes(header, at, NDA_LLADDR + 1);
-    (void)rtnl_read(at[NDA_LLADDR], entry->mac, sizeof entry->mac);
-    return false;
-}
-
-int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour_entry *ret)
-{
-    struct rtnl_message request = ask_about(RTM_GETNEIGH, ifindex, addr);
-
-    memset(ret, 0, sizeof *ret);
-    int err = rtnl_get(&request, take_entry, ret);
-    return err == -ENOENT ? 0 : err;
+    FOR_FIRST(neighbour, found.list, found.n) {
+        err = err ? err : neighbours_forget(neighbour->ifindex, &neighbour->addr);
+    }
+    return err;
 }

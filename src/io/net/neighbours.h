@@ -2,7 +2,6 @@
 #define VIPD_IO_NEIGHBOURS_H
 
 #include "base/addr.h"
-#include "base/err.h"
 
 #define NEIGHBOURS_MAX 64 /* in one go */
 
@@ -15,37 +14,29 @@ NODISCARD int neighbours_ask_again(const struct addr *addrs, unsigned n);
 /* The same for one address on one interface, without a search. Waits for the lock, too, as a change of an address does. */
 NODISCARD int neighbours_forget(unsigned ifindex, const struct addr *addr);
 
-#define NEIGHBOURS_SEEN_MAX 64
-
-/* Those that the kernel heard of last. */
-struct neighbours
+struct neighbour
 {
-    unsigned n;
-    struct neighbour
-    {
-        struct addr addr;
-        unsigned ifindex;
-        uint8_t mac[6];
-        uint32_t confirmed_ms; /* since it was last known to answer */
-    } list[NEIGHBOURS_SEEN_MAX];
-};
-
-/* Of the interfaces whose index is in ifindex[n]. Waits for rtnetlink's lock: for a worker. 0 or -errno. */
-NODISCARD int neighbours_look(const unsigned *ifindex, unsigned n, struct neighbours *ret);
-
-struct neighbour_entry
-{
+    struct addr addr;
+    unsigned ifindex;
     enum
     {
         NEIGHBOUR_NONE,   /* the kernel has had no business with it */
         NEIGHBOUR_SOUGHT, /* it asks, or has asked in vain */
         NEIGHBOUR_KNOWN,
-        NEIGHBOUR_FIXED,  /* somebody wrote it down, and the kernel never asks */
+        NEIGHBOUR_FIXED, /* somebody wrote it down, and the kernel never asks */
     } is;
-    uint8_t mac[6]; /* of one that is known or fixed */
+    uint8_t mac[6];        /* of one that is known or fixed */
+    uint32_t confirmed_ms; /* since it was last known to answer */
 };
 
-/* What the kernel knows of that neighbour. Waits for rtnetlink's lock. 0 or -errno. */
-NODISCARD int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour_entry *ret);
+struct neighbours
+{
+    unsigned n;
+    struct neighbour list[NEIGHBOURS_MAX];
+};
+
+/* Those that the kernel heard of last, of the interfaces whose index is in ifindex[n]; what it knows of one. Both wait for rtnetlink's lock. 0 or -errno. */
+NODISCARD int neighbours_look(const unsigned *ifindex, unsigned n, struct neighbours *ret);
+NODISCARD int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *ret);
 
 #endif

@@ -1,5 +1,3 @@
-#include "io/net/netlink.h"
-
 /* The kernel's own journal, the monitor socket, keeps a mirror of links and addresses; a second socket has requests.
  *
  * Happy path: init subscribes, dumps; the loop reads notifications, changes of the mirror are queued, and `deliver`
@@ -17,135 +15,260 @@
  * - a request takes long (requester.h): the loop goes on, and reads the journal again when its answer is in the mirror;
  * - an interface goes: the kernel reports its addresses and then the link; what it did not report goes with it. */
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
-#include "io/net/requester.h"
-#include "io/net/interfaces.h"
 #include "io/net/netlink_private.h"
 
-#define READS_PER_TURN 1024  /* datagrams; the rest waits for the next turn */
+#define READS_PER_TURN 1024 /* datagrams; the rest waits for the next turn */
+#define JOURNAL_MAX 65536   /* datagrams; an end of the journal must come: if it does not, a dump is as good */
+#define CHANGES_MAX (2 * MIRROR_ADDRESSES_MAX)
+#define DUMPS_MAX 20 /* attempts at a dump that nothing interrupted */
+#define ENTRIES_MAX (2 * (MIRROR_LINKS_MAX + MIRROR_ADDRESSES_MAX))
+#define PORT_MS 5000 /* in which the addresses follow an interface that was put into a bridge */
 
-/* ---- the loop's side ---- */
+/* ------------------------------------------------------------------ what the kernel tells becomes the mirror */
+
+void netlink_queue_change(struct netlink *nl, const struct mirror_address *address, bool deaf)
+{
+    if (nl->n_changes < CHANGES_MAX && HEAP_GROW(nl->changes, nl->n_changes)) {
+        nl->changes[nl->n_changes++] = (struct change){.addr = address->addr, .marked = address->marked, .deaf = deaf};
+    } else {
+        nl->resynced = true;
+    }
+}
+
+/* Whether a put has changed something. What the mirror has no room for it would lie about. */
+static bool has_changed(struct netlink *nl, int outcome)
+{
+    if (outcome < 0) {
+        nl->stale = true;
+        log_write(LOG_NETLINK, "what=mirror error=\"%s\"", strerror(-outcome));
+    }
+    return outcome == MIRROR_CHANGED;
+}
+
+void netlink_take_address(struct netlink *nl, const struct mirror_address *address, bool gone)
+{
+    const struct mirror_link *link = mirror_link(&nl->mirror, address->ifindex); /* which is always told before its addresses */
+    const struct mirror_address told = *address;
+
+    if (link && !link->loopback && (gone ? mirror_remove_address(&nl->mirror, &told) : has_changed(nl, mirror_put_address(&nl->mirror, &told)))) {
+        netlink_queue_change(nl, &told, false);
+        nl->links_dirty |= !told.marked;
+    }
+}
+
+void netlink_take_link(struct netlink *nl, const struct mirror_link *link, bool gone)
+{
+    const struct mirror_link *before = mirror_link(&nl->mirror, link->ifindex);
+    struct mirror_link now = *link;
+
+    if (gone) {
+        FOR_ADDRESSES(at, &nl->mirror) {
+            if (at->ifindex == now.ifindex) {
+                netlink_take_address(nl, at, true);
+            }
+        }
+        nl->links_dirty |= mirror_remove_link(&nl->mirror, now.ifindex);
+        return;
+    }
+    bool renamed = before && !text_is(before->name, now.name);
+    now.mac_changed = before && (before->mac_changed || memcmp(before->mac, now.mac, sizeof now.mac) != 0);
+    nl->macs_dirty |= now.mac_changed;
+    nl->links_new |= !before || before->up != now.up || renamed;
+    if (renamed) {
+        nl->renamed_ms = clock_ms() + RETRY_MS;
+        nl->look_ms = MAX(nl->renamed_ms, nl->look_ms);
+    }
+    if (now.port && before) {
+        now.port_ms = before->port ? before->port_ms : clock_ms() + PORT_MS;
+        nl->look_ms = MAX(now.port_ms, nl->look_ms);
+    }
+    nl->links_dirty |= has_changed(nl, mirror_put_link(&nl->mirror, &now));
+}
+
+static void take(void *ud, const struct rtsock_news *news)
+{
+    struct netlink *nl = ud;
+    const struct mirror_address *at = news->what == RTSOCK_LOCAL_GONE ? mirror_find(&nl->mirror, &news->address.addr) : NULL;
+
+    if (news->what == RTSOCK_LINK) {
+        netlink_take_link(nl, &news->link, news->gone);
+    } else if (news->what == RTSOCK_ADDRESS) {
+        netlink_take_address(nl, &news->address, news->gone);
+    } else if (at && at->marked) { /* an address that goes is told of before its route */
+        netlink_queue_change(nl, at, true);
+    }
+    nl->links_dirty |= news->what == RTSOCK_IPV6;
+    nl->filter_gone |= news->what == RTSOCK_FILTER_GONE;
+    nl->path_gone |= news->what == RTSOCK_PATH_GONE;
+}
+
+/* ------------------------------------------------------------------ all anew
+ * When the kernel's notifications do not tell everything. The requester keeps the answers in a list; the mirror takes them from there. */
+
+struct dump
+{
+    struct rtsock *sock;
+    struct rtsock_news *entries;
+    int n;
+    bool full;
+};
+
+static void keep(void *ud, const struct rtsock_news *news)
+{
+    struct dump *dump = ud;
+
+    if (dump->n < ENTRIES_MAX && HEAP_GROW(dump->entries, dump->n)) {
+        dump->entries[dump->n++] = *news;
+    } else {
+        dump->full = true;
+    }
+}
+
+static int read_all(void *arg)
+{
+    struct dump *dump = arg;
+    int err = RTNL_INTERRUPTED;
+
+    for (int i = 0; i < DUMPS_MAX && err == RTNL_INTERRUPTED; i++) {
+        dump->n = 0;
+        err = rtsock_dump(dump->sock, RTM_GETLINK, keep, dump);
+        err = err ? err : rtsock_dump(dump->sock, RTM_GETADDR, keep, dump);
+    }
+    return dump->full ? -ENOMEM : err == RTNL_INTERRUPTED ? -EAGAIN : err;
+}
+
+static int take_dump(struct netlink *nl, const struct dump *dump, int err)
+{
+    AUTO_FREE struct rtsock_news *entries = dump->entries;
+
+    if (err) {
+        return err;
+    }
+    nl->stale = false;
+    FOR_MIRROR_LINKS(link, &nl->mirror) {
+        link->seen = false;
+    }
+    FOR_ADDRESSES(at, &nl->mirror) {
+        at->seen = false;
+    }
+    FOR_FIRST(news, entries, dump->n) {
+        take(nl, news);
+    }
+    if (nl->stale) {
+        return -ENOSPC;
+    }
+    FOR_ADDRESSES(at, &nl->mirror) {
+        if (!at->seen) {
+            netlink_take_address(nl, at, true);
+        }
+    }
+    for (int p = nl->mirror.n_links - 1; p >= 0; p--) {
+        if (!nl->mirror.links[p].seen) {
+            netlink_take_link(nl, &nl->mirror.links[p], true);
+        }
+    }
+    return 0;
+}
+
+static void dumped_late(void *nl, void *dump, int err)
+{
+    (void)take_dump(nl, dump, err); /* a failure is tried again by the timer */
+    netlink_resume(nl);
+}
+
+static void skip(void *ud, const struct rtsock_news *news)
+{
+}
+
+/* What the journal has is older than the dump. Nothing is lost between the two, for what happens in between stays in the journal. */
+int netlink_dump(struct netlink *nl)
+{
+    struct dump dump = {.sock = &nl->requests};
+    int err = 0;
+
+    nl->stale = true;
+    for (int i = 0; i < JOURNAL_MAX && (err == 0 || err == -ENOBUFS); i++) {
+        err = rtsock_read(&nl->monitor, skip, NULL);
+    }
+    err = requester_ask(nl->config.requester, read_all, &dump, sizeof dump);
+    if (err == REQUESTER_LATE) {
+        netlink_pause(nl, dumped_late);
+    }
+    return take_dump(nl, &dump, err);
+}
+
+static int resync(struct netlink *nl)
+{
+    int err = netlink_dump(nl);
+
+    nl->resynced = nl->links_dirty = nl->path_gone = true;
+    log_write(LOG_NETLINK, "what=resync error=\"%s\"", err < 0 ? strerror(-err) : "none");
+    return err;
+}
+
+/* ------------------------------------------------------------------ the loop's side */
 
 void netlink_take_routes(struct netlink *nl, const struct route_list *on_link)
 {
-    if (memcmp(on_link, &nl->on_link, sizeof(*on_link)) != 0) {
+    if (memcmp(on_link, &nl->on_link, sizeof *on_link) != 0) {
         nl->on_link = *on_link;
         nl->links_dirty = true;
         netlink_arm(nl);
     }
 }
 
-static bool mirror_has_mac(const struct mirror *mirror, const uint8_t mac[6])
+/* Whether it was due, and is to be told now. */
+static bool take_due(const struct netlink *nl, bool *due)
 {
-    for (int p = 0; p < mirror_links_n(mirror); p++) {
-        if (memcmp(mirror_link_at(mirror, p)->mac, mac, 6) == 0) {
-            return true;
-        }
-    }
-    return false;
+    bool was = *due;
+
+    *due = false;
+    return was && !nl->handles.closed;
 }
 
-bool netlink_has_mac(struct netlink *nl, const uint8_t mac[6])
+static void tell(const struct netlink *nl, bool *due, void (*op)(void *ud))
 {
-    return mirror_has_mac(nl->mirror, mac) || (netlink_sync(nl) == 0 && mirror_has_mac(nl->mirror, mac));
-}
-
-int netlink_links(struct netlink *nl, struct link *ret, int max)
-{
-    int n = netlink_read_links(nl, ret, max);
-    if (n < 0) {
-        nl->stale = true; /* no memory: the timer asks again */
-        netlink_arm(nl);
-        return 0;
-    }
-    return n;
-}
-
-/* An interface that is new, or has another name, is told of even where the ones that carry VIPs look as before: it may be none of
- * those, or have taken the place of one. */
-static void deliver_links(struct netlink *nl)
-{
-    struct link now[LINKS_MAX];
-    nl->links_dirty = false;
-    int n = netlink_links(nl, now, LINKS_MAX);
-    if (nl->links_new || n != nl->last_n || memcmp(now, nl->last, (size_t)n * sizeof(*now)) != 0) {
-        memcpy(nl->last, now, (size_t)n * sizeof(*now));
-        nl->last_n = n;
-        nl->links_new = false;
-        nl->ops.links(nl->ud);
-    }
-}
-
-static void deliver_macs(struct netlink *nl)
-{
-    nl->macs_dirty = false;
-    for (int p = 0; p < mirror_links_n(nl->mirror) && !nl->closing; p++) {
-        struct mirror_link link = *mirror_link_at(nl->mirror, p);
-        if (link.mac_changed) {
-            link.mac_changed = false;
-            (void)!mirror_put_link(nl->mirror, &link); /* it is there: cannot fail */
-            if (nl->ops.hardware != NULL) {
-                nl->ops.hardware(nl->ud, link.name);
-            }
-        }
-    }
-}
-
-static void on_timer(uv_timer_t *timer);
-
-void netlink_arm(struct netlink *nl)
-{
-    bool pending = nl->stale || nl->changes_n > 0 || nl->links_dirty || nl->macs_dirty || nl->filter_gone ||
-                   nl->path_gone || nl->resynced;
-    if ((!pending && nl->look_ms == 0) || nl->closing) {
-        return;
-    }
-    if (pending && !nl->stale) {
-        (void)uv_timer_start(&nl->timer, on_timer, 0, 0);
-    } else if (!uv_is_active((uv_handle_t *)&nl->timer)) {
-        (void)uv_timer_start(&nl->timer, on_timer, RETRY_MS, 0);
+    if (take_due(nl, due) && op) {
+        op(nl->ud);
     }
 }
 
 /* Ops may call back into this file and queue more; that is for the next turn. */
 static void deliver(struct netlink *nl)
 {
-    struct change *changes = nl->changes;
-    int n = nl->changes_n;
+    AUTO_FREE struct change *changes = nl->changes;
+    int n = nl->n_changes;
+    struct link now[LINKS_MAX];
+
     nl->changes = NULL;
-    nl->changes_n = nl->changes_size = 0;
-    for (int i = 0; i < n && !nl->closing; i++) {
-        if (changes[i].deaf && nl->ops.deaf != NULL) {
-            nl->ops.deaf(nl->ud, &changes[i].addr);
+    nl->n_changes = 0;
+    FOR_FIRST(change, changes, nl->handles.closed ? 0 : n) {
+        if (change->deaf && nl->ops.deaf) {
+            nl->ops.deaf(nl->ud, &change->addr);
         }
-        nl->ops.address(nl->ud, &changes[i].addr, netlink_has(nl, &changes[i].addr), changes[i].marked);
+        nl->ops.address(nl->ud, &change->addr, netlink_has(nl, &change->addr), change->marked);
     }
-    free(changes);
-    if (nl->filter_gone && !nl->closing) {
-        nl->filter_gone = false;
-        if (nl->ops.filter_gone != NULL) {
-            nl->ops.filter_gone(nl->ud);
+    tell(nl, &nl->filter_gone, nl->ops.filter_gone);
+    tell(nl, &nl->path_gone, nl->ops.path_gone);
+    /* An interface that is new, or has another name, is told of even where the ones that carry VIPs look as before: it may be none of those, or have
+     * taken the place of one. */
+    if (take_due(nl, &nl->links_dirty)) {
+        n = netlink_links(nl, now, LINKS_MAX);
+        nl->links_new |= n != nl->n_last || memcmp(now, nl->last, (size_t)n * sizeof *now) != 0;
+        memcpy(nl->last, now, (size_t)n * sizeof *now);
+        nl->n_last = n;
+        tell(nl, &nl->links_new, nl->ops.links);
+    }
+    if (take_due(nl, &nl->macs_dirty)) {
+        FOR_MIRROR_LINKS(link, &nl->mirror) {
+            struct mirror_link copy = *link;
+            if (take_due(nl, &link->mac_changed) && nl->ops.hardware) {
+                nl->ops.hardware(nl->ud, copy.name);
+            }
         }
     }
-    if (nl->path_gone && !nl->closing) {
-        nl->path_gone = false;
-        if (nl->ops.path_gone != NULL) {
-            nl->ops.path_gone(nl->ud);
-        }
-    }
-    if (nl->links_dirty && !nl->closing) {
-        deliver_links(nl);
-    }
-    if (nl->macs_dirty && !nl->closing) {
-        deliver_macs(nl);
-    }
-    if (nl->resynced && !nl->stale && !nl->closing) {
-        nl->resynced = false;
-        nl->ops.resync(nl->ud);
+    if (!nl->stale) {
+        tell(nl, &nl->resynced, nl->ops.resync);
     }
     netlink_arm(nl);
 }
@@ -153,53 +276,60 @@ static void deliver(struct netlink *nl)
 static void on_timer(uv_timer_t *timer)
 {
     struct netlink *nl = timer->data;
-    if (nl->look_ms != 0 && netlink_now_ms() >= nl->look_ms) {
+
+    if (nl->look_ms != 0 && clock_ms() >= nl->look_ms) {
         nl->look_ms = 0;
         nl->links_dirty = true;
     }
     if (nl->stale && nl->late) {
         return; /* netlink_resume() goes on */
     }
-    if (nl->stale && netlink_resync(nl) < 0) {
-        netlink_arm(nl);
-        return;
+    (nl->stale && resync(nl) < 0 ? netlink_arm : deliver)(nl);
+}
+
+void netlink_arm(struct netlink *nl)
+{
+    bool now = !nl->stale && (nl->n_changes > 0 || nl->links_dirty || nl->macs_dirty || nl->filter_gone || nl->path_gone || nl->resynced);
+
+    if (now || ((nl->stale || nl->look_ms != 0) && !uv_is_active((uv_handle_t *)&nl->timer))) {
+        (void)uv_timer_start(&nl->timer, on_timer, now ? 0 : RETRY_MS, 0); /* refused once it is closed */
     }
-    deliver(nl);
 }
 
 /* At most `reads` datagrams. 0: the journal is at its end, or was replaced by a dump; 1: there is more; -errno. */
 static int read_journal(struct netlink *nl, int reads)
 {
-    if (nl->late) {
-        return REQUESTER_BUSY;
-    }
-    for (int i = 0; i < reads; i++) {
-        int err = netlink_read(nl);
-        if (err == -EAGAIN) {
-            return nl->stale ? netlink_resync(nl) : 0;
-        }
+    for (int i = 0; i < reads && !nl->late; i++) {
+        int err = rtsock_read(&nl->monitor, take, nl);
         if (err < 0) {
-            return netlink_resync(nl);
+            return err != -EAGAIN || nl->stale ? resync(nl) : 0;
         }
     }
-    return 1;
+    return nl->late ? REQUESTER_BUSY : 1;
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
 {
     struct netlink *nl = poll->data;
+
     (void)read_journal(nl, READS_PER_TURN); /* a failed dump is retried by the timer */
-    if (status < 0 && !nl->closing) {
-        /* An overrun raises EPOLLERR, and libuv stops a handle for that; the error is gone with the read. */
-        (void)uv_poll_start(&nl->poll, UV_READABLE, on_readable);
+    if (status < 0 && !nl->late) {          /* an overrun raises EPOLLERR, and libuv stops a handle for that; the error is gone with the read */
+        (void)uv_poll_start(poll, UV_READABLE, on_readable);
     }
     deliver(nl);
+}
+
+void netlink_pause(struct netlink *nl, void (*late)(void *ud, void *arg, int result))
+{
+    nl->late = true;
+    (void)uv_poll_stop(&nl->poll);
+    requester_follow(nl->config.requester, late, nl);
 }
 
 void netlink_resume(struct netlink *nl)
 {
     nl->late = false;
-    if (nl->handles == 2 && !nl->closing) {
+    if (!nl->handles.closed) {
         (void)uv_poll_start(&nl->poll, UV_READABLE, on_readable);
     }
     (void)!netlink_sync(nl); /* a failed dump is retried by the timer */
@@ -208,132 +338,56 @@ void netlink_resume(struct netlink *nl)
 int netlink_sync(struct netlink *nl)
 {
     int err = read_journal(nl, JOURNAL_MAX);
-    if (err > 0) {
-        err = netlink_resync(nl);
-    }
+
+    err = err > 0 ? resync(nl) : err;
     netlink_arm(nl);
     return err;
 }
 
-/* ---- beginning and end ---- */
+/* ------------------------------------------------------------------ beginning and end */
 
-/* Kernels before 5.18 keep no mark, unless their distribution has taken that over; a version does not tell. */
-static void look_for_marks(struct netlink *nl)
+static void release(void *self)
 {
-    if (rtsock_keeps_marks(nl->requests) == RTSOCK_NONE) {
-        rtsock_do_without_marks(nl->monitor);
-        rtsock_do_without_marks(nl->requests);
-        log_write(LOG_NETLINK, "what=\"this kernel keeps no mark with an address (IFA_PROTO): VIPs are known by their scope and lifetime\"");
-    }
-}
+    struct netlink *nl = self;
 
-static void netlink_free(struct netlink *nl)
-{
-    netlink_renewal_close(nl);
-    rtsock_close(nl->monitor);
-    rtsock_close(nl->requests);
-    mirror_free(nl->mirror);
+    fd_close(&nl->requests.fd);
+    fd_close(&nl->renewal.sock.fd);
     free(nl->changes);
-    free(nl);
 }
 
-static int open_all(struct netlink *nl)
+int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_config *config, const struct netlink_ops *ops, void *ud)
 {
-    int err = mirror_init(&nl->mirror);
-    if (err == 0) {
-        err = rtsock_open(&nl->monitor, true);
-    }
-    if (err == 0) {
-        err = rtsock_open(&nl->requests, false);
-    }
-    if (err == 0) {
-        look_for_marks(nl);
-    }
-    if (err == 0) {
-        err = netlink_renewal_open(nl);
-    }
-    if (err == 0) {
-        err = netlink_dump(nl);
-    }
-    return err;
-}
+    bool fits = config->n >= 0 && config->n <= LINKS_MAX;
+    struct netlink *nl = fits ? HANDLES_NEW(struct netlink, loop, release) : NULL;
 
-/* The handles; when one fails, those before it are left to netlink_close. */
-static int open_handles(struct netlink *nl, uv_loop_t *loop)
-{
-    int err = uv_timer_init(loop, &nl->timer);
-    if (err < 0) {
-        return err;
+    if (!nl) {
+        return fits ? -ENOMEM : -EINVAL;
     }
-    nl->timer.data = nl;
-    nl->handles = 1;
-    err = uv_poll_init(loop, &nl->poll, rtsock_fd(nl->monitor));
-    if (err < 0) {
-        return err;
-    }
-    nl->poll.data = nl;
-    nl->handles = 2;
-    return uv_poll_start(&nl->poll, UV_READABLE, on_readable);
-}
-
-int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_config *config,
-                 const struct netlink_ops *ops, void *ud)
-{
-    if (config->n < 0 || config->n > LINKS_MAX) {
-        return -EINVAL;
-    }
-    struct netlink *nl = calloc(1, sizeof(*nl));
-    if (nl == NULL) {
-        return -ENOMEM;
-    }
+    nl->config = *config;
     nl->ops = *ops;
     nl->ud = ud;
-    nl->n_interfaces = config->n;
-    nl->worker = config->worker;
-    nl->requester = config->requester;
     for (int i = 0; i < config->n; i++) {
-        snprintf(nl->interfaces[i], DEV_SIZE, "%s", config->interfaces[i]);
+        TEXT_COPY(nl->interfaces[i], config->interfaces[i]);
     }
-    int err = open_all(nl);
-    if (err < 0) {
-        netlink_free(nl);
-        return err;
+    handles_timer(nl, &nl->timer);
+    int requests = rtsock_open(&nl->requests, false), renewals = rtsock_open(&nl->renewal.sock, false);
+    int err = handles_poll(nl, &nl->poll, requests < 0 ? requests : renewals < 0 ? renewals : rtsock_open(&nl->monitor, true), on_readable);
+    /* Kernels before 5.18 keep no mark, unless their distribution has taken that over; a version does not tell. */
+    if (!err && rtsock_keeps_marks(&nl->requests) == RTSOCK_NONE) {
+        nl->monitor.markless = nl->requests.markless = true;
+        log_write(LOG_NETLINK, "what=\"this kernel keeps no mark with an address (IFA_PROTO): VIPs are known by their scope and lifetime\"");
     }
+    err = err ? err : netlink_dump(nl);
     if (route_read_list(&nl->on_link) < 0) {
         nl->on_link.n = 0; /* then addresses alone tell of subnets */
     }
-    nl->changes_n = 0; /* what is there at the start is no change */
-    nl->links_dirty = nl->links_new = nl->resynced = nl->macs_dirty = nl->filter_gone = nl->path_gone = false;
-    nl->last_n = netlink_links(nl, nl->last, LINKS_MAX);
-    err = open_handles(nl, loop);
-    if (err < 0) {
-        netlink_close(nl);
-        return err;
-    }
-    *ret = nl;
-    return 0;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    struct netlink *nl = handle->data;
-    if (--nl->handles == 0) {
-        netlink_free(nl);
-    }
+    nl->n_changes = 0; /* what is there at the start is no change */
+    nl->links_dirty = nl->links_new = nl->resynced = false;
+    nl->n_last = netlink_links(nl, nl->last, LINKS_MAX);
+    return handles_opened(nl, err, ret);
 }
 
 void netlink_close(struct netlink *nl)
 {
-    if (nl == NULL) {
-        return;
-    }
-    nl->closing = true;
-    if (nl->handles == 0) {
-        netlink_free(nl);
-        return;
-    }
-    if (nl->handles == 2) {
-        uv_close((uv_handle_t *)&nl->poll, on_closed);
-    }
-    uv_close((uv_handle_t *)&nl->timer, on_closed);
+    handles_close(nl);
 }

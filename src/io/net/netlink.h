@@ -4,23 +4,15 @@
 /* Interfaces and addresses of this host. Translates between the kernel and the daemon and decides nothing; why
  * addresses look as they do is in docs/design/addresses.md. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include <uv.h>
-
-#include "base/addr.h"
-#include "base/err.h"
+#include "io/net/mirror.h"
+#include "io/net/requester.h"
 #include "io/net/route.h"
-#include "io/net/subnet.h"
-#include "table/table.h"
 
 /* Positive outcomes of adding. */
 #define NETLINK_FOREIGN 1 /* the host has this address without our mark: not touched; netlink_address_del would */
 #define NETLINK_NO_LINK 2 /* there is no interface of that name */
 /* Additions and removals may also have the results REQUESTER_LATE and REQUESTER_BUSY (requester.h). A late one is reported by ops.address when it is over. */
 
-struct requester;
 struct netlink;
 
 struct netlink_config
@@ -28,31 +20,31 @@ struct netlink_config
     const char (*interfaces)[DEV_SIZE]; /* copied; may be NULL when n is 0 */
     int n;                              /* 0..LINKS_MAX; 0 = every interface that is not loopback */
     struct worker *worker;              /* renews; outlives the netlink. May be NULL where nothing is renewed */
-    struct requester *requester;                /* makes all other requests; outlives the netlink. NULL: the caller waits for each */
+    struct requester *requester;        /* makes all other requests; outlives the netlink. NULL: the caller waits for each */
 };
 
-/* Called from the loop only, never from within a netlink_ function. An op may call any netlink_ function. */
+/* Called from the loop only, never from within a netlink_ function. An op may call any netlink_ function. All but `address` may be NULL. */
 struct netlink_ops
 {
     /* The set of links, their up state or own prefixes changed: ask netlink_links; or an interface that is none of them is new, up or
      * down as it was not before, or has another name. Once per loop turn at most. */
     void (*links)(void *ud);
-    /* The hardware address of an interface changed: neighbours have to learn its addresses anew. May be NULL. */
+    /* The hardware address of an interface changed: neighbours have to learn its addresses anew. */
     void (*hardware)(void *ud, const char *dev);
     /* An address appeared, disappeared or changed its mark on some interface, by our doing or another's. present is
      * the state at the time of the call; marked is the entry's own that changed. */
     void (*address)(void *ud, const struct addr *addr, bool present, bool marked);
-    /* Somebody removed a tc filter, or a qdisc with its filters, from some interface. Once per loop turn at most. May be NULL. */
+    /* Somebody removed a tc filter, or a qdisc with its filters, from some interface. Once per loop turn at most. */
     void (*filter_gone)(void *ud);
-    /* Somebody else removed a route or a rule that a VIP brought. Once per loop turn at most. May be NULL. */
+    /* Somebody else removed a route or a rule that a VIP brought. Once per loop turn at most. */
     void (*path_gone)(void *ud);
-    /* One of our addresses is there, and the kernel takes no packets for it: somebody removed its route from the table `local`. May be NULL. */
+    /* One of our addresses is there, and the kernel takes no packets for it: somebody removed its route from the table `local`. */
     void (*deaf)(void *ud, const struct addr *addr);
     /* Notifications were lost and everything was read anew; look at all of it again. */
     void (*resync)(void *ud);
 };
 
-/* One address of a batch; result is 0 or what the single form would return. */
+/* One address of a batch; with its own result. */
 struct netlink_item
 {
     char dev[DEV_SIZE];    /* of an addition */
@@ -72,18 +64,15 @@ void netlink_close(struct netlink *netlink);
  * by name, at most max; where there are more, those with a subnet come first, and of these the oldest. Prefixes are its own addresses with
  * their lengths, sorted, one of each network first; left out are our VIPs, IPv6 link-local and temporary addresses. Returns how many. */
 int netlink_links(struct netlink *netlink, struct link *ret, int max);
+/* At its place among the sorted prefixes, unless it is there; of more than there is room for the last one is left out. */
+void link_add_prefix(struct link *link, const struct prefix *prefix);
+
+/* All interfaces and addresses, as of the last netlink_sync, of our own operations, or of the loop; and an interface by a name of it, or NULL. */
+const struct mirror *netlink_mirror(const struct netlink *netlink);
+const struct mirror_link *netlink_link(const struct netlink *netlink, const char *name);
 
 /* Whether there is an interface of that name, among all that the host has, that is up and has a carrier. */
 bool netlink_is_up(const struct netlink *netlink, const char *name);
-
-/* The names of all interfaces but loopback and those of VIPs, at most max; valid until the loop turns. Returns how many. */
-unsigned netlink_names(const struct netlink *netlink, const char **ret, unsigned max);
-
-/* Whether it answers who looks for its addresses (`ip link set DEV arp off`). */
-bool netlink_has_arp(const struct netlink *netlink, const char *name);
-
-/* Whether netlink_links names it by an alternative name (`ip link property add altname`); those come last. */
-bool netlink_is_altname(const struct netlink *netlink, const char *dev);
 
 /* The host's on-link routes as they are now (route_read_list): an interface has their subnets, too, where it has no address of them. Read once by
  * netlink_init(); the kernel is not asked again, for a router may have a million routes. */
@@ -93,22 +82,12 @@ void netlink_take_routes(struct netlink *netlink, const struct route_list *on_li
  * 0, or -errno: the mirror cannot be trusted now; tried again by itself, then ops.resync. */
 NODISCARD int netlink_sync(struct netlink *netlink);
 
-/* Adds a VIP as a host prefix with our mark, for valid_s (1..) seconds, and returns when the kernel has it; replace
- * renews one that is there. 0, NETLINK_FOREIGN, NETLINK_NO_LINK, -EEXIST (there, and replace is false), -EINVAL,
- * -ETIMEDOUT, or the kernel's -errno. */
-NODISCARD int netlink_address_add(struct netlink *netlink, const char *dev, const struct prefix *address,
-                                  uint32_t valid_s, bool replace);
-/* The same for many. 0 when every result is 0, else the first result that is not; each item has its own. It blocks for
- * as long as the kernel takes, and the kernel walks a list for each: every IPv4 address of the interface (20 ns each,
- * as measured), and every IPv6 address of the host (0.3 to 0.6 us each, renewals too). So a caller with thousands of
- * them passes few at a time. */
-NODISCARD int netlink_address_add_many(struct netlink *netlink, struct netlink_item *items, int n, uint32_t valid_s,
-                                       bool replace);
-
-/* Like netlink_address_add_many for as many of the first items as fit into budget_ms, more or less; at least one.
- * Returns how many were worked on: the results of these are set, the others are as before. */
-NODISCARD int netlink_address_add_some(struct netlink *netlink, struct netlink_item *items, int n, uint32_t valid_s,
-                                       bool replace, uint32_t budget_ms);
+/* Adds VIPs as host prefixes with our mark, or renews them, for valid_s (1..) seconds, and returns when the kernel has them. A result is 0,
+ * NETLINK_FOREIGN, NETLINK_NO_LINK, -EINVAL, -ETIMEDOUT, or the kernel's -errno.
+ *
+ * The kernel walks a list for each: every IPv4 address of the interface (20 ns each, as measured), and every IPv6 address of the host (0.3 to 0.6 us
+ * each). So it takes only as many of the first items as fit into budget_ms, more or less, and at least one. Returns how many: the others are as before. */
+NODISCARD int netlink_add(struct netlink *netlink, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms);
 
 /* The index of an interface, 0: there is none of that name. */
 unsigned netlink_index(const struct netlink *netlink, const char *dev);
@@ -127,17 +106,14 @@ NODISCARD bool netlink_renew(struct netlink *netlink, const struct netlink_item 
                              void (*done)(void *ud), void *ud);
 
 /* Removes the address, marked or not, from every interface but loopback. 0: the kernel has it no more; -EBUSY:
- * something else adds it as fast, or it is not ours and holds up others (see the decision); other -errno. */
+ * something else adds it as fast, or it is not ours and holds up others (docs/design/addresses.md); other -errno. */
 NODISCARD int netlink_address_del(struct netlink *netlink, const struct addr *addr);
-NODISCARD int netlink_address_del_many(struct netlink *netlink, struct netlink_item *items, int n);
-NODISCARD int netlink_address_del_some(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
+/* The same for many, as netlink_add() takes them. */
+NODISCARD int netlink_del(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
 
 /* Whether an interface other than loopback has the address, with or without our mark, or may get it at any moment, by an addition that is
  * late; as of the last netlink_sync, of our own operations, or of the loop. */
 bool netlink_has(const struct netlink *netlink, const struct addr *addr);
-
-/* The name of an interface that has it, until the loop turns; "": none has. */
-const char *netlink_dev_of(const struct netlink *netlink, const struct addr *addr);
 
 /* Whether it is being added, by a request that is late. */
 bool netlink_comes(const struct netlink *netlink, const struct addr *addr);
@@ -145,21 +121,10 @@ bool netlink_comes(const struct netlink *netlink, const struct addr *addr);
 /* Whether all that it has of the address is marked, and so goes by itself when nobody renews it. */
 bool netlink_expires(const struct netlink *netlink, const struct addr *addr);
 
-/* Whether it has the address, and does not use it because another host has it (IPv6). */
-bool netlink_is_duplicate(const struct netlink *netlink, const struct addr *addr);
-
-/* Calls cb for every address on every interface but loopback. cb must not call netlink_ functions that change. */
-void netlink_each(const struct netlink *netlink,
-                  void (*cb)(void *ud, const struct addr *addr, const char *dev, bool marked), void *ud);
-
-/* The addresses that are not marked, on every interface but loopback, at most max; returns how many. */
-int netlink_subnets(const struct netlink *netlink, struct subnet *ret, int max);
-
 /* Interfaces for virtual MAC addresses, each with one VIP: the one of a slot of the table. They are none of netlink_links(). */
 void netlink_vmac_name(unsigned slot, const uint8_t mac[6], char ret[DEV_SIZE]);
 /* Makes the one of that name on `parent`, if it is not there. 0, -ENODEV: there is no such parent, -ESHUTDOWN, or the kernel's -errno. */
 NODISCARD int netlink_vmac_add(struct netlink *netlink, const char *name, const char *parent, const uint8_t mac[6]);
-bool netlink_vmac_is_on(const struct netlink *netlink, const char *name, const char *parent);
 /* Removes those without a VIP's address, whichever run made them; so does whatever removes addresses. 0, or the first -errno. */
 NODISCARD int netlink_vmac_tidy(struct netlink *netlink);
 

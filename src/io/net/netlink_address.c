@@ -1,422 +1,170 @@
-/* Additions and deletions, one at a time and in batches: netlink_submit() sends up to RTSOCK_BATCH of them. As a rule each is over when it
- * returns; where the kernel takes long, the caller hears REQUESTER_LATE (requester.h). */
+/* Additions, renewals and deletions of addresses. The requester (requester.h) sends up to RTSOCK_BATCH with one system call. As a rule they are over when
+ * it returns; where the kernel takes long, the caller hears REQUESTER_LATE, and ops.address tells of each address in the end. The answers are in the mirror
+ * before the notifications that are newer. What an answer does not tell (a transport error), a dump does. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/log.h"
 #include "io/net/device.h"
 #include "io/net/netlink_private.h"
-#include "io/net/requester.h"
-
-/* ----------------------------------------------------------------
- * Requests about addresses, made by the requester (requester.h). The answers are in the mirror before the notifications that are newer. What an answer
- * does not tell (a transport error), a dump does. */
-
-static void set_results(struct rtsock_request *requests, int n, int result)
-{
-    for (int i = 0; i < n; i++) {
-        requests[i].result = result;
-    }
-}
 
 #define PROMOTE "promote_secondaries"
+#define DELETE_ROUNDS 3 /* attempts against something that adds an address again */
+#define SLICE_FIRST 8   /* items of a slice of time, before it is known how long they take */
 
-/* Removing an IPv4 address that is the primary of its subnet takes the other addresses of that subnet with it, unless the host has PROMOTE set. So it
- * is set for the moment of such a removal. */
-static void submit(void *job)
-{
-    struct submission *submission = job;
-    bool promotes = submission->dev[0] != '\0' && device_switch_in_effect(submission->dev, PROMOTE) <= '0';
-    if (promotes && device_set_switch(4, submission->dev, PROMOTE, '1') < 0) {
-        set_results(submission->requests, submission->n, -EBUSY);
-        return;
-    }
-    submission->err = rtsock_submit(submission->sock, submission->requests, submission->n);
-    if (promotes) {
-        (void)!device_set_switch(4, submission->dev, PROMOTE, '0'); /* an interface that went meanwhile needs it no more */
-    }
-}
+/* ------------------------------------------------------------------ a batch */
 
 /* Whether the kernel has the address no more, by what it answered to a deletion. */
-static bool netlink_is_absent(int result)
+static bool is_absent(int result)
 {
     return result == 0 || result == -EADDRNOTAVAIL || result == -ENODEV || result == -ENXIO;
 }
 
-static void take_answers(struct netlink *nl, const struct submission *submission)
+/* Begins one, unless the last one is late. Takes in the journal first. The secondary addresses of that interface are to stay. 0 or -errno. */
+static int begin(struct netlink *nl, int ifindex)
 {
-    for (int i = 0; i < submission->n; i++) {
-        const struct rtsock_request *request = &submission->requests[i];
-        if (request->act == RTSOCK_DELETE && netlink_is_absent(request->result)) {
-            netlink_take_address(nl, &request->address, true);
-        } else if (request->act != RTSOCK_DELETE && request->result == 0) {
-            netlink_take_address(nl, &request->address, false);
+    int err = netlink_sync(nl);
+
+    if (!err) {
+        nl->submission.sock = &nl->requests;
+        TEXT_COPY(nl->submission.dev, mirror_name(&nl->mirror, ifindex));
+    }
+    return err;
+}
+
+static void push(struct netlink *nl, enum rtsock_act act, const struct mirror_address *address, uint32_t valid_s)
+{
+    if (nl->submission.n < RTSOCK_BATCH) { /* else a deletion finds it in its next round */
+        nl->submission.requests[nl->submission.n++] = (struct rtsock_request){.act = act, .address = *address, .valid_s = valid_s, .result = -EBUSY};
+    }
+}
+
+/* Removing an IPv4 address that is the primary of its subnet takes the other addresses of that subnet with it, unless the host has PROMOTE set. So it
+ * is set for the moment of such a removal. */
+static int send_batch(void *arg)
+{
+    struct submission *submission = arg;
+    bool promotes = submission->dev[0] != '\0' && device_switch_in_effect(submission->dev, PROMOTE) <= '0';
+
+    if (promotes && device_set_switch(4, submission->dev, PROMOTE, '1') < 0) {
+        return 0; /* each has its -EBUSY */
+    }
+    int err = rtsock_submit(submission->sock, submission->requests, submission->n);
+    if (promotes) {
+        (void)!device_set_switch(4, submission->dev, PROMOTE, '0'); /* an interface that went meanwhile needs it no more */
+    }
+    return err;
+}
+
+static void take_answers(struct netlink *nl, const struct submission *submission, int err)
+{
+    FOR_FIRST(request, submission->requests, submission->n) {
+        if (request->act == RTSOCK_DELETE ? is_absent(request->result) : request->result == 0) {
+            netlink_take_address(nl, &request->address, request->act == RTSOCK_DELETE);
         } else {
             nl->links_dirty = true; /* it may be the interface that refuses */
         }
     }
-    nl->stale = nl->stale || submission->err < 0; /* what became of the unanswered, only a dump tells */
+    nl->stale |= err < 0;
+    nl->submission.n = 0;
 }
 
-static void submitted_late(void *ud, void *job)
+static void submitted_late(void *nl, void *arg, int err)
 {
-    struct netlink *nl = ud;
-    struct submission *submission = job;
-    nl->submission = NULL;
-    take_answers(nl, submission);
+    const struct submission *submission = arg;
+
+    take_answers(nl, submission, err);
     netlink_resume(nl);
-    for (int i = 0; i < submission->n; i++) {
-        netlink_queue_change(nl, &submission->requests[i].address, false);
+    FOR_FIRST(request, submission->requests, submission->n) {
+        netlink_queue_change(nl, &request->address, false);
     }
     netlink_arm(nl);
-    free(submission);
 }
 
-/* rtsock_submit() and rtsock_lookup6() by the requester, and what the kernel answered into the mirror. Besides what those return: REQUESTER_LATE,
- * REQUESTER_BUSY, which are then the result of each request, too. When a late one is over ops.address tells of each of its addresses. dev: the interface
- * whose secondary addresses are to stay, or "". */
-static NODISCARD int netlink_submit(struct netlink *nl, struct rtsock_request *requests, int n, const char *dev)
+/* Each request has its result then, until the next begin(). 0, or -errno: some have no answer, or the mirror cannot be trusted. */
+static int submit(struct netlink *nl)
 {
-    size_t size = (size_t)n * sizeof(*requests);
-    struct submission *submission = calloc(1, sizeof(*submission) + size);
-    if (submission == NULL) {
-        set_results(requests, n, -ENOMEM);
-        return -ENOMEM;
+    struct submission *submission = &nl->submission;
+    size_t size = offsetof(struct submission, requests) + (size_t)submission->n * sizeof *submission->requests;
+    int err = submission->n > 0 ? requester_ask(nl->config.requester, send_batch, submission, size) : 0;
+
+    if (!requester_is_unanswered(err)) {
+        take_answers(nl, submission, err);
+        netlink_arm(nl);
+        return err ? err : netlink_sync(nl);
     }
-    submission->sock = nl->requests;
-    submission->n = n;
-    snprintf(submission->dev, sizeof(submission->dev), "%s", dev);
-    memcpy(submission->requests, requests, size);
-    int err = requester_run(nl->requester, submit, submitted_late, nl, submission);
+    FOR_FIRST(request, submission->requests, submission->n) {
+        request->result = err;
+    }
     if (err == REQUESTER_LATE) {
-        nl->submission = submission;
-        netlink_pause(nl);
-        set_results(requests, n, err);
-        return err;
-    }
-    if (err == 0) {
-        memcpy(requests, submission->requests, size);
-        take_answers(nl, submission);
-        err = submission->err < 0 ? submission->err : netlink_sync(nl);
+        netlink_pause(nl, submitted_late);
     } else {
-        set_results(requests, n, err);
+        submission->n = 0;
     }
-    free(submission);
     return err;
 }
 
-struct lookup
+/* Works through items in slices until the budget is used up: each has as many as the last one's speed lets into what is left. */
+static int in_slices(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms,
+                     void (*work)(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s))
 {
-    struct rtsock *sock;
-    struct addr addr;
-    struct mirror_address found;
-};
+    uint64_t now = uv_hrtime(), end = now + (uint64_t)budget_ms * 1000000, slice = SLICE_FIRST;
+    int done = 0;
 
-static int look_up(void *arg)
-{
-    struct lookup *lookup = arg;
-    return rtsock_lookup6(lookup->sock, &lookup->addr, &lookup->found);
-}
-
-static NODISCARD int netlink_lookup6(struct netlink *nl, const struct addr *addr, struct mirror_address *ret)
-{
-    struct lookup lookup = {.sock = nl->requests, .addr = *addr};
-    int err = requester_ask(nl->requester, look_up, &lookup, sizeof(lookup));
-    *ret = err == 0 ? lookup.found : *ret;
-    return err;
-}
-
-/* ---------------------------------------------------------------- operations */
-
-#define DELETE_ROUNDS 3 /* attempts against something that adds an address again */
-#define SLICE_FIRST 8   /* items of a slice of time, before it is known how long they take */
-
-/* Sends all requests, in batches. -errno: some have no answer (-ETIMEDOUT, REQUESTER_LATE), or were not sent (REQUESTER_BUSY). */
-static int submit_all(struct netlink *nl, struct rtsock_request *requests, int n)
-{
-    int err = 0;
-    for (int at = 0; at < n; at += RTSOCK_BATCH) {
-        int batch = n - at < RTSOCK_BATCH ? n - at : RTSOCK_BATCH;
-        if (err == 0) {
-            err = netlink_submit(nl, requests + at, batch, "");
-            continue;
-        }
-        for (int i = at; i < at + batch; i++) {
-            requests[i].result = err == REQUESTER_LATE || err == REQUESTER_BUSY ? REQUESTER_BUSY : -ETIMEDOUT;
-        }
-    }
-    netlink_arm(nl);
-    return err;
-}
-
-/* Makes the request for one addition; 0, or the item's result. */
-static int prepare_add(const struct netlink *nl, const struct netlink_item *item, uint32_t valid_s, bool replace,
-                       struct rtsock_request *ret)
-{
-    const struct addr *addr = &item->address.addr;
-    if (nl->sealed) {
-        return -ESHUTDOWN;
-    }
-    if ((addr->family != 4 && addr->family != 6) || valid_s == 0 || valid_s == UINT32_MAX /* "for ever" */) {
-        return -EINVAL;
-    }
-    const struct mirror_link *link = mirror_link_named(nl->mirror, item->dev);
-    if (link == NULL) {
-        return NETLINK_NO_LINK;
-    }
-    if (link->loopback) {
-        return -EINVAL;
-    }
-    uint8_t len = addr_bits(addr);
-    const struct mirror_address *at;
-    for (int i = 0; (at = mirror_find(nl->mirror, addr, i)) != NULL; i++) {
-        if (!at->marked || at->len != len) {
-            return NETLINK_FOREIGN;
-        }
-    }
-    *ret = (struct rtsock_request){
-        .act = replace ? RTSOCK_REPLACE : RTSOCK_ADD,
-        .address = {.addr = *addr, .peer = *addr, .ifindex = link->ifindex, .len = len, .marked = true},
-        .valid_s = valid_s,
-    };
-    return 0;
-}
-
-static int first_result(const struct netlink_item *items, int n)
-{
-    for (int i = 0; i < n; i++) {
-        if (items[i].result != 0) {
-            return items[i].result;
-        }
-    }
-    return 0;
-}
-
-static void fail_all(struct netlink_item *items, int n, int err)
-{
-    for (int i = 0; i < n; i++) {
-        items[i].result = err;
-    }
-}
-
-int netlink_address_add_many(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, bool replace)
-{
-    struct rtsock_request *requests = calloc(n > 0 ? (size_t)n : 1, sizeof(*requests));
-    int err = requests == NULL ? -ENOMEM : netlink_sync(nl);
-    if (err < 0) {
-        fail_all(items, n, err);
-        free(requests);
-        return err;
-    }
-    int used = 0;
-    for (int i = 0; i < n; i++) {
-        items[i].result = prepare_add(nl, &items[i], valid_s, replace, &requests[used]);
-        used += items[i].result == 0;
-    }
-    err = submit_all(nl, requests, used);
-    for (int i = 0, r = 0; i < n; i++) {
-        if (items[i].result == 0) {
-            int result = requests[r++].result;
-            items[i].result = result == -ENODEV ? NETLINK_NO_LINK : result;
-        }
-    }
-    free(requests);
-    return err < 0 ? err : first_result(items, n);
-}
-
-int netlink_address_add(struct netlink *nl, const char *dev, const struct prefix *address, uint32_t valid_s,
-                        bool replace)
-{
-    struct netlink_item item = {.address = *address};
-    snprintf(item.dev, sizeof(item.dev), "%s", dev);
-    return netlink_address_add_many(nl, &item, 1, valid_s, replace);
-}
-
-/* What a round of deletions sends. */
-struct deletion
-{
-    struct rtsock_request *requests;
-    int n, size;
-    int found; /* entries met, those included that were deleted by themselves */
-};
-
-static int deletion_push(struct deletion *deletion, const struct mirror_address *address)
-{
-    if (deletion->n == deletion->size) {
-        int size = deletion->size == 0 ? 16 : deletion->size * 2;
-        struct rtsock_request *requests = realloc(deletion->requests, (size_t)size * sizeof(*requests));
-        if (requests == NULL) {
-            return -ENOMEM;
-        }
-        deletion->requests = requests;
-        deletion->size = size;
-    }
-    deletion->requests[deletion->n++] = (struct rtsock_request){.act = RTSOCK_DELETE, .address = *address};
-    deletion->found++;
-    return 0;
-}
-
-static bool has_secondaries(const struct mirror *mirror, const struct mirror_address *primary)
-{
-    if (primary->addr.family != 4 || primary->secondary || primary->len == 32) {
-        return false; /* ours are host prefixes, so this is answered at once for them */
-    }
-    struct prefix subnet = {.addr = primary->peer, .len = primary->len};
-    for (int p = 0; p < mirror_addresses_end(mirror); p++) {
-        const struct mirror_address *at = mirror_address_at(mirror, p);
-        if (at != NULL && at->secondary && at->ifindex == primary->ifindex && at->len == primary->len &&
-            prefix_contains(&subnet, &at->peer)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Deletes an address that others depend on, by itself and with care for those. */
-static int delete_primary(struct netlink *nl, const struct mirror_address *primary)
-{
-    const struct mirror_link *link = mirror_link(nl->mirror, primary->ifindex);
-    struct rtsock_request request = {.act = RTSOCK_DELETE, .address = *primary};
-    int err = link == NULL ? -ENODEV : netlink_submit(nl, &request, 1, link->name);
-    if (err == 0 && request.result == -EBUSY) {
-        log_write(LOG_NETLINK, "what=promote_secondaries dev=%s", link->name);
-    }
-    netlink_arm(nl);
-    return err < 0 ? err : netlink_is_absent(request.result) ? 0 : request.result;
-}
-
-/* Queues the deletion of every entry of one address. For IPv6 the kernel is asked as well: an addition of another's
- * stands in the journal only after its work queue ran. */
-static int collect_entries(struct netlink *nl, const struct addr *addr, struct deletion *deletion)
-{
-    if (addr->family == 6) {
-        struct mirror_address found;
-        int err = netlink_lookup6(nl, addr, &found);
-        if (err < 0) {
-            return err;
-        }
-        if (err == 0) {
-            netlink_take_address(nl, &found, false);
-        }
-    }
-    const struct mirror_address *at;
-    for (int i = 0; (at = mirror_find(nl->mirror, addr, i)) != NULL; i++) {
-        struct mirror_address copy = *at;
-        if (has_secondaries(nl->mirror, &copy)) {
-            deletion->found++;
-            return delete_primary(nl, &copy); /* the mirror has changed: the rest waits for the next round */
-        }
-        int err = deletion_push(deletion, &copy);
-        if (err < 0) {
-            return err;
-        }
-    }
-    return 0;
-}
-
-/* One round; returns how many entries it found, or -errno when nothing can be said. */
-static int delete_round(struct netlink *nl, struct netlink_item *items, int n)
-{
-    struct deletion deletion = {0};
-    int err = netlink_sync(nl);
-    for (int i = 0; i < n && err == 0; i++) {
-        items[i].result = collect_entries(nl, &items[i].address.addr, &deletion);
-    }
-    if (err == 0) {
-        err = submit_all(nl, deletion.requests, deletion.n);
-    }
-    for (int i = 0, r = 0; i < n && err == 0; i++) {
-        for (; r < deletion.n && addr_equal(&deletion.requests[r].address.addr, &items[i].address.addr); r++) {
-            if (!netlink_is_absent(deletion.requests[r].result)) {
-                items[i].result = deletion.requests[r].result;
-            }
-        }
-    }
-    free(deletion.requests);
-    return err < 0 ? err : deletion.found;
-}
-
-int netlink_address_del_many(struct netlink *nl, struct netlink_item *items, int n)
-{
-    int found = 1;
-    for (int round = 0; round <= DELETE_ROUNDS && found > 0; round++) {
-        found = delete_round(nl, items, n); /* the last one finds nothing, as a rule: it is the kernel's answer */
-    }
-    if (found < 0) {
-        fail_all(items, n, found);
-        return found;
-    }
-    (void)!netlink_vmac_tidy(nl); /* logged there; what has no address answers for none */
-    for (int i = 0; i < n; i++) {
-        if (items[i].result == 0 && netlink_has(nl, &items[i].address.addr)) {
-            items[i].result = -EBUSY;
-        }
-    }
-    return first_result(items, n);
-}
-
-int netlink_address_del(struct netlink *nl, const struct addr *addr)
-{
-    struct netlink_item item = {.address = {.addr = *addr}};
-    return netlink_address_del_many(nl, &item, 1);
-}
-
-/* The size of the next slice: as many as the last one's speed lets into what is left of the budget. */
-static int next_slice(int last, uint64_t took_ns, uint64_t left_ns)
-{
-    uint64_t fits = took_ns > 0 ? left_ns * (uint64_t)last / took_ns : RTSOCK_BATCH;
-    int most = 2 * last < RTSOCK_BATCH ? 2 * last : RTSOCK_BATCH; /* the first ones of a list are quicker */
-    return fits < 1 ? 1 : fits < (uint64_t)most ? (int)fits : most;
-}
-
-/* Works through items in slices until the budget is used up. */
-static int in_slices(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms,
-                     int (*work)(struct netlink *nl, struct netlink_item *items, int n, const void *how),
-                     const void *how)
-{
-    uint64_t now = uv_hrtime(), end = now + (uint64_t)budget_ms * 1000000;
-    int done = 0, slice = SLICE_FIRST;
     while (done < n && (done == 0 || now < end)) {
-        int size = n - done < slice ? n - done : slice;
-        uint64_t before = now;
-        (void)work(nl, items + done, size, how); /* each item has its result */
-        done += size;
+        uint64_t before = now, size = MIN((uint64_t)(n - done), slice);
+        work(nl, items + done, (int)size, valid_s);
+        done += (int)size;
         now = uv_hrtime();
-        slice = next_slice(size, now - before, now < end ? end - now : 0);
+        slice = (end - MIN(now, end)) * size / MAX(now - before, 1);
+        slice = MAX(MIN(slice, MIN(2 * size, RTSOCK_BATCH)), 1); /* the first ones of a list are quicker */
     }
     return done;
 }
 
-struct addition
-{
-    uint32_t valid_s;
-    bool replace;
-};
+/* ------------------------------------------------------------------ additions */
 
-static int work_add(struct netlink *nl, struct netlink_item *items, int n, const void *how)
+/* Makes the request for one; 0, or the item's result. */
+static int prepare_add(struct netlink *nl, const struct netlink_item *item, uint32_t valid_s)
 {
-    const struct addition *addition = how;
-    return netlink_address_add_many(nl, items, n, addition->valid_s, addition->replace);
+    const struct addr *addr = &item->address.addr;
+    const struct mirror_link *link = netlink_link(nl, item->dev);
+
+    if (nl->sealed) {
+        return -ESHUTDOWN;
+    }
+    if ((addr->family != 4 && addr->family != 6) || valid_s == 0 || valid_s == UINT32_MAX /* "for ever" */ || (link && link->loopback)) {
+        return -EINVAL;
+    }
+    if (!link) {
+        return NETLINK_NO_LINK;
+    }
+    FOR_ENTRIES_OF(at, &nl->mirror, addr) {
+        if (!at->marked || at->len != addr_bits(addr)) {
+            return NETLINK_FOREIGN;
+        }
+    }
+    push(nl, RTSOCK_REPLACE, &(struct mirror_address){.addr = *addr, .peer = *addr, .ifindex = link->ifindex, .len = addr_bits(addr), .marked = true}, valid_s);
+    return 0;
 }
 
-static int work_del(struct netlink *nl, struct netlink_item *items, int n, const void *how)
+static void add_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
 {
-    return netlink_address_del_many(nl, items, n);
+    const struct rtsock_request *request = nl->submission.requests;
+    int err = begin(nl, 0);
+
+    FOR_FIRST(item, items, n) {
+        item->result = err ? err : prepare_add(nl, item, valid_s);
+    }
+    if (!err) {
+        (void)submit(nl);
+    }
+    FOR_FIRST(item, items, n) {
+        item->result = item->result ? item->result : (request++)->result;
+        item->result = item->result == -ENODEV ? NETLINK_NO_LINK : item->result;
+    }
 }
 
-int netlink_address_add_some(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, bool replace,
-                             uint32_t budget_ms)
+int netlink_add(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms)
 {
-    struct addition addition = {.valid_s = valid_s, .replace = replace};
-    return in_slices(nl, items, n, budget_ms, work_add, &addition);
-}
-
-int netlink_address_del_some(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
-{
-    return in_slices(nl, items, n, budget_ms, work_del, NULL);
+    return in_slices(nl, items, n, valid_s, budget_ms, add_slice);
 }
 
 void netlink_seal(struct netlink *nl)
@@ -424,48 +172,193 @@ void netlink_seal(struct netlink *nl)
     nl->sealed = true;
 }
 
-static int collect_marked(const struct netlink *nl, struct deletion *deletion)
+/* ------------------------------------------------------------------ renewals
+ * They go on all the time, and nobody waits for them. What the kernel then tells of a renewed address is what the mirror has already. */
+
+static void renew(void *ud)
 {
-    for (int p = 0; p < mirror_addresses_end(nl->mirror); p++) {
-        const struct mirror_address *at = mirror_address_at(nl->mirror, p);
-        if (at != NULL && at->marked) {
-            int err = deletion_push(deletion, at);
-            if (err < 0) {
-                return err;
+    struct netlink *nl = ud;
+
+    for (int at = 0; at < nl->renewal.n; at += RTSOCK_BATCH) { /* netlink.h says what becomes of a failure */
+        (void)!rtsock_submit(&nl->renewal.sock, &nl->renewal.requests[at], MIN(nl->renewal.n - at, RTSOCK_BATCH));
+    }
+}
+
+static void renewed(void *ud)
+{
+    const struct netlink *nl = ud;
+    nl->renewal.done(nl->renewal.ud);
+}
+
+bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, uint32_t valid_s, void (*done)(void *ud), void *ud)
+{
+    if (!worker_is_free(nl->config.worker)) {
+        return false;
+    }
+    nl->renewal.n = 0;
+    FOR_FIRST(item, items, MIN(n, NETLINK_RENEW_MAX)) {
+        const struct mirror_address *at = mirror_find(&nl->mirror, &item->address.addr);
+        if (at && at->marked) {
+            nl->renewal.requests[nl->renewal.n++] = (struct rtsock_request){.act = RTSOCK_RENEW, .address = *at, .valid_s = valid_s};
+        }
+    }
+    nl->renewal.done = done;
+    nl->renewal.ud = ud;
+    worker_run(nl->config.worker, renew, renewed, nl);
+    return true;
+}
+
+/* ------------------------------------------------------------------ deletions */
+
+static bool has_secondaries(const struct mirror *mirror, const struct mirror_address *primary)
+{
+    const struct prefix subnet = {.addr = primary->peer, .len = primary->len};
+
+    if (primary->addr.family != 4 || primary->secondary || primary->len == 32) {
+        return false; /* ours are host prefixes, so this is answered at once for them */
+    }
+    FOR_ADDRESSES(at, mirror) {
+        if (at->secondary && at->ifindex == primary->ifindex && at->len == primary->len && prefix_contains(&subnet, &at->peer)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Deletes an address that others depend on, by itself and with care for those. */
+static int delete_primary(struct netlink *nl, struct mirror_address primary)
+{
+    const struct rtsock_request *request = nl->submission.requests;
+    int err = begin(nl, primary.ifindex);
+
+    if (!err) {
+        push(nl, RTSOCK_DELETE, &primary, 0);
+        err = submit(nl);
+    }
+    if (!err && request->result == -EBUSY) {
+        log_write(LOG_NETLINK, "what=promote_secondaries dev=%s", nl->submission.dev);
+    }
+    return err || is_absent(request->result) ? err : request->result;
+}
+
+struct lookup
+{
+    struct rtsock *sock;
+    struct mirror_address found;
+};
+
+static int look_up(void *arg)
+{
+    struct lookup *lookup = arg;
+    return rtsock_lookup6(lookup->sock, &lookup->found.addr, &lookup->found);
+}
+
+/* What has to come before the deletion of an address' entries in a batch; *found counts one that is deleted here. For IPv6 the kernel is asked: an addition
+ * of another's stands in the journal only after its work queue ran. */
+static int prepare_delete(struct netlink *nl, const struct addr *addr, int *found)
+{
+    struct lookup lookup = {.sock = &nl->requests, .found.addr = *addr};
+    int err = addr->family == 6 ? requester_ask(nl->config.requester, look_up, &lookup, sizeof lookup) : RTSOCK_NONE;
+
+    if (!err) {
+        netlink_take_address(nl, &lookup.found, false);
+    }
+    FOR_ENTRIES_OF(at, &nl->mirror, addr) {
+        if (has_secondaries(&nl->mirror, at)) {
+            ++*found;
+            return delete_primary(nl, *at);
+        }
+    }
+    return MIN(err, 0);
+}
+
+/* One round; returns how many entries it found, or -errno when nothing can be said. */
+static int delete_round(struct netlink *nl, struct netlink_item *items, int n)
+{
+    int found = 0, err = netlink_sync(nl);
+
+    FOR_FIRST(item, items, err ? 0 : n) {
+        item->result = prepare_delete(nl, &item->address.addr, &found);
+    }
+    if ((err = err ? err : begin(nl, 0))) {
+        return err;
+    }
+    FOR_FIRST(item, items, n) {
+        FOR_ENTRIES_OF(at, &nl->mirror, &item->address.addr) {
+            if (item->result == 0 && !has_secondaries(&nl->mirror, at)) {
+                push(nl, RTSOCK_DELETE, at, 0);
             }
         }
     }
-    return 0;
-}
-
-static int flush_round(struct netlink *nl, void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud)
-{
-    struct deletion deletion = {0};
-    int err = netlink_dump(nl);
-    if (err == 0) {
-        err = collect_marked(nl, &deletion);
-    }
-    if (err == 0) {
-        err = submit_all(nl, deletion.requests, deletion.n);
-    }
-    for (int i = 0; i < deletion.n && err == 0; i++) {
-        const struct mirror_link *link = mirror_link(nl->mirror, deletion.requests[i].address.ifindex);
-        if (deletion.requests[i].result == 0 && cb != NULL) {
-            cb(ud, &deletion.requests[i].address.addr, link != NULL ? link->name : "");
-        } else if (!netlink_is_absent(deletion.requests[i].result)) {
-            err = deletion.requests[i].result;
+    int sent = nl->submission.n;
+    err = submit(nl);
+    FOR_FIRST(request, nl->submission.requests, sent) {
+        FOR_FIRST(item, items, is_absent(request->result) ? 0 : n) {
+            item->result = addr_equal(&request->address.addr, &item->address.addr) ? request->result : item->result;
         }
     }
-    free(deletion.requests);
-    return err < 0 ? err : deletion.n;
+    return err ? err : found + sent;
+}
+
+static void delete_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
+{
+    int found = 1;
+
+    for (int round = 0; round <= DELETE_ROUNDS && found > 0; round++) {
+        found = delete_round(nl, items, n); /* the last one finds nothing, as a rule: it is the kernel's answer */
+    }
+    if (found >= 0) {
+        (void)!netlink_vmac_tidy(nl); /* logged there; what has no address answers for none */
+    }
+    FOR_FIRST(item, items, n) {
+        item->result = found < 0 ? found : item->result == 0 && netlink_has(nl, &item->address.addr) ? -EBUSY : item->result;
+    }
+}
+
+int netlink_del(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
+{
+    return in_slices(nl, items, n, 0, budget_ms, delete_slice);
+}
+
+int netlink_address_del(struct netlink *nl, const struct addr *addr)
+{
+    struct netlink_item item = {.address.addr = *addr};
+
+    delete_slice(nl, &item, 1, 0);
+    return item.result;
+}
+
+/* Returns how many it found, or -errno. */
+static int flush_round(struct netlink *nl, void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud)
+{
+    int found = 0, at = 0, err = netlink_dump(nl);
+
+    while (!err && at < nl->mirror.end && !(err = begin(nl, 0))) {
+        for (; at < nl->mirror.end && nl->submission.n < RTSOCK_BATCH; at++) {
+            if (nl->mirror.addresses[at].marked) {
+                push(nl, RTSOCK_DELETE, &nl->mirror.addresses[at], 0);
+            }
+        }
+        int sent = nl->submission.n;
+        found += sent;
+        err = submit(nl);
+        FOR_FIRST(request, nl->submission.requests, sent) {
+            if (request->result == 0 && cb) {
+                cb(ud, &request->address.addr, mirror_name(&nl->mirror, request->address.ifindex));
+            }
+            err = err || is_absent(request->result) ? err : request->result;
+        }
+    }
+    netlink_arm(nl);
+    return err ? err : found;
 }
 
 int netlink_flush_marked(struct netlink *nl, void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud)
 {
     int removed = 0;
+
     for (int round = 0; round <= DELETE_ROUNDS; round++) {
         int n = flush_round(nl, cb, ud);
-        netlink_arm(nl);
         if (n <= 0) {
             int err = n < 0 ? n : netlink_vmac_tidy(nl);
             return err < 0 ? err : removed;

@@ -6,17 +6,11 @@
  * was lost says so. The interface's index and hardware address are looked up for each frame, which is rare. More probes are
  * due than PROBES_PER_TURN: the rest waits for the next turn of the loop. */
 
-#include <arpa/inet.h>
-#include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "io/net/device.h"
+#include "io/process/handles.h"
 #include "wire/arp_nd.h"
 
 #define PROBES_PER_TURN 256
@@ -34,11 +28,10 @@ struct item
 
 struct probe
 {
+    struct handles handles; /* with the socket */
     uv_timer_t timer;
-    uv_loop_t *loop;
     struct probe_ops ops;
     void *ud;
-    int fd;
     struct item items[VIPS_MAX];
     uint16_t queue[VIPS_MAX]; /* a ring; each key is in it once at most */
     uint32_t head, n;
@@ -56,25 +49,6 @@ static void append(struct probe *probe, uint16_t key)
     probe->items[key].queued = true;
 }
 
-static bool send_frame(const struct probe *probe, const struct item *item)
-{
-    struct device_address device;
-    uint8_t frame[ARP_ND_FRAME_MAX];
-    if (device_address(probe->fd, item->dev, &device) < 0) {
-        return false;
-    }
-    if (!device.ethernet) {
-        return true; /* no neighbours to ask */
-    }
-    size_t size = arp_nd_build_question(frame, device.mac, &item->from, &item->addr);
-    struct sockaddr_ll to = {.sll_family = AF_PACKET,
-                             .sll_protocol = htons(item->addr.family == 4 ? ETH_P_ARP : ETH_P_IPV6),
-                             .sll_ifindex = device.ifindex,
-                             .sll_halen = ARP_ND_MAC_SIZE};
-    memcpy(to.sll_addr, frame, ARP_ND_MAC_SIZE);
-    return sendto(probe->fd, frame, size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof(to)) >= 0;
-}
-
 static void go_on(struct probe *probe, uint16_t key)
 {
     struct item *item = &probe->items[key];
@@ -82,8 +56,8 @@ static void go_on(struct probe *probe, uint16_t key)
         item->active = false;
     } else if (item->left > 0) {
         item->left--;
-        item->sent = send_frame(probe, item) || item->sent;
-        item->due_ms = uv_now(probe->loop) + item->interval_ms;
+        item->sent = probe_once(probe, item->dev, &item->addr, &item->from) || item->sent;
+        item->due_ms = uv_now(probe->handles.loop) + item->interval_ms;
         append(probe, key);
     } else {
         item->active = false;
@@ -96,16 +70,16 @@ static void on_timer(uv_timer_t *timer);
 /* From on_timer least_ms is 1: libuv 1.44 calls a timer of 0 ms again before the loop does anything else. */
 static void arm(struct probe *probe, uint64_t least_ms)
 {
-    if (probe->n > 0 && !uv_is_closing((uv_handle_t *)&probe->timer)) {
-        uint64_t now = uv_now(probe->loop), due = probe->items[probe->queue[probe->head]].due_ms;
-        (void)uv_timer_start(&probe->timer, on_timer, due > now ? due - now : least_ms, 0); /* has a callback: cannot fail */
+    if (probe->n > 0) {
+        uint64_t now = uv_now(probe->handles.loop), due = probe->items[probe->queue[probe->head]].due_ms;
+        (void)uv_timer_start(&probe->timer, on_timer, due > now ? due - now : least_ms, 0); /* refused once it is closed */
     }
 }
 
 static void on_timer(uv_timer_t *timer)
 {
     struct probe *probe = timer->data;
-    uint64_t now = uv_now(probe->loop);
+    uint64_t now = uv_now(probe->handles.loop);
     for (int i = 0; i < PROBES_PER_TURN && probe->n > 0 && probe->items[probe->queue[probe->head]].due_ms <= now; i++) {
         uint16_t key = probe->queue[probe->head];
         probe->head = (probe->head + 1) % VIPS_MAX;
@@ -124,56 +98,39 @@ void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *
     }
     struct item *item = &probe->items[key];
     bool queued = item->queued; /* of a probe that is replaced: this one begins at that one's next frame */
-    uint64_t due_ms = queued ? item->due_ms : uv_now(probe->loop);
+    uint64_t due_ms = queued ? item->due_ms : uv_now(probe->handles.loop);
     *item = (struct item){.active = true, .queued = queued, .left = count, .token = token, .due_ms = due_ms,
                           .interval_ms = interval_ms, .addr = *addr, .from = *from};
-    snprintf(item->dev, sizeof(item->dev), "%s", dev);
+    TEXT_COPY(item->dev, dev);
     if (!queued) {
         go_on(probe, key);
     }
     arm(probe, 0);
 }
 
-void probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from)
+bool probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from)
 {
-    struct item item = {.addr = *addr, .from = *from};
-    snprintf(item.dev, sizeof(item.dev), "%s", dev);
-    (void)send_frame(probe, &item);
+    struct device_address device;
+    uint8_t frame[ARP_ND_FRAME_MAX];
+
+    return device_address(probe->handles.fd, dev, &device) == 0 &&
+           (!device.ethernet || device_send(probe->handles.fd, &device, frame, arp_nd_build_question(frame, device.mac, from, addr)) == 0);
 }
 
 int probe_init(struct probe **ret, uv_loop_t *loop, const struct probe_ops *ops, void *ud)
 {
-    struct probe *probe = calloc(1, sizeof(*probe));
-    if (probe == NULL) {
+    struct probe *probe = HANDLES_NEW(struct probe, loop, NULL);
+
+    if (!probe) {
         return -ENOMEM;
     }
-    probe->loop = loop;
     probe->ops = *ops;
     probe->ud = ud;
-    probe->fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    int err = probe->fd < 0 ? -errno : uv_timer_init(loop, &probe->timer);
-    if (err < 0) {
-        if (probe->fd >= 0) {
-            close(probe->fd);
-        }
-        free(probe);
-        return err;
-    }
-    probe->timer.data = probe;
-    *ret = probe;
-    return 0;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    struct probe *probe = handle->data;
-    close(probe->fd);
-    free(probe);
+    handles_timer(probe, &probe->timer);
+    return handles_opened(probe, handles_fd(probe, socket_open(AF_PACKET, SOCK_RAW, 0)), ret);
 }
 
 void probe_close(struct probe *probe)
 {
-    if (probe != NULL) {
-        uv_close((uv_handle_t *)&probe->timer, on_closed);
-    }
+    handles_close(probe);
 }

@@ -4,13 +4,9 @@
 /* Asks a link whether another host has an address: ARP probes (RFC 5227 2.1.1), or the solicitations of duplicate address
  * detection (RFC 4862 5.4). It only asks; the answers are seen by io/net/watch. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include <uv.h>
 
 #include "base/addr.h"
-#include "base/err.h"
 #include "table/limits.h"
 
 struct probe;
@@ -35,7 +31,8 @@ void probe_close(struct probe *probe);
 void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *dev, const struct addr *addr, const struct addr *from, int count,
                  uint32_t interval_ms);
 
-/* Asks once: whoever has the address is seen by io/net/watch, and nothing else follows. */
-void probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from);
+/* Asks once: whoever has the address is seen by io/net/watch, and nothing else follows. False: the frame is lost; an interface without neighbours
+ * loses none. */
+bool probe_once(const struct probe *probe, const char *dev, const struct addr *addr, const struct addr *from);
 
 #endif

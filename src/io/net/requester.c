@@ -1,9 +1,6 @@
 #include "io/net/requester.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
+#include "io/process/clock.h"
 #include "io/process/worker.h"
 
 struct requester
@@ -12,32 +9,34 @@ struct requester
     int patience_ms;
     void (*freed)(void *ud, uint64_t ms);
     void *freed_ud;
+
     bool is_late; /* the loop has not waited for the end */
     uint64_t since_ms;
-    void (*work)(void *job);
-    void (*late)(void *ud, void *job);
-    void *ud, *job;
+    int (*request)(void *arg);
+    void *arg;
+    int result;
+    void (*late)(void *ud, void *arg, int result);
+    void *late_ud;
 };
 
 int requester_open(struct requester **ret, uv_loop_t *loop, void (*freed)(void *ud, uint64_t ms), void *ud)
 {
-    struct requester *requester = calloc(1, sizeof *requester);
-    int err = requester == NULL ? -ENOMEM : worker_start(&requester->worker, loop);
+    struct requester *requester = malloc(sizeof *requester);
+    struct worker *worker;
+    int err = requester ? worker_start(&worker, loop) : -ENOMEM;
 
-    if (err < 0) {
+    if (err) {
         free(requester);
         return err;
     }
-    requester->patience_ms = -1;
-    requester->freed = freed;
-    requester->freed_ud = ud;
+    *requester = (struct requester){.worker = worker, .patience_ms = -1, .freed = freed, .freed_ud = ud};
     *ret = requester;
     return 0;
 }
 
 void requester_close(struct requester *requester)
 {
-    if (requester != NULL) {
+    if (requester) {
         requester_settle(requester);
         worker_stop(requester->worker);
         free(requester);
@@ -46,104 +45,69 @@ void requester_close(struct requester *requester)
 
 bool requester_is_late(const struct requester *requester)
 {
-    return requester->is_late;
+    return requester && requester->is_late;
 }
 
 void requester_set_patience(struct requester *requester, int ms)
 {
-    if (requester != NULL) {
+    if (requester) {
         requester->patience_ms = ms;
     }
 }
 
 void requester_settle(struct requester *requester)
 {
-    if (requester != NULL) {
+    if (requester) {
         (void)worker_await(requester->worker, -1);
-    }
-}
-
-static uint64_t now_ms(void)
-{
-    return uv_hrtime() / 1000000;
-}
-
-static void over(void *ud)
-{
-    struct requester *requester = ud;
-
-    if (requester->is_late) {
-        uint64_t took_ms = now_ms() - requester->since_ms;
-        requester->is_late = false;
-        requester->late(requester->ud, requester->job);
-        requester->freed(requester->freed_ud, took_ms);
     }
 }
 
 static void carry_out(void *ud)
 {
-    const struct requester *requester = ud;
-
-    requester->work(requester->job);
+    struct requester *requester = ud;
+    requester->result = requester->request(requester->arg);
 }
 
-int requester_run(struct requester *requester, void (*work)(void *job), void (*late)(void *ud, void *job), void *ud, void *job)
+static void over(void *ud)
 {
-    if (requester == NULL) {
-        work(job);
-        return 0;
+    struct requester *requester = ud;
+    const struct requester was = *requester; /* late() may make the next request */
+
+    if (!was.is_late) {
+        return;
     }
-    if (!worker_is_free(requester->worker)) {
-        return REQUESTER_BUSY;
+    requester->is_late = false;
+    if (was.late) {
+        was.late(was.late_ud, was.arg, was.result);
     }
-    requester->work = work;
-    requester->late = late;
-    requester->ud = ud;
-    requester->job = job;
-    requester->since_ms = now_ms();
-    worker_run(requester->worker, carry_out, over, requester);
-    requester->is_late = !worker_await(requester->worker, requester->patience_ms);
-    return requester->is_late ? REQUESTER_LATE : 0;
-}
-
-/* ------------------------------------------------------------------ with a copy */
-
-struct copy
-{
-    int (*request)(void *arg);
-    int result;
-    max_align_t arg[];
-};
-
-static void ask(void *job)
-{
-    struct copy *copy = job;
-
-    copy->result = copy->request(copy->arg);
-}
-
-static void forget(void *ud, void *job)
-{
-    (void)ud;
-    free(job);
+    free(was.arg);
+    was.freed(was.freed_ud, clock_ms() - was.since_ms);
 }
 
 int requester_ask(struct requester *requester, int (*request)(void *arg), void *arg, size_t size)
 {
-    struct copy *copy = requester == NULL ? NULL : malloc(sizeof *copy + size);
+    if (!requester || !worker_is_free(requester->worker)) {
+        return requester ? REQUESTER_BUSY : request(arg);
+    }
+    if (!(requester->arg = malloc(size))) {
+        return -ENOMEM;
+    }
+    memcpy(requester->arg, arg, size);
+    requester->request = request;
+    requester->late = NULL;
+    requester->since_ms = clock_ms();
+    worker_run(requester->worker, carry_out, over, requester);
+    requester->is_late = !worker_await(requester->worker, requester->patience_ms);
+    if (requester->is_late) {
+        return REQUESTER_LATE;
+    }
+    memcpy(arg, requester->arg, size);
+    free(requester->arg);
+    return requester->result;
+}
 
-    if (copy == NULL) {
-        return requester == NULL ? request(arg) : -ENOMEM;
-    }
-    copy->request = request;
-    memcpy(copy->arg, arg, size);
-    int err = requester_run(requester, ask, forget, NULL, copy);
-    if (err == 0) {
-        memcpy(arg, copy->arg, size);
-        err = copy->result;
-    }
-    if (err != REQUESTER_LATE) {
-        free(copy);
-    }
-    return err;
+void requester_follow(struct requester *requester, void (*late)(void *ud, void *arg, int result), void *ud)
+{
+    requester->late = late;
+    requester->late_ud = ud;
 }

@@ -5,13 +5,9 @@
  * a thread makes the requests, one after the other, and the loop waits for it only for a moment. What takes longer goes on without the loop,
  * and the next requests are refused until it is over (docs/design/process.md). Called from the loop only. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include <uv.h>
 
-#include "base/err.h"
+#include "base/base.h"
 
 /* Besides what a request itself returns: */
 #define REQUESTER_LATE (-EINPROGRESS) /* it is under way, and will be carried out */
@@ -34,11 +30,16 @@ void requester_set_patience(struct requester *requester, int ms);
 /* Waits for the request under way, if any; then late() and freed() have been called. NULL is fine. */
 void requester_settle(struct requester *requester);
 
-/* work(job) in the thread. 0: it is done. REQUESTER_LATE: late(ud, job) will be called from the loop when it is. REQUESTER_BUSY. With requester NULL the
- * caller does it himself. */
-NODISCARD int requester_run(struct requester *requester, void (*work)(void *job), void (*late)(void *ud, void *job), void *ud, void *job);
-
-/* Likewise request(arg) with a copy of `arg`, which is changed as the request changes it. What that returns, REQUESTER_LATE or REQUESTER_BUSY. */
+/* request(arg) in the thread, with a copy of `arg`, which is then changed as the request changed that. Returns what it returns, REQUESTER_LATE or
+ * REQUESTER_BUSY. With requester NULL the caller does it himself. */
 NODISCARD int requester_ask(struct requester *requester, int (*request)(void *arg), void *arg, size_t size);
+/* After REQUESTER_LATE: when that request is over, late() gets the copy and the result, in the loop. */
+void requester_follow(struct requester *requester, void (*late)(void *ud, void *arg, int result), void *ud);
+
+/* Whether the result is one of these two. */
+static inline bool requester_is_unanswered(int result)
+{
+    return result == REQUESTER_LATE || result == REQUESTER_BUSY;
+}
 
 #endif

@@ -1,12 +1,10 @@
 #ifndef VIPD_IO_ROUTE_H
 #define VIPD_IO_ROUTE_H
 
-/* Reading the kernel's routes. Each call has a socket of its own and waits for the kernel. */
+/* Reading the kernel's routes and rules. Each call has a socket of its own and waits for the kernel. */
 
-#include <stdbool.h>
-
-#include "base/addr.h"
-#include "base/err.h"
+#include "io/net/rtnetlink.h"
+#include "table/route.h"
 
 #define ROUTE_MARK 0x76        /* `proto 118` of those that VIPs brought */
 #define ROUTE_METRIC 0x76000000 /* behind every route that somebody else sets for the same subnet */
@@ -50,9 +48,6 @@ struct route_list /* compared as bytes */
 typedef bool route_cb(void *ud, const struct route *route);
 /* Calls cb for each hop of the table's routes with that protocol or, with 0, of its first ROUTES_READ_MAX. -errno. */
 NODISCARD int route_each(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud);
-/* Whether it is one of the host: what comes and goes with a VIP does not count. */
-bool route_is_default(const struct route *route);
-
 /* The host's on-link routes to subnets, not to single hosts, of link-local or multicast addresses, or to everything; and the next hops of all
  * others, as far as there is room. -errno. */
 NODISCARD int route_read_list(struct route_list *ret);
@@ -68,13 +63,47 @@ struct gateways
 /* Fills a struct gateways with those of the first default route that has any. 0 or -errno. For requester_ask(). */
 NODISCARD int route_gateways(void *gateways);
 
-/* Whether the kernel takes packets from `from` to its own IPv4 address `to` that come by that interface. It does not (-EINVAL or -EXDEV)
- * where the way back is by another one and rp_filter is strict. 0 or -errno. */
-NODISCARD int route_takes(const struct addr *from, const struct addr *to, int ifindex);
+/* A packet that this host sends from an address of its own; or, of IPv4, one for it that comes by an interface. */
+struct route_packet
+{
+    struct addr from, to;
+    int comes_by;
+    struct next_hop hop;
+};
 
-/* The next hop of what the host sends from its own address `from` to `to`. 0 or -errno: there is no way. */
-NODISCARD int route_next_hop(const struct addr *from, const struct addr *to, struct next_hop *ret);
+/* Fills in the next hop of a struct route_packet. 0, or -errno: there is no way. The kernel refuses one that comes (-EINVAL or -EXDEV) where the way back
+ * is by another interface and rp_filter is strict. For requester_ask(). */
+NODISCARD int route_follow(void *packet);
 
-#define ROUTE_THERE 1 /* what was to be added was there already */
+/* The table of a VRF: 0, -ENODEV where there is no VRF of that name, or another -errno. */
+NODISCARD int vrf_table(const char *name, uint32_t *ret);
+/* Whether what the kernel tells of an interface (RTM_NEWLINK) is the VRF of that name. */
+bool vrf_read(const struct nlmsghdr *message, const char *name, uint32_t *ret_table);
+
+/* ------------------------------------------------------------------
+ * The host's rules of policy routing for its own addresses (`ip rule add from ADDRESS table TABLE`), as on hosts with two uplinks. A VIP in
+ * the subnet of such an address needs the same rule. */
+
+#define HOST_RULES_MAX 16 /* rules with an own address on one host that VIPs follow */
+#define HOST_RULES_LEFT_MAX 4
+
+struct host_rule
+{
+    struct vip_rule rule; /* from one address, to a table */
+    int32_t ifindex;      /* by which that table leads to the first gateway; 0: it has none */
+};
+
+/* Two of them are compared as bytes. */
+struct host_rules
+{
+    int32_t n;
+    int32_t main[2]; /* the interface of the main table's first default route, of IPv4 and IPv6; 0: there is none */
+    struct host_rule of[HOST_RULES_MAX];
+    int32_t n_left; /* that VIPs do not follow: they ask for more than the address, or there was no room; the first of them */
+    struct host_rule left[HOST_RULES_LEFT_MAX];
+};
+
+/* As the host has them now, without those that VIPs brought; of the first ROUTES_READ_MAX. -errno. */
+NODISCARD int host_rules_read(struct host_rules *ret);
 
 #endif

@@ -1,10 +1,6 @@
 #include "io/net/rtnetlink.h"
 
-#include <errno.h>
-#include <string.h>
-#include <sys/socket.h>
 #include <sys/time.h>
-#include <unistd.h>
 
 #define OWN 0x76697064 /* sequence number of each request: the kernel repeats it where it tells of what the request did */
 #define ROUNDS 16   /* a list from which something is removed meanwhile may leave some out */
@@ -48,9 +44,9 @@ void rtnl_put(struct rtnl_message *message, uint16_t type, const void *data, siz
 
 void rtnl_put_all(struct rtnl_message *message, const struct rtnl_attribute *attributes, size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (attributes[i].is_given) {
-            rtnl_put(message, attributes[i].type, attributes[i].data, attributes[i].size);
+    FOR_FIRST(attribute, attributes, n) {
+        if (attribute->is_given) {
+            rtnl_put(message, attribute->type, attribute->data, attribute->size);
         }
     }
 }
@@ -69,29 +65,26 @@ void rtnl_end(struct rtnl_message *message, struct rtattr *nested)
     nested->rta_len = (uint16_t)((uint8_t *)message + message->header.nlmsg_len - (uint8_t *)nested);
 }
 
-void rtnl_parse(const void *bytes, size_t size, const struct rtattr *ret[], unsigned n)
+const struct rtattr *rtnl_among(const void *bytes, size_t size, uint16_t type)
 {
+    const struct rtattr *found = NULL;
     unsigned left = (unsigned)size;
 
-    memset(ret, 0, n * sizeof *ret);
     for (const struct rtattr *at = bytes; RTA_OK(at, left); at = RTA_NEXT(at, left)) {
-        unsigned type = (uint16_t)(at->rta_type & (uint16_t)NLA_TYPE_MASK);
-        if (type < n) {
-            ret[type] = at;
-        }
+        found = (at->rta_type & NLA_TYPE_MASK) == type ? at : found;
     }
+    return found;
 }
 
-void rtnl_attributes(const struct nlmsghdr *message, const struct rtattr *ret[], unsigned n)
+const struct rtattr *rtnl_find(const struct nlmsghdr *message, uint16_t type)
 {
-    const size_t head = NLMSG_SPACE(head_size(message->nlmsg_type));
-
-    rtnl_parse((const uint8_t *)message + head, message->nlmsg_len > head ? message->nlmsg_len - head : 0, ret, n);
+    const size_t head = MIN(NLMSG_SPACE(head_size(message->nlmsg_type)), message->nlmsg_len);
+    return rtnl_among((const uint8_t *)message + head, message->nlmsg_len - head, type);
 }
 
-void rtnl_nested(const struct rtattr *nested, const struct rtattr *ret[], unsigned n)
+const struct rtattr *rtnl_within(const struct rtattr *nested, uint16_t type)
 {
-    rtnl_parse(nested != NULL ? RTA_DATA(nested) : NULL, nested != NULL ? RTA_PAYLOAD(nested) : 0, ret, n);
+    return nested ? rtnl_among(RTA_DATA(nested), RTA_PAYLOAD(nested), type) : NULL;
 }
 
 bool rtnl_read(const struct rtattr *at, void *ret, size_t size)
@@ -126,53 +119,45 @@ bool rtnl_is_text(const struct rtattr *at, const char *text)
 
 int rtnl_open(int protocol)
 {
-    struct timeval timeout = {.tv_sec = RTNL_TIMEOUT_MS / 1000, .tv_usec = RTNL_TIMEOUT_MS % 1000 * 1000};
-    int on = 1, fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
+    const struct timeval timeout = {.tv_sec = RTNL_TIMEOUT_MS / 1000};
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
 
     if (fd < 0) {
         return -errno;
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
-    (void)setsockopt(fd, SOL_NETLINK, NETLINK_CAP_ACK, &on, sizeof on);
-    (void)setsockopt(fd, SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on); /* the kernel looks at what is asked for */
+    (void)!socket_set(fd, SOL_NETLINK, NETLINK_CAP_ACK, 1);
+    (void)!socket_set(fd, SOL_NETLINK, NETLINK_GET_STRICT_CHK, 1); /* the kernel looks at what is asked for */
     return fd;
 }
 
 int rtnl_listen(uint32_t groups)
 {
-    const struct sockaddr_nl any = {.nl_family = AF_NETLINK, .nl_groups = groups};
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+    const struct sockaddr_nl any = {.nl_family = AF_NETLINK, .nl_groups = groups}; /* without a number it hears nothing */
+    AUTO_CLOSE int fd = socket_open(AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
 
-    if (fd >= 0 && bind(fd, (const struct sockaddr *)&any, sizeof any) != 0) { /* without a number it hears nothing */
-        int err = -errno;
-        close(fd);
-        return err;
-    }
-    return fd < 0 ? -errno : fd;
+    return fd >= 0 && bind(fd, (const struct sockaddr *)&any, sizeof any) < 0 ? -errno : fd_take(&fd);
 }
 
 int rtnl_receive(int fd, rtnl_cb *cb, void *ud)
 {
     _Alignas(struct nlmsghdr) uint8_t buffer[RECEIVE_SIZE];
-    struct sockaddr_nl from;
+    struct sockaddr_nl from = {0};
     ssize_t size;
 
     do { /* what other processes send is skipped */
-        struct iovec into = {.iov_base = buffer, .iov_len = sizeof buffer};
-        struct msghdr header = {.msg_name = &from, .msg_namelen = sizeof from, .msg_iov = &into, .msg_iovlen = 1};
-        from.nl_pid = 0;
-        size = recvmsg(fd, &header, 0);
-        if (size >= 0 && from.nl_pid == 0 && (header.msg_flags & MSG_TRUNC) != 0) {
-            return -ENOBUFS; /* as lost */
-        }
+        size = recvfrom(fd, buffer, sizeof buffer, MSG_TRUNC, (struct sockaddr *)&from, &(socklen_t){sizeof from});
     } while (size < 0 ? errno == EINTR : from.nl_pid != 0);
-    unsigned left = size > 0 ? (unsigned)size : 0;
+    if (size < 0 || size > RECEIVE_SIZE) {
+        return size < 0 ? -errno : -ENOBUFS; /* as lost */
+    }
+    unsigned left = (unsigned)size;
     for (const struct nlmsghdr *at = (const void *)buffer; NLMSG_OK(at, left); at = NLMSG_NEXT(at, left)) {
         if (!cb(ud, at)) {
             return 1;
         }
     }
-    return size < 0 ? -errno : 0;
+    return 0;
 }
 
 int rtnl_exchange(int fd, const void *messages, size_t size, rtnl_cb *cb, void *ud)
@@ -202,6 +187,7 @@ struct question
     const struct nlmsghdr *asked;
     rtnl_cb *cb;
     void *ud;
+    unsigned left; /* answers that are wanted; 0: all */
     bool interrupted;
     int err;
 };
@@ -218,55 +204,48 @@ static bool take_answer(void *ud, const struct nlmsghdr *message)
         question->err = rtnl_error(message);
         return false;
     }
-    return question->cb != NULL && question->cb(question->ud, message) && (question->asked->nlmsg_flags & NLM_F_DUMP) != 0;
+    return question->cb && question->cb(question->ud, message) && (question->asked->nlmsg_flags & NLM_F_DUMP) && --question->left != 0;
+}
+
+static int ask(int fd, struct question *question)
+{
+    int err = fd < 0 ? fd : rtnl_exchange(fd, question->asked, question->asked->nlmsg_len, take_answer, question);
+    return err ? err : question->err;
 }
 
 int rtnl_ask(int fd, const struct nlmsghdr *message, rtnl_cb *cb, void *ud)
 {
     struct question question = {.asked = message, .cb = cb, .ud = ud};
-    int err = rtnl_exchange(fd, message, message->nlmsg_len, take_answer, &question);
+    int err = ask(fd, &question);
 
-    return err != 0 ? err : question.err != 0 ? question.err : question.interrupted ? RTNL_INTERRUPTED : 0;
+    return err ? err : question.interrupted ? RTNL_INTERRUPTED : 0;
 }
 
-int rtnl_get(struct rtnl_message *message, rtnl_cb *cb, void *ud)
+int rtnl_get(int protocol, const struct nlmsghdr *message, rtnl_cb *cb, void *ud)
 {
-    int fd = rtnl_open(NETLINK_ROUTE);
-
-    if (fd < 0) {
-        return fd;
-    }
-    int err = rtnl_ask(fd, &message->header, cb, ud);
-    close(fd);
-    return err > 0 ? 0 : err;
+    AUTO_CLOSE int fd = rtnl_open(protocol);
+    return ask(fd, &(struct question){.asked = message, .cb = cb, .ud = ud});
 }
 
 int rtnl_send(struct rtnl_message *message)
 {
     message->header.nlmsg_flags |= NLM_F_ACK;
-    return rtnl_get(message, NULL, NULL);
-}
-
-struct list
-{
-    unsigned n, max;
-    rtnl_cb *cb;
-    void *ud;
-};
-
-static bool take_some(void *ud, const struct nlmsghdr *message)
-{
-    struct list *list = ud;
-
-    return (list->max == 0 || ++list->n <= list->max) && list->cb(list->ud, message);
+    return rtnl_get(NETLINK_ROUTE, &message->header, NULL, NULL);
 }
 
 int rtnl_list(struct rtnl_message *message, unsigned max, rtnl_cb *cb, void *ud)
 {
-    struct list list = {.max = max, .cb = cb, .ud = ud};
+    AUTO_CLOSE int fd = rtnl_open(NETLINK_ROUTE);
 
     message->header.nlmsg_flags |= NLM_F_DUMP;
-    return rtnl_get(message, take_some, &list);
+    return ask(fd, &(struct question){.asked = &message->header, .cb = cb, .ud = ud, .left = max});
+}
+
+int rtnl_list_of(uint8_t family, struct rtnl_message *message, unsigned max, rtnl_cb *cb, void *ud)
+{
+    message->route.rtm_family = socket_family(family);
+    int err = rtnl_list(message, max, cb, ud);
+    return err == -EAFNOSUPPORT || err == -EOPNOTSUPP ? 0 : err;
 }
 
 /* ------------------------------------------------------------------ all that have a mark */
@@ -278,22 +257,20 @@ struct flush
     unsigned removed;
 };
 
-static bool has_mark(const struct nlmsghdr *message, uint8_t mark)
+static bool is_marked(const struct nlmsghdr *message, uint8_t mark)
 {
     const struct rtmsg *route = NLMSG_DATA(message);
-    const struct rtattr *at[FRA_PROTOCOL + 1];
     uint8_t protocol;
 
     if (message->nlmsg_type == RTM_NEWROUTE || message->nlmsg_type == RTM_DELROUTE) {
         return route->rtm_protocol == mark && (route->rtm_flags & RTM_F_CLONED) == 0;
     }
-    rtnl_attributes(message, at, FRA_PROTOCOL + 1);
-    return (message->nlmsg_type == RTM_NEWRULE || message->nlmsg_type == RTM_DELRULE) && rtnl_read(at[FRA_PROTOCOL], &protocol, 1) && protocol == mark;
+    return rtnl_read(rtnl_find(message, FRA_PROTOCOL), RTNL_VALUE(protocol)) && protocol == mark;
 }
 
 bool rtnl_is_lost(const struct nlmsghdr *message, uint8_t mark)
 {
-    return (message->nlmsg_type == RTM_DELROUTE || message->nlmsg_type == RTM_DELRULE) && message->nlmsg_seq != OWN && has_mark(message, mark);
+    return (message->nlmsg_type == RTM_DELROUTE || message->nlmsg_type == RTM_DELRULE) && message->nlmsg_seq != OWN && is_marked(message, mark);
 }
 
 /* What the kernel told of it says which one is to go. */
@@ -302,7 +279,7 @@ static bool remove_marked(void *ud, const struct nlmsghdr *message)
     struct flush *flush = ud;
     struct rtnl_message deletion;
 
-    if (!has_mark(message, flush->mark) || message->nlmsg_len > sizeof deletion) {
+    if (!is_marked(message, flush->mark) || message->nlmsg_len > sizeof deletion) {
         return true;
     }
     memcpy(&deletion, message, message->nlmsg_len);
@@ -316,16 +293,14 @@ static bool remove_marked(void *ud, const struct nlmsghdr *message)
 
 int rtnl_flush(uint16_t type, uint8_t family, uint8_t mark)
 {
-    struct flush flush = {.mark = mark};
+    struct flush flush = {.mark = mark, .removed = 1};
     int err = 0;
 
-    for (int round = 0; round < ROUNDS && err == 0 && (round == 0 || flush.removed > 0); round++) {
+    for (int round = 0; round < ROUNDS && err == 0 && flush.removed > 0; round++) {
         struct rtnl_message request = rtnl_message(type, 0);
-
-        request.route.rtm_family = family == 6 ? AF_INET6 : AF_INET;
         request.route.rtm_protocol = type == RTM_GETROUTE ? mark : 0; /* the kernel tells of those alone */
         flush.removed = 0;
-        err = rtnl_list(&request, 0, remove_marked, &flush);
+        err = rtnl_list_of(family, &request, 0, remove_marked, &flush);
     }
-    return err == -EAFNOSUPPORT || err == -EOPNOTSUPP ? 0 : err != 0 ? err : flush.err;
+    return err ? err : flush.err;
 }

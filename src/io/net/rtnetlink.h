@@ -8,12 +8,8 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
-#include "base/addr.h"
-#include "base/err.h"
+#include "io/net/sockaddr.h"
 
 /* ------------------------------------------------------------------ what is asked */
 
@@ -35,6 +31,10 @@ struct rtnl_message
 
 struct rtnl_message rtnl_message(uint16_t type, uint16_t flags);
 void rtnl_put(struct rtnl_message *message, uint16_t type, const void *data, size_t size);
+/* The last two arguments of these functions, for a variable. */
+#define RTNL_VALUE(variable) &(variable), sizeof(variable)
+/* Likewise for an address. */
+#define RTNL_ADDR(addr) (addr).bytes, addr_size(&(addr))
 /* The attributes of the list that are given. */
 struct rtnl_attribute
 {
@@ -50,10 +50,10 @@ void rtnl_end(struct rtnl_message *message, struct rtattr *nested);
 
 /* ------------------------------------------------------------------ what is answered */
 
-/* The attributes of a message, or within one of them, by their type below n; NULL: it has none of that type. `nested` may be NULL. */
-void rtnl_attributes(const struct nlmsghdr *message, const struct rtattr *ret[], unsigned n);
-void rtnl_nested(const struct rtattr *nested, const struct rtattr *ret[], unsigned n);
-void rtnl_parse(const void *bytes, size_t size, const struct rtattr *ret[], unsigned n);
+/* The last attribute of that type in a message, within another attribute, which may be NULL, or among some bytes; NULL: there is none. */
+const struct rtattr *rtnl_find(const struct nlmsghdr *message, uint16_t type);
+const struct rtattr *rtnl_within(const struct rtattr *nested, uint16_t type);
+const struct rtattr *rtnl_among(const void *bytes, size_t size, uint16_t type);
 /* Copies the value, if the attribute is there and has that size; an address of either family. */
 bool rtnl_read(const struct rtattr *at, void *ret, size_t size);
 bool rtnl_read_addr(const struct rtattr *at, struct addr *ret);
@@ -67,10 +67,12 @@ typedef bool rtnl_cb(void *ud, const struct nlmsghdr *message);
 /* One request, with a socket of its own. It waits for the answer, which is there before send() returns: 0, or the kernel's -errno. A question is
  * answered by what was asked for. */
 NODISCARD int rtnl_send(struct rtnl_message *message);
-/* Likewise a question about one thing: calls cb with the answer. */
-NODISCARD int rtnl_get(struct rtnl_message *message, rtnl_cb *cb, void *ud);
+/* Likewise a question about one thing: calls cb with the answer. `protocol` is NETLINK_ROUTE or another one. */
+NODISCARD int rtnl_get(int protocol, const struct nlmsghdr *message, rtnl_cb *cb, void *ud);
 /* Likewise for a list: calls cb for up to `max` messages (0: all). It may have changed meanwhile. */
 NODISCARD int rtnl_list(struct rtnl_message *message, unsigned max, rtnl_cb *cb, void *ud);
+/* ... for that of rules or routes of the family 4 or 6, of which a kernel without that family has none. */
+NODISCARD int rtnl_list_of(uint8_t family, struct rtnl_message *message, unsigned max, rtnl_cb *cb, void *ud);
 
 /* ------------------------------------------------------------------ sockets */
 

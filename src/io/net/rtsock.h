@@ -4,11 +4,6 @@
 /* Interfaces and addresses as the kernel tells of them, and requests about addresses. One object is one socket, either a monitor (never blocks,
  * receives what changes) or for requests (blocks for the kernel's answer, two seconds at most). */
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/addr.h"
-#include "base/err.h"
 #include "io/net/mirror.h"
 
 #define RTSOCK_MARK 0x76      /* IFA_PROTO of our addresses: 'v' */
@@ -38,7 +33,6 @@ typedef void rtsock_cb(void *ud, const struct rtsock_news *news);
 
 enum rtsock_act
 {
-    RTSOCK_ADD,     /* -EEXIST when the address is there with that length */
     RTSOCK_REPLACE, /* add, or set lifetime and mark of what is there */
     RTSOCK_RENEW,   /* set lifetime and mark of what is there; it never adds: -EINVAL */
     RTSOCK_DELETE,  /* exactly this entry, by address, peer, length and interface */
@@ -52,25 +46,29 @@ struct rtsock_request
     int result;       /* out: 0 or the kernel's -errno; -ETIMEDOUT: not answered */
 };
 
-struct rtsock;
+struct rtsock
+{
+    int fd;            /* the caller closes it */
+    uint32_t sequence; /* of the newest request */
+    bool keeps_marks;  /* an address had one: since Linux 5.18 the kernel marks its own IPv6 ones */
+    /* An address counts as marked that looks like ours: a host prefix that is deprecated and expires, of the scope of the host or, for IPv6, without a
+     * route and without a search for duplicates. */
+    bool markless;
+};
 
-NODISCARD int rtsock_open(struct rtsock **ret, bool monitor);
-void rtsock_close(struct rtsock *sock);
-int rtsock_fd(const struct rtsock *sock);
+/* Sets `fd`, and returns it: a descriptor or -errno. */
+NODISCARD int rtsock_open(struct rtsock *sock, bool monitor);
 
 /* Request socket: whether the kernel keeps RTSOCK_MARK with an address, tried with one on the loopback interface. 0, RTSOCK_NONE: it does not;
  * -errno. */
 NODISCARD int rtsock_keeps_marks(struct rtsock *sock);
-/* From now on an address counts as marked that looks like ours: a host prefix that is deprecated and expires, of the scope of the host or, for
- * IPv6, without a route and without a search for duplicates. */
-void rtsock_do_without_marks(struct rtsock *sock);
 
 /* Monitor: takes one datagram and calls cb for what is in it. 0, -EAGAIN: nothing there, -ENOBUFS: the kernel dropped
  * some, only a dump tells the truth again; or another -errno. */
 NODISCARD int rtsock_read(struct rtsock *sock, rtsock_cb *cb, void *ud);
 
-/* Request socket: everything the kernel has now, links first. 0, RTNL_INTERRUPTED or -errno. */
-NODISCARD int rtsock_dump(struct rtsock *sock, rtsock_cb *cb, void *ud);
+/* Request socket: all that the kernel has now, of RTM_GETLINK or RTM_GETADDR. 0, RTNL_INTERRUPTED or -errno. */
+NODISCARD int rtsock_dump(struct rtsock *sock, uint16_t type, rtsock_cb *cb, void *ud);
 
 /* Request socket: submits up to RTSOCK_BATCH requests with one system call and collects the answers. 0 when each was
  * answered (see result), or -errno, those without an answer then having -ETIMEDOUT. */

@@ -1,107 +1,98 @@
 #include "io/net/sockaddr.h"
 
-#include <errno.h>
-#include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <string.h>
-#include <unistd.h>
+#include <poll.h>
 
 /* Bytes of TCP, so that a packet has at most 1280: what every link that carries IPv6 can take (RFC 8200, 5). Larger ones would be lost
  * without a word where an interface's MTU is more than its path bears: heartbeats pass, and no large entry of the log ever does. */
 #define SEGMENT_MAX 1220
 
-socklen_t sockaddr_from(const struct endpoint *at, struct sockaddr_storage *ret)
+int socket_open(int domain, int type, int protocol)
 {
-    memset(ret, 0, sizeof *ret);
-    if (at->addr.family == 6) {
-        struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)ret;
-        in6->sin6_family = AF_INET6;
-        in6->sin6_port = htons(at->port);
-        memcpy(&in6->sin6_addr, at->addr.bytes, 16);
-        return sizeof *in6;
-    }
-    struct sockaddr_in *in = (struct sockaddr_in *)ret;
-    in->sin_family = AF_INET;
-    in->sin_port = htons(at->port);
-    memcpy(&in->sin_addr, at->addr.bytes, 4);
-    return sizeof *in;
+    int fd = socket(domain, type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
+    return fd < 0 ? -errno : fd;
 }
 
-bool sockaddr_to(const struct sockaddr_storage *from, struct endpoint *ret)
+int socket_set(int fd, int level, int option, int value)
 {
-    struct endpoint at = {0};
+    return setsockopt(fd, level, option, &value, sizeof value) < 0 ? -errno : 0;
+}
 
-    if (from->ss_family == AF_INET) {
-        const struct sockaddr_in *in = (const struct sockaddr_in *)from;
-        at.addr.family = 4;
-        at.port = ntohs(in->sin_port);
-        memcpy(at.addr.bytes, &in->sin_addr, 4);
-    } else if (from->ss_family == AF_INET6) {
-        const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)from;
-        bool mapped = IN6_IS_ADDR_V4MAPPED(&in6->sin6_addr);
-        at.addr.family = mapped ? 4 : 6;
-        at.port = ntohs(in6->sin6_port);
-        memcpy(at.addr.bytes, (const uint8_t *)&in6->sin6_addr + (mapped ? 12 : 0), mapped ? 4 : 16);
-    } else {
-        return false;
+int socket_filter(int fd, struct sock_filter *steps, size_t n)
+{
+    const struct sock_fprog program = {.len = (unsigned short)n, .filter = steps};
+    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) < 0 ? -errno : 0;
+}
+
+void socket_room(int fd, int option, int bytes)
+{
+    if (socket_set(fd, SOL_SOCKET, option == SO_RCVBUF ? SO_RCVBUFFORCE : SO_SNDBUFFORCE, bytes)) {
+        (void)!socket_set(fd, SOL_SOCKET, option, bytes);
     }
-    *ret = at;
-    return true;
+}
+
+int socket_to(const struct addr *from, const struct endpoint *to, int type)
+{
+    struct sockaddr_storage name;
+    socklen_t len = sockaddr_from(to, &name);
+    AUTO_CLOSE int fd = from ? sockaddr_bound(&(struct endpoint){.addr = *from}, type) : socket_open(name.ss_family, type, 0);
+
+    return fd >= 0 && connect(fd, (struct sockaddr *)&name, len) < 0 && errno != EINPROGRESS ? -errno : fd_take(&fd);
+}
+
+int socket_await(int fd, int ms)
+{
+    struct pollfd ready = {.fd = fd, .events = POLLOUT};
+    int error = ETIMEDOUT;
+
+    if (fd >= 0 && poll(&ready, 1, ms) == 1) {
+        (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error}); /* it cannot fail */
+    }
+    return fd < 0 ? fd : -error;
 }
 
 bool sockaddr_is_local(const struct addr *addr)
 {
-    struct endpoint to = {.addr = *addr, .port = 9}, from;
-    struct sockaddr_storage at;
-    socklen_t len = sockaddr_from(&to, &at);
-    int fd = socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    bool local = fd >= 0 && connect(fd, (const struct sockaddr *)&at, len) == 0; /* sends nothing */
+    struct endpoint from;
+    struct sockaddr_storage name;
+    AUTO_CLOSE int fd = socket_to(NULL, &(struct endpoint){.addr = *addr, .port = DISCARD_PORT}, SOCK_DGRAM);
 
-    len = sizeof at;
-    local = local && getsockname(fd, (struct sockaddr *)&at, &len) == 0 && sockaddr_to(&at, &from);
-    if (fd >= 0) {
-        close(fd);
-    }
     /* all of 127.0.0.0/8 is local, and 127.0.0.1 speaks for it */
-    return local && (addr_equal(&from.addr, addr) || (from.addr.family == 4 && from.addr.bytes[0] == 127));
+    return fd >= 0 && getsockname(fd, (struct sockaddr *)&name, &(socklen_t){sizeof name}) == 0 && sockaddr_to(&name, &from) &&
+           (addr_equal(&from.addr, addr) || (from.addr.family == 4 && from.addr.bytes[0] == 127));
 }
 
 int sockaddr_bound(const struct endpoint *at, int type)
 {
-    struct sockaddr_storage address;
-    socklen_t len = sockaddr_from(at, &address);
-    int on = 1, segment = SEGMENT_MAX;
-    int fd = socket(address.ss_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    struct sockaddr_storage name;
+    socklen_t len = sockaddr_from(at, &name);
+    bool six = at->addr.family == 6, stream = type == SOCK_STREAM;
+    const struct
+    {
+        bool is_set;
+        int level, option, value;
+    } options[] = {
+        {stream, SOL_SOCKET, SO_REUSEADDR, 1}, /* for datagrams it would let a second process take the port over */
+        {stream, IPPROTO_TCP, TCP_MAXSEG, SEGMENT_MAX},
+        {six, IPPROTO_IPV6, IPV6_V6ONLY, 1},
+        /* Where others are to reach this node: the host may get that address later, by DHCP or at the end of duplicate address detection. */
+        {at->port != 0, six ? IPPROTO_IPV6 : IPPROTO_IP, six ? IPV6_FREEBIND : IP_FREEBIND, 1},
+        /* A connection's own port is chosen when it is known where to: else every port in use by any of them is taken. */
+        {stream && at->port == 0, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1},
+    };
+    AUTO_CLOSE int fd = socket_open(name.ss_family, type, 0);
+    int err = MIN(fd, 0);
 
-    if (fd < 0) {
-        return -errno;
+    FOR_ALL(option, options) {
+        err = err || !option->is_set ? err : socket_set(fd, option->level, option->option, option->value);
     }
-    int r = 0;
-    if (type == SOCK_STREAM) { /* for datagrams it would let a second process take the port over */
-        r = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    }
-    if (r == 0 && type == SOCK_STREAM) {
-        r = setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &segment, sizeof segment);
-    }
-    if (r == 0 && address.ss_family == AF_INET6) {
-        r = setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
-    }
-    /* Where others are to reach this node: the host may get that address later, by DHCP or at the end of duplicate address detection. */
-    if (r == 0 && at->port != 0) {
-        r = address.ss_family == AF_INET6 ? setsockopt(fd, IPPROTO_IPV6, IPV6_FREEBIND, &on, sizeof on)
-                                          : setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
-    }
-    /* A connection's own port is chosen when it is known where to: else every port in use by any of them is taken. */
-    if (r == 0 && type == SOCK_STREAM && at->port == 0) {
-        r = setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
-    }
-    if (r == 0) {
-        r = bind(fd, (const struct sockaddr *)&address, len);
-    }
-    if (r < 0) {
-        r = -errno;
-        close(fd);
-        return r;
-    }
-    return fd;
+    return err ? err : bind(fd, (const struct sockaddr *)&name, len) < 0 ? -errno : fd_take(&fd);
+}
+
+int sockaddr_own(int fd, struct endpoint *ret)
+{
+    struct sockaddr_storage address = {0};
+    socklen_t len = sizeof address;
+
+    return getsockname(fd, (struct sockaddr *)&address, &len) < 0 ? -errno : sockaddr_to(&address, ret) ? 0 : -EAFNOSUPPORT;
 }

@@ -1,18 +1,34 @@
 #ifndef VIPD_IO_SOCKADDR_H
 #define VIPD_IO_SOCKADDR_H
 
-/* Endpoints to the kernel's socket addresses and back. */
+/* Sockets for endpoints. */
 
-#include <stdbool.h>
-#include <sys/socket.h>
+#include <linux/filter.h>
 
-#include "base/addr.h"
+#include "base/heap.h"
+#include "base/socket_address.h"
 
-/* Length of what was written. The endpoint has an address (family 4 or 6). */
-socklen_t sockaddr_from(const struct endpoint *at, struct sockaddr_storage *ret);
+#define DISCARD_PORT 9 /* for a question about routes, which sends nothing */
 
-/* IPv4-mapped addresses become IPv4. False, and *ret untouched, for another family. */
-bool sockaddr_to(const struct sockaddr_storage *from, struct endpoint *ret);
+/* Of the family 4 or 6. */
+static inline uint8_t socket_family(uint8_t family)
+{
+    return family == 6 ? AF_INET6 : AF_INET;
+}
+
+/* Each makes a socket that does not block and is closed on exec: its descriptor, or -errno. */
+NODISCARD int socket_open(int domain, int type, int protocol);
+/* ... one that is connected to `to`, or on its way there; from that address of this host, or NULL. A datagram's sends nothing for it. */
+NODISCARD int socket_to(const struct addr *from, const struct endpoint *to, int type);
+
+/* What has become of such a connection within that time: 0, it stands; -ETIMEDOUT; or another -errno. For `fd` it takes a -errno, which it returns. */
+NODISCARD int socket_await(int fd, int ms);
+
+/* 0 or -errno. */
+NODISCARD int socket_set(int fd, int level, int option, int value);
+NODISCARD int socket_filter(int fd, struct sock_filter *steps, size_t n);
+/* SO_RCVBUF or SO_SNDBUF: more than net.core allows where the capability is there, else as much as it allows. */
+void socket_room(int fd, int option, int bytes);
 
 /* Whether the host has the address, on whatever interface: what it sends there comes from there. */
 bool sockaddr_is_local(const struct addr *addr);
@@ -20,5 +36,7 @@ bool sockaddr_is_local(const struct addr *addr);
 /* A socket of `type` that does not block, closed on exec, bound to `at`; a stream's with SO_REUSEADDR and small
  * segments, IPv6 without IPv4 in it. With a port, the address need not be there yet. Its descriptor, or -errno. */
 NODISCARD int sockaddr_bound(const struct endpoint *at, int type);
+/* Where such a one is bound, with the port that the kernel chose. 0 or -errno. */
+NODISCARD int sockaddr_own(int fd, struct endpoint *ret);
 
 #endif

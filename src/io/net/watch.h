@@ -4,13 +4,9 @@
 /* Sees what other hosts announce on the interfaces that carry VIPs (rule N6): which address they claim, and from where.
  * Whether that address is a VIP is the caller's to know; but hosts ask for each other all the time, and the kernel leaves out what is about none. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include <uv.h>
 
 #include "base/addr.h"
-#include "base/err.h"
 #include "table/limits.h"
 
 struct watch;
@@ -27,13 +23,6 @@ struct watch_ops
     void (*router)(void *ud, const uint8_t mac[6]);
     /* Whether that is the hardware address of an interface of this host. Asked before foreign() is called. */
     bool (*own)(void *ud, const uint8_t mac[6]);
-};
-
-struct watch_stats
-{
-    uint64_t frames;    /* that passed the kernel's filter */
-    uint64_t malformed; /* of these, broke a rule of their protocol */
-    uint64_t lost;      /* came faster than they were read */
 };
 
 NODISCARD int watch_init(struct watch **ret, uv_loop_t *loop, const struct watch_ops *ops, void *ud);
@@ -53,6 +42,7 @@ bool watch_set_routers(struct watch *watch, bool on);
  * Of many scattered addresses, some in between may pass, too. 0 or -errno: more than that passes on some interface. */
 NODISCARD int watch_set_addresses(struct watch *watch, const struct addr *addrs, size_t n);
 
-void watch_stats(struct watch *watch, struct watch_stats *ret);
+/* How many have passed the kernel's filter. */
+uint64_t watch_frames(const struct watch *watch);
 
 #endif

@@ -9,11 +9,6 @@
 
 #include "io/peers/private.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #define DOUBT_MS 100 /* for the loop to read what came in during its own stall */
 #define QUIET 32     /* times as seldom a word goes over a connection on which nobody waits for one */
 
@@ -46,7 +41,7 @@ void conn_close(struct conn *conn, const char *why)
     if (was_active) {
         peer->active = NULL;
         peers->counters.lost++;
-        if (!peers->closing) {
+        if (!peers->handles.closed) {
             peers->ops.disconnected(peers->ud, id, why);
         }
     }
@@ -65,6 +60,15 @@ static void give_up(struct conn *conn, const char *why, bool refused)
         peers_dial_failed(conn->peers, peer, refused);
     }
     conn_close(conn, why);
+}
+
+/* Whether r says that something was written; else it is given up. */
+static bool was_written(struct conn *conn, int r)
+{
+    if (r < 0) {
+        give_up(conn, "it could not be written to", false);
+    }
+    return r >= 0;
 }
 
 static void give_up_malformed(struct conn *conn)
@@ -117,11 +121,11 @@ static void refused_by_peer(struct conn *conn, const struct hello *hello)
     char reason[HELLO_REASON_SIZE + 32];
 
     conn->peers->counters.refused_by_peer++;
-    snprintf(reason, sizeof reason, "it refuses this node: %.*s", HELLO_REASON_SIZE, hello->reason);
+    TEXT_PRINT(reason, "it refuses this node: %.*s", HELLO_REASON_SIZE, hello->reason);
     reason[HELLO_REASON_SIZE - 1] = '\0';
     peers_tell_refused(conn, REFUSAL_BY_PEER, hello, reason);
     give_up(conn, reason, true);
-    if (conn->peers->ops.turned_away != NULL && !conn->peers->closing) {
+    if (conn->peers->ops.turned_away != NULL && !conn->peers->handles.closed) {
         conn->peers->ops.turned_away(conn->peers->ud, hello, conn->dialled);
     }
 }
@@ -131,10 +135,7 @@ static void refused_by_peer(struct conn *conn, const struct hello *hello)
 /* Every other connection of the pair is obsolete: the lower end keeps one, and this is it. */
 static void close_others(struct conn *conn)
 {
-    struct conn *next;
-
-    for (struct conn *other = conn->peers->conns; other != NULL; other = next) {
-        next = other->next;
+    FOR_CONNS(other, conn->peers) {
         if (other != conn && other->id == conn->id && other->state != CONN_REFUSING) {
             conn_close(other, "replaced by a new connection");
         }
@@ -185,11 +186,9 @@ static void choose(struct conn *conn)
     if (link == 0) {
         link = peers->hello.run + ++peers->links;
     }
-    if (conn_ping(conn, link) < 0) {
-        give_up(conn, "it could not be written to", false);
-        return;
+    if (was_written(conn, conn_ping(conn, link))) {
+        bring_to_use(conn, link);
     }
-    bring_to_use(conn, link);
 }
 
 /* 0; or the hello was not acceptable, and the connection has been dealt with. */
@@ -207,7 +206,7 @@ static int admit(struct conn *conn, const struct hello *hello)
         return -1;
     }
     if (good && peers_find(peers, hello->from) == NULL) {
-        snprintf(reason, sizeof reason, "no member of this cluster");
+        TEXT_PRINT(reason, "no member of this cluster");
         good = false;
     }
     if (!good) {
@@ -238,10 +237,7 @@ static void take_first_hello(struct conn *conn, const struct hello *hello)
         return;
     }
     set_state(conn, CONN_GREETED, conn_patience(conn));
-    int r = conn->dialled ? conn_ping(conn, 0) : conn_greet(conn, NULL, NULL);
-    if (r < 0) {
-        give_up(conn, "it could not be written to", false);
-    }
+    was_written(conn, conn->dialled ? conn_ping(conn, 0) : conn_greet(conn, NULL, NULL));
 }
 
 static void take_hello(struct conn *conn, const struct frame *frame)
@@ -281,8 +277,8 @@ static void answer_ping(struct conn *conn)
 {
     const struct peers *peers = conn->peers;
 
-    if (conn_is_quiet(conn) && uv_now(peers->loop) - conn->stream.out_ms >= peers->config.ping_ms && conn_ping(conn, 0) < 0) {
-        give_up(conn, "it could not be written to", false);
+    if (conn_is_quiet(conn) && peers_now(peers) - conn->stream.out_ms >= peers->config.ping_ms) {
+        was_written(conn, conn_ping(conn, 0));
     }
 }
 
@@ -304,8 +300,8 @@ static void stream_opened(void *ud)
         return;
     }
     set_state(conn, CONN_HELLO, conn_patience(conn));
-    if (conn->dialled && conn_greet(conn, NULL, NULL) < 0) {
-        give_up(conn, "it could not be written to", false);
+    if (conn->dialled) {
+        was_written(conn, conn_greet(conn, NULL, NULL));
     }
 }
 
@@ -347,16 +343,9 @@ static void stream_closed(void *ud)
     struct conn *conn = ud;
     struct peers *peers = conn->peers;
 
-    if (conn->prev != NULL) {
-        conn->prev->next = conn->next;
-    } else {
-        peers->conns = conn->next;
-    }
-    if (conn->next != NULL) {
-        conn->next->prev = conn->prev;
-    }
+    LIST_REMOVE(conn, others);
     free(conn);
-    peers_handle_closed(peers);
+    handles_drop(peers);
 }
 
 static const struct stream_ops STREAM_OPS = {
@@ -371,7 +360,7 @@ static void keep_alive(struct conn *conn)
 {
     const struct peers_config *config = &conn->peers->config;
     struct stream *stream = &conn->stream;
-    uint64_t now = uv_now(conn->peers->loop);
+    uint64_t now = peers_now(conn->peers);
     uint64_t times = conn_is_quiet(conn) ? QUIET : 1, ping_ms = config->ping_ms * times, dead_ms = config->dead_ms * times;
     bool dead = now - stream->in_ms >= dead_ms;
     bool queued = stream_queued(stream) > 0; /* it has something to say, a ping would only wait behind it */
@@ -386,16 +375,12 @@ static void keep_alive(struct conn *conn)
         return;
     }
     conn->doubted = dead;
-    if (now - stream->out_ms >= ping_ms && !queued && conn_ping(conn, 0) < 0) {
-        give_up(conn, "it could not be written to", false);
+    if (now - stream->out_ms >= ping_ms && !queued && !was_written(conn, conn_ping(conn, 0))) {
         return;
     }
     uint64_t speak_ms = (queued ? now : stream->out_ms) + ping_ms;
     uint64_t doubt_ms = dead ? now + DOUBT_MS : stream->in_ms + dead_ms;
-    conn->due_ms = speak_ms < doubt_ms ? speak_ms : doubt_ms;
-    if (conn->renew_ms != 0 && conn->renew_ms < conn->due_ms) {
-        conn->due_ms = conn->renew_ms;
-    }
+    conn->due_ms = MIN(MIN(speak_ms, doubt_ms), conn->renew_ms != 0 ? conn->renew_ms : PEERS_NEVER);
     peers_wake(conn->peers, conn->due_ms);
 }
 
@@ -450,13 +435,9 @@ struct conn *conn_new(struct peers *peers, bool dialled, uint64_t id)
     conn->dialled = dialled;
     conn->id = id;
     conn->due_ms = PEERS_NEVER;
-    conn->next = peers->conns;
-    if (conn->next != NULL) {
-        conn->next->prev = conn;
-    }
-    peers->conns = conn;
-    peers->handles++;
-    stream_init(&conn->stream, peers->loop, peers->tls, peers->scratch, &STREAM_OPS, conn, 0);
+    LIST_INSERT_HEAD(&peers->conns, conn, others);
+    handles_hold(peers);
+    stream_init(&conn->stream, peers->handles.loop, peers->tls, peers->scratch, &STREAM_OPS, conn, 0);
     return conn;
 }
 

@@ -4,11 +4,7 @@
 /* A node's own credential: an ECDSA key pair (P-256, SHA-256), by which it proves that it is itself. The public half is in the table
  * (struct node), the private one in the data directory alone. docs/design/identities.md. The code is in tls_key.c. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 #include "table/limits.h"
 
 #define CREDENTIAL_PRIVATE_MAX 256 /* bytes of a private key as it is kept */

@@ -7,15 +7,8 @@
 
 #include "io/peers/datagram.h"
 
-#include <errno.h>
-#include <linux/filter.h>
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include "io/net/sockaddr.h"
+#include "io/process/handles.h"
 
 #define BATCH 32
 #define UDP_HEADER 8 /* bytes: a socket's filter sees it */
@@ -25,12 +18,11 @@
 
 struct datagram
 {
+    struct handles handles;
     uv_poll_t poll;
-    int fd;
     struct endpoint at;
     datagram_received *received;
     void *ud;
-    bool closing;
     struct datagram_counters counters;
     uint32_t dropped_before; /* the kernel's count, which wraps */
     struct mmsghdr headers[BATCH];
@@ -90,14 +82,14 @@ static void deliver(struct datagram *datagram, unsigned i)
 static unsigned receive_batch(struct datagram *datagram)
 {
     prepare_receive(datagram);
-    int n = recvmmsg(datagram->fd, datagram->headers, BATCH, MSG_DONTWAIT, NULL);
+    int n = recvmmsg(datagram->handles.fd, datagram->headers, BATCH, MSG_DONTWAIT, NULL);
     if (n < 0) {
         if (errno != EAGAIN && errno != EINTR) {
             datagram->counters.failed++;
         }
         return 0;
     }
-    for (unsigned i = 0; i < (unsigned)n && !datagram->closing; i++) {
+    for (unsigned i = 0; i < (unsigned)n && !datagram->handles.closed; i++) {
         deliver(datagram, i);
     }
     return (unsigned)n;
@@ -108,15 +100,14 @@ static void readable(uv_poll_t *poll, int status, int events)
     struct datagram *datagram = poll->data;
     unsigned total = 0, n;
 
-    (void)events;
     if (status < 0) { /* POLLERR comes so: receiving takes the error off the socket */
         datagram->counters.failed++;
     }
     do {
         n = receive_batch(datagram);
         total += n;
-    } while (n == BATCH && total < READS_MAX && !datagram->closing);
-    if (status < 0 && !datagram->closing && uv_poll_start(poll, UV_READABLE, readable) < 0) {
+    } while (n == BATCH && total < READS_MAX && !datagram->handles.closed);
+    if (status < 0 && !datagram->handles.closed && uv_poll_start(poll, UV_READABLE, readable) < 0) {
         abort(); /* libuv stops at an error; starting again fails only for a closed handle */
     }
 }
@@ -160,7 +151,7 @@ bool datagram_send(struct datagram *datagram, const struct endpoint *to, const v
     }
     socklen_t name_len = sockaddr_from(to, &name);
     do {
-        n = sendto(datagram->fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&name, name_len);
+        n = sendto(datagram->handles.fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&name, name_len);
     } while (n < 0 && errno == EINTR);
     if (n < 0) {
         count_error(&datagram->counters, errno);
@@ -176,100 +167,42 @@ bool datagram_send(struct datagram *datagram, const struct endpoint *to, const v
 int datagram_allow(struct datagram *datagram, uint32_t offset, const uint32_t *words, size_t n)
 {
     struct sock_filter program[2 + 2 * DATAGRAM_ALLOW_MAX];
-    struct sock_fprog fprog = {.filter = program};
     unsigned short at = 0;
 
     if (n > DATAGRAM_ALLOW_MAX) {
         abort();
     }
     program[at++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, UDP_HEADER + offset); /* too short: dropped */
-    for (size_t i = 0; i < n; i++) {
-        program[at++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, words[i], 0, 1);
+    FOR_FIRST(word, words, n) {
+        program[at++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, *word, 0, 1);
         program[at++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, UINT32_MAX);
     }
     program[at++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, 0);
-    fprog.len = at;
-    return setsockopt(datagram->fd, SOL_SOCKET, SO_ATTACH_FILTER, &fprog, sizeof fprog) < 0 ? -errno : 0;
+    return socket_filter(datagram->handles.fd, program, at);
 }
 
 /* ------------------------------------------------------------------------------------------------- beginning and end */
 
-static int open_socket(const struct endpoint *at, struct endpoint *ret_at)
+int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint *at, datagram_received *received, void *ud)
 {
-    struct sockaddr_storage address;
-    socklen_t len = sizeof address;
-    int on = 1, size = RECEIVE_BUFFER;
-    int fd = sockaddr_bound(at, SOCK_DGRAM);
-
-    if (fd < 0) {
-        return fd;
-    }
-    /* The plain option is cut to net.core.rmem_max; the other needs CAP_NET_ADMIN, which the daemon has. */
-    if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size) < 0 &&
-        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size) < 0) {
-        goto failed;
-    }
-    if (setsockopt(fd, SOL_SOCKET, SO_RXQ_OVFL, &on, sizeof on) < 0 ||
-        getsockname(fd, (struct sockaddr *)&address, &len) < 0) {
-        goto failed;
-    }
-    if (!sockaddr_to(&address, ret_at)) {
-        abort(); /* of the family that it was made of */
-    }
-    return fd;
-failed:;
-    int r = -errno;
-    close(fd);
-    return r;
-}
-
-static void poll_closed(uv_handle_t *handle)
-{
-    struct datagram *datagram = handle->data;
-
-    close(datagram->fd);
-    free(datagram);
-}
-
-int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint *at, datagram_received *received,
-                  void *ud)
-{
-    struct datagram *datagram = calloc(1, sizeof *datagram);
+    struct datagram *datagram = HANDLES_NEW(struct datagram, loop, NULL);
 
     if (datagram == NULL) {
         return -ENOMEM;
     }
     datagram->received = received;
     datagram->ud = ud;
-    datagram->fd = open_socket(at, &datagram->at);
-    int r = datagram->fd < 0 ? datagram->fd : uv_poll_init(loop, &datagram->poll, datagram->fd);
-    if (r < 0) {
-        if (datagram->fd >= 0) {
-            close(datagram->fd);
-        }
-        free(datagram);
-        return r;
+    int fd = sockaddr_bound(at, SOCK_DGRAM), r = handles_poll(datagram, &datagram->poll, fd, readable);
+    if (r == 0) {
+        socket_room(fd, SO_RCVBUF, RECEIVE_BUFFER);
+        r = socket_set(fd, SOL_SOCKET, SO_RXQ_OVFL, 1);
     }
-    datagram->poll.data = datagram;
-    r = uv_poll_start(&datagram->poll, UV_READABLE, readable);
-    if (r < 0) {
-        datagram_close(datagram);
-        return r;
-    }
-    *ret = datagram;
-    return 0;
+    return handles_opened(datagram, r ? r : sockaddr_own(fd, &datagram->at), ret);
 }
 
 void datagram_close(struct datagram *datagram)
 {
-    if (datagram == NULL) {
-        return;
-    }
-    if (datagram->closing) {
-        abort(); /* twice */
-    }
-    datagram->closing = true;
-    uv_close((uv_handle_t *)&datagram->poll, poll_closed);
+    handles_close(datagram);
 }
 
 const struct datagram_counters *datagram_counters(const struct datagram *datagram)

@@ -4,13 +4,9 @@
 /* The UDP socket of a node, for heartbeats and their answers. Nothing that the network or a packet filter does to a
  * datagram is an error here: it is counted, and the next one is sent. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <uv.h>
 
 #include "base/addr.h"
-#include "base/err.h"
 
 #define PACKET_MAX 1400 /* bytes that are read; those that are sent are shorter (DATAGRAM_SENT_MAX) */
 

@@ -11,11 +11,6 @@
  * pair. A second one is turned away by the lower end while it has one in use, unless the hello proves that the other
  * end has lost that one: it is of a later run, or it names that very link as its last. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/big_endian.h"
 #include "io/peers/credential.h"
 #include "io/peers/private.h"
@@ -91,7 +86,7 @@ int guest_asks(struct conn *conn, const struct frame *frame)
         return -EPROTO;
     }
     conn->guest = ++peers->guests;
-    conn->due_ms = uv_now(peers->loop) + ANSWER_MS;
+    conn->due_ms = peers_now(peers) + ANSWER_MS;
     peers_wake(peers, conn->due_ms);
     peers->ops.guest(peers->ud, conn->guest, &conn->remote.addr, stream_invited(&conn->stream), frame->data, frame->len);
     return 0;
@@ -128,7 +123,7 @@ void conn_enter(struct conn *conn, enum conn_state next)
         abort();
     }
     conn->state = next;
-    conn->since_ms = uv_now(conn->peers->loop);
+    conn->since_ms = peers_now(conn->peers);
     frame_decoder_allow(&conn->stream.decoder, STATES[next].allowed);
 }
 
@@ -149,7 +144,7 @@ int conn_greet(struct conn *conn, const struct hello *refused, const char *refus
     peers_greeting(conn->peers, conn->id, &hello);
     if (refusal != NULL) {
         hello.refused = true;
-        snprintf(hello.reason, sizeof hello.reason, "%s", refusal);
+        TEXT_COPY(hello.reason, refusal);
         if (conn->peers->ops.turn_away != NULL) {
             conn->peers->ops.turn_away(conn->peers->ud, refused, &hello);
         }
@@ -197,7 +192,7 @@ static const struct peer *original(const struct conn *conn, const struct hello *
     if (peer == NULL || peer->host == 0 || hello->host == 0 || peer->host == hello->host) {
         return NULL;
     }
-    return peer->active != NULL || uv_now(peers->loop) - peer->heard_ms < peers->config.dead_ms ? peer : NULL;
+    return peer->active != NULL || peers_now(peers) - peer->heard_ms < peers->config.dead_ms ? peer : NULL;
 }
 
 bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[HELLO_REASON_SIZE])
@@ -211,7 +206,7 @@ bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[
         REFUSE("vipd %.20s of node %.30s reads formats %u to %u, this one %u to %u", hello->version, hello->name,
                hello->protocol_min, hello->protocol_max, PROTOCOL_MIN, PROTOCOL_MAX);
     }
-    if (strcmp(hello->cluster, peers->cluster) != 0) {
+    if (!text_is(hello->cluster, peers->cluster)) {
         REFUSE("of another cluster: %s", hello->cluster);
     }
     if (hello->cluster_id != 0 && peers->hello.cluster_id != 0 && hello->cluster_id != peers->hello.cluster_id) {
@@ -230,11 +225,10 @@ bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[
         REFUSE("it is another node than the one expected at this address");
     }
     if (first != NULL) {
-        char at[ADDR_TEXT_MAX];
         if (first->active != NULL && conn_ping(first->active, 0) < 0) {
             first->active->due_ms = 0; /* whether it does still run shows soon, however quiet it was */
         }
-        REFUSE("node %.30s runs already, at %s: this is a copy of it", hello->name, addr_format(&first->from, at));
+        REFUSE("node %.30s runs already, at %s: this is a copy of it", hello->name, ADDR_TEXT(&first->from));
     }
 #undef REFUSE
     return true;

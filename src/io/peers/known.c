@@ -1,15 +1,12 @@
 /* What is known of the peers, and said to them in every hello. */
 
-#include <errno.h>
-#include <string.h>
-
 #include "io/peers/private.h"
 
 struct peer *peers_find(const struct peers *peers, uint64_t id)
 {
-    for (unsigned i = 0; i < peers->end && id != 0; i++) {
-        if (peers->peers[i].id == id) {
-            return (struct peer *)&peers->peers[i];
+    FOR_PEERS(peer, peers) {
+        if (peer->id == id) {
+            return (struct peer *)peer;
         }
     }
     return NULL;
@@ -17,9 +14,9 @@ struct peer *peers_find(const struct peers *peers, uint64_t id)
 
 struct peer *peers_at(const struct peers *peers, const struct addr *addr)
 {
-    for (unsigned i = 0; i < peers->end; i++) {
-        if (peers->peers[i].id != 0 && addr_equal(&peers->peers[i].at.addr, addr)) {
-            return (struct peer *)&peers->peers[i];
+    FOR_PEERS(peer, peers) {
+        if (addr_equal(&peer->at.addr, addr)) {
+            return (struct peer *)peer;
         }
     }
     return NULL;
@@ -57,7 +54,7 @@ uint64_t peers_silent_ms(const struct peers *peers, uint64_t id)
 {
     const struct peer *peer = peers_find(peers, id);
 
-    return peer == NULL ? 0 : uv_now(peers->loop) - peer->heard_ms;
+    return peer == NULL ? 0 : peers_now(peers) - peer->heard_ms;
 }
 
 int peers_info(const struct peers *peers, uint64_t id, struct peer_info *ret)

@@ -7,11 +7,6 @@
  * bounded per turn of the loop. Without memory or descriptors the connection waits in the kernel, or
  * libuv turns it away. */
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "io/peers/private.h"
 #include "io/net/sockaddr.h"
 
@@ -50,7 +45,7 @@ static void evict_stranger(struct peers *peers, const struct conn *newest)
     struct addr source = source_of(peers, &newest->remote.addr);
     unsigned n = 0, n_here = 0;
 
-    for (struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
+    FOR_CONNS(conn, peers) {
         struct addr other = source_of(peers, &conn->remote.addr);
 
         if (!is_stranger(conn)) {
@@ -76,13 +71,11 @@ static struct source *find_source(struct peers *peers, const struct addr *addr)
 {
     struct source *idle = &peers->sources[0];
 
-    for (unsigned i = 0; i < SOURCES_MAX; i++) {
-        if (addr_equal(&peers->sources[i].addr, addr)) {
-            return &peers->sources[i];
+    FOR_ALL(source, peers->sources) {
+        if (addr_equal(&source->addr, addr)) {
+            return source;
         }
-        if (peers->sources[i].accepts.since_ms < idle->accepts.since_ms) {
-            idle = &peers->sources[i];
-        }
+        idle = source->accepts.since_ms < idle->accepts.since_ms ? source : idle;
     }
     *idle = (struct source){.addr = *addr};
     return idle;
@@ -92,7 +85,7 @@ static struct source *find_source(struct peers *peers, const struct addr *addr)
 static bool count_attempt(struct peers *peers, const struct conn *conn)
 {
     struct addr addr = source_of(peers, &conn->remote.addr);
-    int64_t now = (int64_t)uv_now(peers->loop);
+    int64_t now = (int64_t)peers_now(peers);
 
     if (!throttle_pass(&find_source(peers, &addr)->accepts, now, peers->config.accepts_per_s, SECOND_MS)) {
         return true;
@@ -108,7 +101,7 @@ static void accept_one(struct peers *peers)
     peers->accepted_n++;
     if (conn == NULL) {
         peers->accept_waits = true; /* tried again when there may be memory */
-        peers_wake(peers, uv_now(peers->loop) + peers->config.retry_max_ms);
+        peers_wake(peers, peers_now(peers) + peers->config.retry_max_ms);
         return;
     }
     if (conn_accept(conn) < 0) {
@@ -128,9 +121,9 @@ static void accept_one(struct peers *peers)
 static void connection_waits(uv_stream_t *listener, int status)
 {
     struct peers *peers = listener->data;
-    uint64_t now = uv_now(peers->loop);
+    uint64_t now = peers_now(peers);
 
-    if (status < 0 || peers->closing) {
+    if (status < 0 || peers->handles.closed) {
         return;
     }
     if (peers->accept_ms != now) {
@@ -148,49 +141,23 @@ static void connection_waits(uv_stream_t *listener, int status)
 void peers_accept_waiting(struct peers *peers)
 {
     peers->accept_waits = false;
-    peers->accept_ms = uv_now(peers->loop);
+    peers->accept_ms = peers_now(peers);
     peers->accepted_n = 0;
     accept_one(peers);
 }
 
-/* The socket listens before libuv has a part in it, so that a failure leaves nothing to be closed by the loop. */
-static int listen_at(const struct endpoint *at, struct endpoint *ret_listening)
-{
-    struct sockaddr_storage address;
-    socklen_t len = sizeof address;
-    int fd = sockaddr_bound(at, SOCK_STREAM);
-
-    if (fd < 0) {
-        return fd;
-    }
-    if (listen(fd, BACKLOG) < 0 || getsockname(fd, (struct sockaddr *)&address, &len) < 0) {
-        int r = -errno;
-        close(fd);
-        return r;
-    }
-    if (!sockaddr_to(&address, ret_listening)) {
-        abort(); /* of the family that it was made of */
-    }
-    return fd;
-}
-
 int peers_listen(struct peers *peers)
 {
-    int fd = listen_at(&peers->config.listen, &peers->listening);
+    AUTO_CLOSE int fd = sockaddr_bound(&peers->config.listen, SOCK_STREAM);
+    int r = fd < 0 ? fd : listen(fd, BACKLOG) < 0 ? -errno : sockaddr_own(fd, &peers->listening);
 
-    if (fd < 0) {
-        return fd;
-    }
-    if (uv_tcp_init(peers->loop, &peers->listener) < 0 || uv_timer_init(peers->loop, &peers->timer) < 0) {
-        abort(); /* neither can fail: no socket is made here */
-    }
-    peers->listener.data = peers;
-    peers->timer.data = peers;
-    peers->handles = 2;
-    int r = uv_tcp_open(&peers->listener, fd);
+    r = r ? r : uv_tcp_init(peers->handles.loop, &peers->listener);
     if (r < 0) {
-        close(fd);
         return r;
     }
-    return uv_listen((uv_stream_t *)&peers->listener, BACKLOG, connection_waits);
+    handles_add(peers, &peers->listener);
+    handles_timer(peers, &peers->timer);
+    r = uv_tcp_open(&peers->listener, fd);
+    fd = r ? fd : -1; /* libuv's */
+    return r ? r : uv_listen((uv_stream_t *)&peers->listener, BACKLOG, connection_waits);
 }

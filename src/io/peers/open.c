@@ -1,11 +1,5 @@
 /* The beginning and the end of the mesh. */
 
-#include <errno.h>
-#include <signal.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/random.h>
-
 #include "io/peers/private.h"
 
 static void or_default(uint32_t *value, uint32_t otherwise)
@@ -17,14 +11,12 @@ static int configure(struct peers *peers, const struct peers_config *config)
 {
     struct peers_config *own = &peers->config;
 
-    if (config->self == 0 || config->cluster == NULL || strlen(config->cluster) >= NAME_SIZE || config->name == NULL ||
-        strlen(config->name) >= NAME_SIZE || config->listen.addr.family == 0 || config->n_keys == 0 ||
+    if (config->self == 0 || config->cluster == NULL || !TEXT_COPY(peers->cluster, config->cluster) || config->name == NULL ||
+        !TEXT_COPY(peers->name, config->name) || config->listen.addr.family == 0 || config->n_keys == 0 ||
         config->n_keys > TLS_KEYS_MAX) {
         return -EINVAL;
     }
     *own = *config;
-    memcpy(peers->cluster, config->cluster, strlen(config->cluster) + 1);
-    memcpy(peers->name, config->name, strlen(config->name) + 1);
     own->cluster = peers->cluster;
     own->name = peers->name;
     own->keys = NULL; /* the caller's; tls has its own */
@@ -59,51 +51,40 @@ int peers_set_hello(struct peers *peers, const struct hello *hello)
     return r;
 }
 
+static void release(void *self)
+{
+    struct peers *peers = self;
+
+    tls_free(peers->tls);
+    FOR_PEERS(peer, peers) {
+        session_free_all(peer);
+    }
+    explicit_bzero(peers->peers, sizeof peers->peers);
+    if (peers->closed != NULL) {
+        peers->closed(peers->closed_ud);
+    }
+}
+
 int peers_init(struct peers **ret, uv_loop_t *loop, const struct peers_config *config, const struct hello *hello,
                const struct peers_ops *ops, void *ud)
 {
-    struct peers *peers = calloc(1, sizeof *peers);
+    struct peers *peers = HANDLES_NEW(struct peers, loop, release);
 
     if (peers == NULL) {
         return -ENOMEM;
     }
-    peers->loop = loop;
     peers->ops = *ops;
     peers->ud = ud;
     peers->timer_ms = PEERS_NEVER;
-    peers->due = peers_due;
+    peers->random = (unsigned)(hello->run ^ uv_hrtime());
     int r = configure(peers, config);
-    if (r == 0) {
-        r = peers_set_hello(peers, hello);
-    }
-    if (r == 0) {
-        r = tls_init(&peers->tls, peers->cluster);
-    }
-    if (r == 0) {
-        r = sealer_init(&peers->sealer);
-    }
+    r = r ? r : peers_set_hello(peers, hello);
+    r = r ? r : tls_init(&peers->tls, peers->cluster);
     if (r == 0) {
         tls_set_keys(peers->tls, config->keys, config->n_keys);
+        signal(SIGPIPE, SIG_IGN);
     }
-    if (r == 0 && getrandom(&peers->random, sizeof peers->random, 0) < 0) {
-        r = -errno;
-    }
-    peers->random |= 1; /* xorshift stays at zero for ever */
-    if (r == 0) {
-        r = peers_listen(peers);
-    }
-    if (r < 0) {
-        peers_close(peers, NULL, NULL);
-        return r;
-    }
-    signal(SIGPIPE, SIG_IGN);
-    *ret = peers;
-    return 0;
-}
-
-static void own_handle_closed(uv_handle_t *handle)
-{
-    peers_handle_closed(handle->data);
+    return handles_opened(peers, r ? r : peers_listen(peers), ret);
 }
 
 void peers_close(struct peers *peers, void (*closed)(void *ud), void *ud)
@@ -114,19 +95,10 @@ void peers_close(struct peers *peers, void (*closed)(void *ud), void *ud)
         }
         return;
     }
-    if (peers->closing) {
-        abort(); /* twice */
-    }
-    peers->closing = true;
     peers->closed = closed;
     peers->closed_ud = ud;
-    if (peers->handles == 0) { /* half-built */
-        peers_finish(peers);
-        return;
-    }
-    uv_close((uv_handle_t *)&peers->listener, own_handle_closed);
-    uv_close((uv_handle_t *)&peers->timer, own_handle_closed);
-    for (struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
+    handles_close(peers); /* which the loop finishes */
+    FOR_CONNS(conn, peers) {
         conn_close(conn, "shutting down");
     }
 }

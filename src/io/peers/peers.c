@@ -8,38 +8,7 @@
  * anew once: its first packet is lost, and the kernel would repeat it a second later only. For the same reason a connection
  * in use that had something to say during the silence is made anew: votes would wait in it for as long again. */
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "io/peers/private.h"
-
-/* ----------------------------------------------------------------
- * The end of the mesh, when libuv has closed its last handle. */
-
-void peers_finish(struct peers *peers)
-{
-    void (*closed)(void *ud) = peers->closed;
-    void *ud = peers->closed_ud;
-
-    tls_free(peers->tls);
-    sealer_free(peers->sealer);
-    for (unsigned i = 0; i < peers->end; i++) {
-        session_free_all(&peers->peers[i]);
-    }
-    explicit_bzero(peers->peers, sizeof peers->peers);
-    free(peers);
-    if (closed != NULL) {
-        closed(ud);
-    }
-}
-
-void peers_handle_closed(struct peers *peers)
-{
-    if (--peers->handles == 0) {
-        peers_finish(peers);
-    }
-}
 
 /* ----------------------------------------------------------------
  * When something is due next: one timer for all connections, and for the next attempt at each peer. */
@@ -47,38 +16,31 @@ void peers_handle_closed(struct peers *peers)
 #define SELDOM 16       /* of the time for which a peer has been silent: from one call to the next */
 #define SELDOM_MS 30000 /* ... at most */
 
+static void on_due(uv_timer_t *timer);
+
 void peers_wake(struct peers *peers, uint64_t due_ms)
 {
-    uint64_t now = uv_now(peers->loop);
+    uint64_t now = peers_now(peers);
 
-    if (peers->closing || due_ms >= peers->timer_ms) {
+    if (peers->handles.closed || due_ms >= peers->timer_ms) {
         return;
     }
     peers->timer_ms = due_ms;
-    if (uv_timer_start(&peers->timer, peers->due, due_ms > now ? due_ms - now : 0, 0) < 0) {
+    if (uv_timer_start(&peers->timer, on_due, due_ms > now ? due_ms - now : 0, 0) < 0) {
         abort(); /* only a closed timer or no callback: a bug */
     }
 }
 
-/* xorshift64: for jitter only. */
-static uint32_t random_below(struct peers *peers, uint32_t bound)
-{
-    peers->random ^= peers->random << 13;
-    peers->random ^= peers->random >> 7;
-    peers->random ^= peers->random << 17;
-    return bound == 0 ? 0 : (uint32_t)(peers->random >> 32) % bound;
-}
-
 void peers_plan(struct peers *peers, struct peer *peer)
 {
-    uint64_t now = uv_now(peers->loop);
+    uint64_t now = peers_now(peers);
     uint32_t min_ms = peers->config.retry_min_ms; /* also when each attempt succeeds and ends at once */
-    uint32_t wait_ms = peer->retry_ms < min_ms ? min_ms : peer->retry_ms;
+    uint32_t wait_ms = MAX(peer->retry_ms, min_ms);
 
-    if (peers->closing || peer->active != NULL || peer->dial != NULL || peer->at.port == 0) {
+    if (peers->handles.closed || peer->active != NULL || peer->dial != NULL || peer->at.port == 0) {
         return;
     }
-    wait_ms -= random_below(peers, wait_ms / 4 + 1);
+    wait_ms -= (uint32_t)rand_r(&peers->random) % (wait_ms / 4 + 1);
     peer->due_ms = peer->dial_ms == 0 || peer->dial_ms + wait_ms < now ? now : peer->dial_ms + wait_ms;
     peers_wake(peers, peer->due_ms);
 }
@@ -87,8 +49,8 @@ void peers_plan(struct peers *peers, struct peer *peer)
  * Whoever is back is called at once when it says a word (peers_hint). */
 static uint32_t patience_ms(const struct peers *peers, const struct peer *peer)
 {
-    uint64_t since = peer->heard_ms > peer->first_dial_ms ? peer->heard_ms : peer->first_dial_ms;
-    uint64_t patience = (uv_now(peers->loop) - since) / SELDOM;
+    uint64_t since = MAX(peer->heard_ms, peer->first_dial_ms);
+    uint64_t patience = (peers_now(peers) - since) / SELDOM;
     return patience < peers->config.retry_max_ms ? peers->config.retry_max_ms : patience > SELDOM_MS ? SELDOM_MS : (uint32_t)patience;
 }
 
@@ -103,23 +65,16 @@ void peers_dial_failed(struct peers *peers, struct peer *peer, bool refused)
     if (refused && peer->retry_ms < config->retry_max_ms) {
         peer->retry_ms = config->retry_max_ms; /* a person has to do something first */
     }
-    if (peer->retry_ms > max) {
-        peer->retry_ms = max;
-    }
+    peer->retry_ms = MIN(peer->retry_ms, max);
 }
 
 /* ---------------------------------------------------------------- peers and dialling */
 
 #define SILENCE_MS 400 /* without a hint for so long, an attempt is made blindly; a node that rests is heard each 300 ms (ownership/beat.c) */
 
-static uint64_t now_ms(const struct peers *peers)
-{
-    return uv_now(peers->loop);
-}
-
 static void dial(struct peers *peers, struct peer *peer)
 {
-    uint64_t now = now_ms(peers);
+    uint64_t now = peers_now(peers);
 
     peer->due_ms = PEERS_NEVER;
     if (peer->active != NULL || peer->dial != NULL) {
@@ -142,43 +97,30 @@ static void dial(struct peers *peers, struct peer *peer)
     peer->dial = conn;
 }
 
-static uint64_t next_due(const struct peers *peers)
-{
-    uint64_t due = PEERS_NEVER;
-
-    for (const struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
-        if (conn->state != CONN_CLOSED && conn->due_ms < due) {
-            due = conn->due_ms;
-        }
-    }
-    for (unsigned i = 0; i < peers->end; i++) {
-        if (peers->peers[i].id != 0 && peers->peers[i].due_ms < due) {
-            due = peers->peers[i].due_ms;
-        }
-    }
-    return due;
-}
-
-void peers_due(uv_timer_t *timer)
+static void on_due(uv_timer_t *timer)
 {
     struct peers *peers = timer->data;
-    uint64_t now = now_ms(peers);
+    uint64_t now = peers_now(peers), due = PEERS_NEVER;
 
     peers->timer_ms = PEERS_NEVER;
     if (peers->accept_waits) {
         peers_accept_waiting(peers);
     }
-    for (struct conn *conn = peers->conns; conn != NULL && !peers->closing; conn = conn->next) {
+    FOR_CONNS(conn, peers) {
         if (conn->due_ms <= now) {
             conn_due(conn);
         }
     }
-    for (unsigned i = 0; i < peers->end && !peers->closing; i++) {
-        if (peers->peers[i].id != 0 && peers->peers[i].due_ms <= now) {
-            dial(peers, &peers->peers[i]);
+    FOR_PEERS(peer, peers) {
+        if (peer->due_ms <= now && !peers->handles.closed) {
+            dial(peers, peer);
         }
+        due = MIN(due, peer->due_ms);
     }
-    peers_wake(peers, next_due(peers));
+    FOR_CONNS(conn, peers) {
+        due = conn->state != CONN_CLOSED ? MIN(due, conn->due_ms) : due;
+    }
+    peers_wake(peers, due);
 }
 
 /* ------------------------------------------------------------------------------------------------------------ peers */
@@ -225,7 +167,7 @@ int peers_set(struct peers *peers, uint64_t id, const struct endpoint *at)
         return r;
     }
     struct peer *peer = peers_find(peers, id);
-    if (addr_equal(&peer->at.addr, &at->addr) && peer->at.port == at->port) {
+    if (endpoint_equal(&peer->at, at)) {
         return 0;
     }
     peer->at = *at;
@@ -244,7 +186,7 @@ void peers_unset(struct peers *peers, uint64_t id)
     if (peer == NULL) {
         return;
     }
-    for (struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
+    FOR_CONNS(conn, peers) {
         if (conn->id == id && conn != active && conn->state != CONN_REFUSING) {
             conn_close(conn, "no longer a member");
         }
@@ -255,7 +197,7 @@ void peers_unset(struct peers *peers, uint64_t id)
     if (active != NULL) {
         conn_close(active, "no longer a member");
         peers->counters.lost++;
-        if (!peers->closing) {
+        if (!peers->handles.closed) {
             peers->ops.disconnected(peers->ud, id, "no longer a member");
         }
     }
@@ -269,7 +211,7 @@ void peers_expect(struct peers *peers, uint64_t id, const uint8_t credential[CRE
         return;
     }
     session_end_others(peers, peer, credential);
-    for (struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
+    FOR_CONNS(conn, peers) {
         if (conn->id == id && (conn->state == CONN_GREETED || conn->state == CONN_ACTIVE) &&
             memcmp(conn->hello.credential, credential, CREDENTIAL_SIZE) != 0) {
             conn_close(conn, "it had not proved that it is that node");
@@ -286,8 +228,8 @@ void peers_set_quiet(struct peers *peers, uint64_t id, bool quiet)
     }
     peer->quiet = quiet;
     if (peer->active != NULL && !quiet) {
-        peer->active->stream.in_ms = now_ms(peers); /* it has been silent by rights */
-        peer->active->due_ms = now_ms(peers);
+        peer->active->stream.in_ms = peers_now(peers); /* it has been silent by rights */
+        peer->active->due_ms = peers_now(peers);
         peers_wake(peers, peer->active->due_ms);
     }
 }
@@ -296,11 +238,11 @@ void peers_hint(struct peers *peers, uint64_t id)
 {
     struct peer *peer = peers_find(peers, id);
 
-    if (peer == NULL || peers->closing) {
+    if (peer == NULL || peers->handles.closed) {
         return;
     }
-    bool was_silent = now_ms(peers) - peer->heard_ms > SILENCE_MS;
-    peer->heard_ms = now_ms(peers);
+    bool was_silent = peers_now(peers) - peer->heard_ms > SILENCE_MS;
+    peer->heard_ms = peers_now(peers);
     if (peer->active != NULL && was_silent && stream_stalled(&peer->active->stream)) {
         conn_close(peer->active, "made anew: the peer is heard again, and this still waited for what was lost");
         return;
@@ -344,12 +286,12 @@ int peers_send(struct peers *peers, uint64_t id, enum channel channel, const voi
 
 static struct conn *guest_of(const struct peers *peers, uint64_t guest)
 {
-    struct conn *conn = peers->conns;
-
-    while (conn != NULL && (conn->guest != guest || conn->state != CONN_GUEST)) {
-        conn = conn->next;
+    FOR_CONNS(conn, peers) {
+        if (conn->guest == guest && conn->state == CONN_GUEST) {
+            return conn;
+        }
     }
-    return conn;
+    return NULL;
 }
 
 int peers_prove(struct peers *peers, uint64_t guest, struct hello *hello)
@@ -385,16 +327,11 @@ void peers_answer_guest(struct peers *peers, uint64_t guest, const void *data, s
 
 #define RENEW_GAP_MS 30 /* between two: never all connections at a time */
 
-static bool is_of_use(const struct conn *conn, uint64_t key)
-{
-    return stream_key(&conn->stream) == key;
-}
-
 void peers_set_keys(struct peers *peers, const uint8_t (*keys)[TLS_KEY_SIZE], unsigned n)
 {
     tls_set_keys(peers->tls, keys, n);
     session_end_keys(peers);
-    for (struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
+    FOR_CONNS(conn, peers) {
         uint64_t key = stream_key(&conn->stream);
 
         conn->renew_ms = 0;
@@ -406,11 +343,11 @@ void peers_set_keys(struct peers *peers, const uint8_t (*keys)[TLS_KEY_SIZE], un
 
 void peers_renew(struct peers *peers)
 {
-    uint64_t ids[TLS_KEYS_MAX], at = uv_now(peers->loop);
+    uint64_t ids[TLS_KEYS_MAX], at = peers_now(peers);
 
     tls_keys(peers->tls, ids);
-    for (struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
-        if (conn->state != CONN_ACTIVE || is_of_use(conn, ids[0]) || conn->renew_ms != 0) {
+    FOR_CONNS(conn, peers) {
+        if (conn->state != CONN_ACTIVE || stream_key(&conn->stream) == ids[0] || conn->renew_ms != 0) {
             continue;
         }
         at += RENEW_GAP_MS;
@@ -430,13 +367,10 @@ unsigned peers_keys(const struct peers *peers, uint64_t ret[TLS_KEYS_MAX])
 void peers_by_key(const struct peers *peers, unsigned *ret_used, unsigned *ret_other)
 {
     uint64_t ids[TLS_KEYS_MAX];
-    unsigned used = 0, other = 0;
 
     tls_keys(peers->tls, ids);
-    for (const struct conn *conn = peers->conns; conn != NULL; conn = conn->next) {
-        used += conn->state == CONN_ACTIVE && is_of_use(conn, ids[0]);
-        other += conn->state == CONN_ACTIVE && !is_of_use(conn, ids[0]);
+    *ret_used = *ret_other = 0;
+    FOR_CONNS(conn, peers) {
+        *(stream_key(&conn->stream) == ids[0] ? ret_used : ret_other) += conn->state == CONN_ACTIVE;
     }
-    *ret_used = used;
-    *ret_other = other;
 }

@@ -5,13 +5,8 @@
  * kept. Only who has a key of the cluster gets as far as a hello; this file knows who a peer says it is, whether it proved that
  * (hello->credential), and whether it is alive; whether it may be here the owner decides in admit(). */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <uv.h>
 
-#include "base/addr.h"
-#include "base/err.h"
 #include "io/peers/seal.h"
 #include "io/peers/tls.h"
 #include "wire/frame.h"

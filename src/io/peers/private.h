@@ -8,6 +8,8 @@
 #include "base/throttle.h"
 #include "io/peers/peers.h"
 #include "io/peers/stream.h"
+#include "io/process/handles.h"
+#include <sys/queue.h>
 
 #define PEERS_NEVER UINT64_MAX
 
@@ -60,7 +62,7 @@ struct source
 
 struct conn
 {
-    struct conn *next, *prev; /* in peers->conns */
+    LIST_ENTRY(conn) others; /* in peers->conns */
     struct peers *peers;
     struct stream stream;
     enum conn_state state;
@@ -105,11 +107,10 @@ struct peer
 
 struct peers
 {
-    uv_loop_t *loop;
+    struct handles handles; /* held by each connection */
     uv_tcp_t listener;
     uv_timer_t timer; /* one for all: at the earliest due_ms */
     struct tls *tls;
-    struct sealer *sealer;
     uint16_t by_id[SESSION_PLACES]; /* sessions by the id of what comes: 1 + place, 0 = free; open addressing */
     uint64_t sessions;              /* numbers given */
     struct peers_config config;
@@ -120,10 +121,8 @@ struct peers
     void *ud;
     struct peer peers[NODES_MAX];
     unsigned end; /* of the places in peers that were ever in use: each datagram looks through them */
-    struct conn *conns;
-    unsigned handles; /* that libuv has not closed yet */
+    LIST_HEAD(, conn) conns; /* the newest first */
     uint64_t timer_ms; /* when the timer is set to, PEERS_NEVER = off */
-    uv_timer_cb due;   /* what it calls: peers_due() */
     uint64_t accept_ms; /* since when accepted_n counts */
     unsigned accepted_n;
     struct source sources[SOURCES_MAX];
@@ -131,15 +130,24 @@ struct peers
     struct throttle told[REFUSALS_N]; /* of what is no peer */
     char reason[2][HELLO_REASON_SIZE]; /* the same of strangers */
     bool accept_waits; /* a connection waits to be accepted: too many in this turn of the loop */
-    bool closing;
     void (*closed)(void *ud);
     void *closed_ud;
-    uint64_t random;
+    unsigned random; /* for jitter only */
     uint64_t links; /* names given to connections */
     uint64_t guests; /* numbers given to what guests asked */
     struct peers_counters counters;
     uint8_t scratch[STREAM_SCRATCH_SIZE];
 };
+
+/* Loops, which declare the pointer. A connection that is closed meanwhile leaves the list in a later turn of the loop. */
+#define FOR_CONNS(at, mesh) for (struct conn *at = LIST_FIRST(&(mesh)->conns); at; at = LIST_NEXT(at, others))
+#define FOR_PEERS(peer, mesh) FOR_FIRST(peer, (mesh)->peers, (mesh)->end) if ((peer)->id != 0)
+#define FOR_SESSIONS(session, peer) FOR_ALL(session, (peer)->sessions) if ((session)->number != 0)
+
+static inline uint64_t peers_now(const struct peers *peers)
+{
+    return uv_now(peers->handles.loop);
+}
 
 /* known.c */
 struct peer *peers_find(const struct peers *peers, uint64_t id);
@@ -164,18 +172,13 @@ bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[
 bool conn_is_quiet(const struct conn *conn); /* nobody waits for a word of the peer */
 
 /* peers.c */
-void peers_due(uv_timer_t *timer); /* something's due_ms has come */
 void peers_wake(struct peers *peers, uint64_t due_ms);
 /* Plan the next attempt at a peer that has neither a connection nor an attempt. */
 void peers_plan(struct peers *peers, struct peer *peer);
 /* An attempt came to nothing; `refused`: because one of the sides would not have it. */
 void peers_dial_failed(struct peers *peers, struct peer *peer, bool refused);
-void peers_handle_closed(struct peers *peers); /* the last one ends it all */
-void peers_finish(struct peers *peers);
 
 /* listen.c */
-/* Opens the listener and the timer. On failure either none of the loop's handles is open (peers->handles is 0) or
- * peers_close() closes them. */
 NODISCARD int peers_listen(struct peers *peers);
 void peers_accept_waiting(struct peers *peers); /* the connection that peers->accept_waits tells of */
 
@@ -191,7 +194,6 @@ void session_end_keys(struct peers *peers);
 /* What was made without that credential of the peer. */
 void session_end_others(struct peers *peers, struct peer *peer, const uint8_t credential[CREDENTIAL_SIZE]);
 
-/* handshake.c */
 void proof_give(struct conn *conn, struct hello *hello); /* of this node, where it has a credential */
 void proof_take(struct conn *conn, struct hello *hello); /* the other's: what it did not prove is zero after this */
 
@@ -199,7 +201,6 @@ void proof_take(struct conn *conn, struct hello *hello); /* the other's: what it
 /* Tells refused(), unless it was told lately; `hello` is the other's, NULL = unknown. */
 void peers_tell_refused(struct conn *conn, enum refusal refusal, const struct hello *hello, const char *reason);
 
-/* handshake.c */
 /* The one message of a connection by an invitation. -EPROTO: it may not ask that, or not again. */
 NODISCARD int guest_asks(struct conn *conn, const struct frame *frame);
 

@@ -2,24 +2,10 @@
  * of each kind one is told a minute, with how many there were; for each peer by itself, and once for all that are none,
  * so that no stranger can hide what is wrong with a peer. What a hello is refused for is told at once when it is new. */
 
+#include "base/buffer.h"
 #include "io/peers/private.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #define TOLD_EVERY_MS 60000
-
-static void describe(const struct conn *conn, const struct hello *hello, char *ret, size_t size)
-{
-    char at[ENDPOINT_TEXT_MAX];
-
-    endpoint_format(&conn->remote, at);
-    if (hello != NULL && hello->name[0] != '\0') {
-        snprintf(ret, size, "%s at %s", hello->name, at);
-    } else {
-        snprintf(ret, size, "%s", at);
-    }
-}
 
 static struct peer *peer_of(const struct conn *conn)
 {
@@ -32,7 +18,7 @@ static bool note_reason(char last[2][HELLO_REASON_SIZE], enum refusal refusal, c
 {
     char *same = last[refusal == REFUSAL_BY_PEER];
 
-    if ((refusal != REFUSAL_HELLO && refusal != REFUSAL_BY_PEER) || strcmp(same, reason) == 0) {
+    if ((refusal != REFUSAL_HELLO && refusal != REFUSAL_BY_PEER) || text_is(same, reason)) {
         return false;
     }
     snprintf(same, HELLO_REASON_SIZE, "%s", reason);
@@ -46,7 +32,7 @@ static void remember(struct peer *peer, enum refusal refusal, const char *reason
     bool ours = refusal == REFUSAL_HELLO || refusal == REFUSAL_PROOF;
 
     if (peer != NULL && peer->active == NULL && (ours || (refusal == REFUSAL_BY_PEER && peer->reason[0][0] == '\0'))) {
-        snprintf(peer->refusal, sizeof peer->refusal, "%s", reason);
+        TEXT_COPY(peer->refusal, reason);
     }
 }
 
@@ -55,17 +41,16 @@ void peers_tell_refused(struct conn *conn, enum refusal refusal, const struct he
     struct peers *peers = conn->peers;
     struct peer *peer = peer_of(conn);
     struct throttle *told = peer != NULL ? &peer->told[refusal] : &peers->told[refusal];
-    int64_t now = (int64_t)uv_now(peers->loop);
-    char who[NAME_SIZE + ENDPOINT_TEXT_MAX + 8];
+    int64_t now = (int64_t)peers_now(peers);
 
     remember(peer, refusal, reason);
     if (note_reason(peer != NULL ? peer->reason : peers->reason, refusal, reason)) {
         *told = (struct throttle){0};
     }
     uint32_t before = throttle_end(told, now, TOLD_EVERY_MS);
-    if (peers->closing || !throttle_pass(told, now, 1, TOLD_EVERY_MS)) {
+    if (peers->handles.closed || !throttle_pass(told, now, 1, TOLD_EVERY_MS)) {
         return;
     }
-    describe(conn, hello, who, sizeof who);
-    peers->ops.refused(peers->ud, who, reason, before == UINT32_MAX ? before : before + 1);
+    const char *name = hello != NULL ? hello->name : "";
+    peers->ops.refused(peers->ud, PHRASE("%s%s%s", name, name[0] != '\0' ? " at " : "", ENDPOINT_TEXT(&conn->remote)), reason, before == UINT32_MAX ? before : before + 1);
 }

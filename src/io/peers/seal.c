@@ -6,23 +6,12 @@
 
 #include "io/peers/seal.h"
 
-#include <errno.h>
-#include <limits.h>
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
 #include "base/big_endian.h"
 
 #define BITS 64
-
-struct sealer
-{
-    EVP_CIPHER *cipher;
-};
 
 /* --------------------------------------------------------------------------------------------------------------- head */
 
@@ -67,7 +56,7 @@ static void note(struct seal *seal, uint64_t counter)
         seal->window[(word + 1) % SEAL_WORDS] = 0; /* of counters a window ago */
     }
     seal->window[to % SEAL_WORDS] |= (uint64_t)1 << counter % BITS;
-    seal->counter = counter > seal->counter ? counter : seal->counter;
+    seal->counter = MAX(counter, seal->counter);
 }
 
 /* -------------------------------------------------------------------------------------------------------------- cipher */
@@ -86,66 +75,28 @@ void seal_end(struct seal *seal)
     OPENSSL_cleanse(seal, sizeof *seal);
 }
 
-int sealer_init(struct sealer **ret)
-{
-    struct sealer *sealer = calloc(1, sizeof *sealer);
-
-    if (sealer == NULL) {
-        return -ENOMEM;
-    }
-    sealer->cipher = EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
-    if (sealer->cipher == NULL) {
-        sealer_free(sealer);
-        return -ENOMEM;
-    }
-    *ret = sealer;
-    return 0;
-}
-
-void sealer_free(struct sealer *sealer)
-{
-    if (sealer != NULL) {
-        EVP_CIPHER_free(sealer->cipher);
-        free(sealer);
-    }
-}
-
-static void make_nonce(const struct seal *seal, uint64_t counter, uint8_t ret[12])
-{
-    uint8_t bytes[8];
-
-    big_endian_put(bytes, counter, 8);
-    memcpy(ret, seal->base, 12);
-    for (unsigned i = 0; i < 8; i++) {
-        ret[4 + i] ^= bytes[i];
-    }
-}
-
-/* The key goes into the seal's own context at its first use, and stays there. */
-static bool keyed(struct sealer *sealer, struct seal *seal, int sealing)
-{
-    if (seal->context == NULL) {
-        seal->context = EVP_CIPHER_CTX_new();
-        if (seal->context == NULL || EVP_CipherInit_ex2(seal->context, sealer->cipher, seal->key, NULL, sealing, NULL) != 1) {
-            EVP_CIPHER_CTX_free(seal->context);
-            seal->context = NULL;
-        }
-    }
-    return seal->context != NULL;
-}
-
-/* Key, nonce and head are set; the rest is the caller's. */
-static bool begin(struct sealer *sealer, struct seal *seal, const uint8_t *head, uint64_t counter, int sealing)
+/* Key, nonce and head are set; the rest is the caller's. The key goes into the seal's own context at its first use, and stays there. */
+static bool begin(struct seal *seal, const uint8_t *head, uint64_t counter, int sealing)
 {
     uint8_t nonce[12];
     int n;
 
-    make_nonce(seal, counter, nonce);
-    return keyed(sealer, seal, sealing) && EVP_CipherInit_ex2(seal->context, NULL, NULL, nonce, sealing, NULL) == 1 &&
+    if (seal->context == NULL) {
+        EVP_CIPHER *cipher = EVP_CIPHER_fetch(NULL, SEAL_CIPHER, NULL);
+        seal->context = EVP_CIPHER_CTX_new();
+        if (seal->context == NULL || cipher == NULL || EVP_CipherInit_ex2(seal->context, cipher, seal->key, NULL, sealing, NULL) != 1) {
+            EVP_CIPHER_CTX_free(seal->context);
+            seal->context = NULL;
+        }
+        EVP_CIPHER_free(cipher);
+    }
+    memcpy(nonce, seal->base, sizeof nonce);
+    big_endian_put(nonce + 4, big_endian_get(nonce + 4, 8) ^ counter, 8);
+    return seal->context != NULL && EVP_CipherInit_ex2(seal->context, NULL, NULL, nonce, sealing, NULL) == 1 &&
            EVP_CipherUpdate(seal->context, NULL, &n, head, SEAL_HEAD) == 1;
 }
 
-int seal_put(struct sealer *sealer, struct seal *seal, const void *plain, size_t len, uint8_t *ret)
+int seal_put(struct seal *seal, const void *plain, size_t len, uint8_t *ret)
 {
     uint8_t *sealed = ret + SEAL_HEAD;
     uint64_t counter = ++seal->counter;
@@ -155,7 +106,7 @@ int seal_put(struct sealer *sealer, struct seal *seal, const void *plain, size_t
         abort();
     }
     put_head(ret, seal->id, counter);
-    if (!begin(sealer, seal, ret, counter, 1) ||
+    if (!begin(seal, ret, counter, 1) ||
         EVP_CipherUpdate(seal->context, sealed, &n, plain, (int)len) != 1 ||
         EVP_CipherFinal_ex(seal->context, sealed + n, &more) != 1 ||
         EVP_CIPHER_CTX_ctrl(seal->context, EVP_CTRL_AEAD_GET_TAG, SEAL_TAG, sealed + len) != 1) {
@@ -164,7 +115,7 @@ int seal_put(struct sealer *sealer, struct seal *seal, const void *plain, size_t
     return 0;
 }
 
-int seal_take(struct sealer *sealer, struct seal *seal, const void *datagram, size_t len, uint8_t *ret, size_t *ret_len)
+int seal_take(struct seal *seal, const void *datagram, size_t len, uint8_t *ret, size_t *ret_len)
 {
     const uint8_t *head = datagram;
     uint8_t tag[SEAL_TAG];
@@ -180,7 +131,7 @@ int seal_take(struct sealer *sealer, struct seal *seal, const void *datagram, si
     }
     size_t plain = len - SEAL_OVERHEAD;
     memcpy(tag, head + SEAL_HEAD + plain, sizeof tag);
-    if (!begin(sealer, seal, head, counter, 0) ||
+    if (!begin(seal, head, counter, 0) ||
         EVP_CIPHER_CTX_ctrl(seal->context, EVP_CTRL_AEAD_SET_TAG, SEAL_TAG, tag) != 1 ||
         EVP_CipherUpdate(seal->context, ret, &n, head + SEAL_HEAD, (int)plain) != 1 ||
         EVP_CipherFinal_ex(seal->context, ret + n, &more) != 1) {

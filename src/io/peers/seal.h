@@ -9,10 +9,7 @@
  * The head is authenticated with the rest. Its id is of no use without the secret: it tells the receiver which seal to
  * try, and nobody who that is. */
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 #define SEAL_MAGIC 0x56495053u /* "VIPS" */
 #define SEAL_VERSION 1
@@ -40,12 +37,10 @@ void seal_end(struct seal *seal); /* nothing of it is left in memory; one that i
 /* Which seal a datagram claims; before anything of it is proved. -EBADMSG: it is no sealed datagram of this version. */
 NODISCARD int seal_of(const void *datagram, size_t len, uint64_t *ret_id);
 
-struct sealer; /* the cipher: one serves all seals */
-NODISCARD int sealer_init(struct sealer **ret); /* -ENOMEM */
-void sealer_free(struct sealer *sealer);        /* NULL is fine */
+#define SEAL_CIPHER "AES-256-GCM"
 
 /* Seals len bytes; writes len + SEAL_OVERHEAD. -EIO: the library failed. */
-NODISCARD int seal_put(struct sealer *sealer, struct seal *seal, const void *plain, size_t len, uint8_t *ret);
+NODISCARD int seal_put(struct seal *seal, const void *plain, size_t len, uint8_t *ret);
 
 enum seal_outcome
 {
@@ -55,7 +50,7 @@ enum seal_outcome
 
 /* Opens a datagram that claims this seal; writes *ret_len bytes, at most len - SEAL_OVERHEAD. 0 or a seal_outcome; -EBADMSG:
  * it claims no seal, or another. On failure *ret may have been written, and is worthless. */
-NODISCARD int seal_take(struct sealer *sealer, struct seal *seal, const void *datagram, size_t len, uint8_t *ret,
+NODISCARD int seal_take(struct seal *seal, const void *datagram, size_t len, uint8_t *ret,
                         size_t *ret_len);
 
 #endif

@@ -9,9 +9,6 @@
  * the oldest when there are too many, and of these never the one that this end seals with or was last addressed by. The
  * peer starts anew (another run), or is no longer a member: all earlier ones go. */
 
-#include <errno.h>
-#include <string.h>
-
 #include "io/peers/private.h"
 
 #define LABEL_DIALLED "EXPORTER-vipd-1 datagrams of who dialled"
@@ -21,27 +18,19 @@ _Static_assert(PEERS_SESSIONS_MAX == NODES_MAX * SESSIONS_PER_PEER, "what peers_
 
 /* ------------------------------------------------------------------------------------------------------- which there are */
 
-static void place(struct peers *peers, unsigned peer, unsigned session)
-{
-    uint64_t at = peers->peers[peer].sessions[session].in.id;
-
-    while (peers->by_id[at % SESSION_PLACES] != 0) {
-        at++;
-    }
-    peers->by_id[at % SESSION_PLACES] = (uint16_t)(1 + peer * SESSIONS_PER_PEER + session);
-}
-
 static void changed(struct peers *peers)
 {
     memset(peers->by_id, 0, sizeof peers->by_id);
-    for (unsigned i = 0; i < peers->end; i++) {
-        for (unsigned k = 0; k < SESSIONS_PER_PEER && peers->peers[i].id != 0; k++) {
-            if (peers->peers[i].sessions[k].number != 0) {
-                place(peers, i, k);
+    FOR_PEERS(peer, peers) {
+        FOR_SESSIONS(session, peer) {
+            uint64_t at = session->in.id;
+            while (peers->by_id[at % SESSION_PLACES] != 0) {
+                at++;
             }
+            peers->by_id[at % SESSION_PLACES] = (uint16_t)(1 + (peer - peers->peers) * SESSIONS_PER_PEER + (session - peer->sessions));
         }
     }
-    if (peers->ops.sessions != NULL && !peers->closing) {
+    if (peers->ops.sessions != NULL && !peers->handles.closed) {
         peers->ops.sessions(peers->ud);
     }
 }
@@ -65,11 +54,9 @@ size_t peers_sessions(const struct peers *peers, uint64_t ret[PEERS_SESSIONS_MAX
 {
     size_t n = 0;
 
-    for (unsigned i = 0; i < peers->end; i++) {
-        for (unsigned k = 0; k < SESSIONS_PER_PEER && peers->peers[i].id != 0; k++) {
-            if (peers->peers[i].sessions[k].number != 0) {
-                ret[n++] = peers->peers[i].sessions[k].in.id;
-            }
+    FOR_PEERS(peer, peers) {
+        FOR_SESSIONS(session, peer) {
+            ret[n++] = session->in.id;
         }
     }
     return n;
@@ -90,8 +77,7 @@ static struct session *room(struct peer *peer)
 {
     struct session *oldest = NULL;
 
-    for (unsigned i = 0; i < SESSIONS_PER_PEER; i++) {
-        struct session *session = &peer->sessions[i];
+    FOR_ALL(session, peer->sessions) {
         bool needed = session == peer->sealing || session == peer->heard_by;
 
         if (session->number == 0) {
@@ -115,9 +101,7 @@ int session_add(struct conn *conn)
         return -ENOENT;
     }
     int r = stream_export(&conn->stream, LABEL_DIALLED, by_dialler, sizeof by_dialler);
-    if (r == 0) {
-        r = stream_export(&conn->stream, LABEL_ACCEPTED, by_other, sizeof by_other);
-    }
+    r = r ? r : stream_export(&conn->stream, LABEL_ACCEPTED, by_other, sizeof by_other);
     if (r == 0) {
         struct session *session = room(peer);
         seal_init(&session->out, conn->dialled ? by_dialler : by_other);
@@ -137,17 +121,11 @@ void session_use(struct conn *conn)
 {
     struct peer *peer = peers_find(conn->peers, conn->id);
 
-    for (unsigned i = 0; i < SESSIONS_PER_PEER; i++) {
-        struct session *session = &peer->sessions[i];
-
-        if (session->number != 0 && session->number == conn->session) {
-            peer->sealing = session;
-        }
+    FOR_SESSIONS(session, peer) {
+        peer->sealing = session->number == conn->session ? session : peer->sealing;
     }
-    for (unsigned i = 0; i < SESSIONS_PER_PEER; i++) { /* a run that is over says nothing more */
-        struct session *session = &peer->sessions[i];
-
-        if (session->number != 0 && session->run != conn->hello.run && session != peer->sealing) {
+    FOR_SESSIONS(session, peer) {
+        if (session->run != conn->hello.run && session != peer->sealing) { /* a run that is over says nothing more */
             wipe(peer, session);
         }
     }
@@ -156,8 +134,8 @@ void session_use(struct conn *conn)
 
 void session_free_all(struct peer *peer)
 {
-    for (unsigned i = 0; i < SESSIONS_PER_PEER; i++) {
-        wipe(peer, &peer->sessions[i]);
+    FOR_SESSIONS(session, peer) {
+        wipe(peer, session);
     }
 }
 
@@ -169,12 +147,10 @@ void session_end_all(struct peers *peers, struct peer *peer)
 
 void session_end_keys(struct peers *peers)
 {
-    for (unsigned i = 0; i < peers->end; i++) {
-        for (unsigned k = 0; k < SESSIONS_PER_PEER; k++) {
-            struct session *session = &peers->peers[i].sessions[k];
-
-            if (session->number != 0 && !tls_accepts(peers->tls, session->key)) {
-                wipe(&peers->peers[i], session);
+    FOR_PEERS(peer, peers) {
+        FOR_SESSIONS(session, peer) {
+            if (!tls_accepts(peers->tls, session->key)) {
+                wipe(peer, session);
             }
         }
     }
@@ -185,10 +161,8 @@ void session_end_others(struct peers *peers, struct peer *peer, const uint8_t cr
 {
     bool any = false;
 
-    for (unsigned i = 0; i < SESSIONS_PER_PEER; i++) {
-        struct session *session = &peer->sessions[i];
-
-        if (session->number != 0 && memcmp(session->credential, credential, CREDENTIAL_SIZE) != 0) {
+    FOR_SESSIONS(session, peer) {
+        if (memcmp(session->credential, credential, CREDENTIAL_SIZE) != 0) {
             wipe(peer, session);
             any = true;
         }
@@ -207,25 +181,24 @@ int peers_seal(struct peers *peers, uint64_t id, const void *plain, size_t len, 
     if (peer == NULL || peer->sealing == NULL) {
         return -ENOKEY;
     }
-    return seal_put(peers->sealer, &peer->sealing->out, plain, len, ret);
+    return seal_put(&peer->sealing->out, plain, len, ret);
 }
 
 int peers_open(struct peers *peers, const void *datagram, size_t len, uint8_t *ret, size_t *ret_len, uint64_t *ret_id)
 {
     struct peer *peer = NULL;
-    struct session *session;
     uint64_t claimed;
 
     if (seal_of(datagram, len, &claimed) < 0) {
         peers->counters.unsealed++;
         return -EBADMSG;
     }
-    session = find(peers, claimed, &peer);
+    struct session *session = find(peers, claimed, &peer);
     if (session == NULL) {
         peers->counters.sessionless++;
         return -ENOKEY;
     }
-    int r = seal_take(peers->sealer, &session->in, datagram, len, ret, ret_len);
+    int r = seal_take(&session->in, datagram, len, ret, ret_len);
     if (r != 0) {
         peers->counters.replayed += r == SEAL_REPLAYED;
         peers->counters.forged += r == SEAL_FORGED;

@@ -10,13 +10,6 @@
 
 #include "io/peers/stream.h"
 
-#include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "io/net/sockaddr.h"
 
 #define ANSWER_MS 60 /* what an acknowledgement may take besides two round trips: kernels put it off, by 40 ms some of them */
@@ -49,7 +42,6 @@ static void lend_scratch(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
 {
     struct stream *stream = handle->data;
 
-    (void)suggested;
     *ret = uv_buf_init((char *)stream->scratch, STREAM_READ_SIZE);
 }
 
@@ -140,9 +132,7 @@ static bool take_record(struct stream *stream)
     int r = tls_session_read(stream->session, plain, TLS_RECORD_MAX, &len);
     int flushed = flush(stream);
 
-    if (r == 0) {
-        r = flushed;
-    }
+    r = r ? r : flushed;
     if (r != 0) {
         fail(stream, r == TLS_ENDED ? UV_EOF : r);
         return false;
@@ -166,9 +156,7 @@ static void take(struct stream *stream, const uint8_t *bytes, size_t len)
 {
     int r = stream->session == NULL ? open_session(stream, false) : 0;
 
-    if (r == 0) {
-        r = tls_session_feed(stream->session, bytes, len);
-    }
+    r = r ? r : tls_session_feed(stream->session, bytes, len);
     if (r < 0) {
         fail(stream, r);
         return;
@@ -188,32 +176,18 @@ static void read_done(uv_stream_t *handle, ssize_t n, const uv_buf_t *buf)
     }
 }
 
-/* With a tenth of the packets lost, Raft's entries came later than a leader waits for them. A kernel that does not know the options
+/* With a tenth of the packets lost, Raft's entries came later than a leader waits for them. A kernel that does not know the options against that
  * goes on as it does. */
-static void hurry(int fd)
-{
-    int repeat_us = REPEAT_US, ack_us = ACK_US, on = 1;
-
-    (void)!setsockopt(fd, IPPROTO_TCP, TCP_RTO_MIN_US, &repeat_us, sizeof repeat_us);
-    (void)!setsockopt(fd, IPPROTO_TCP, TCP_DELACK_MAX_US, &ack_us, sizeof ack_us);
-    (void)!setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on);
-}
-
 static int set_options(struct stream *stream, uint32_t user_timeout_ms)
 {
-    uv_os_fd_t fd;
+    uv_os_fd_t fd = -1;
     int r = uv_fileno((const uv_handle_t *)&stream->tcp, &fd);
 
-    if (r == 0) {
-        r = uv_tcp_nodelay(&stream->tcp, 1);
-    }
-    if (r == 0 && setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &user_timeout_ms, sizeof user_timeout_ms) < 0) {
-        r = -errno;
-    }
-    if (r == 0) {
-        hurry(fd);
-    }
-    return r;
+    (void)!socket_set(fd, IPPROTO_TCP, TCP_RTO_MIN_US, REPEAT_US);
+    (void)!socket_set(fd, IPPROTO_TCP, TCP_DELACK_MAX_US, ACK_US);
+    (void)!socket_set(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, 1);
+    r = r ? r : uv_tcp_nodelay(&stream->tcp, 1);
+    return r ? r : socket_set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)user_timeout_ms);
 }
 
 static int start(struct stream *stream)
@@ -231,9 +205,7 @@ static void connect_done(uv_connect_t *request, int status)
         return;
     }
     int r = status < 0 ? status : start(stream);
-    if (r == 0) {
-        r = open_session(stream, true);
-    }
+    r = r ? r : open_session(stream, true);
     if (r < 0) {
         fail(stream, r);
     } else {
@@ -273,9 +245,7 @@ int stream_dial(struct stream *stream, const struct endpoint *from, const struct
         return -EAFNOSUPPORT;
     }
     int r = open_from(stream, from);
-    if (r == 0) {
-        r = set_options(stream, user_timeout_ms);
-    }
+    r = r ? r : set_options(stream, user_timeout_ms);
     if (r < 0) {
         return r;
     }
@@ -289,12 +259,8 @@ int stream_accept(struct stream *stream, uv_stream_t *server, uint32_t user_time
     int len = sizeof address;
     int r = uv_accept(server, (uv_stream_t *)&stream->tcp);
 
-    if (r == 0) {
-        r = set_options(stream, user_timeout_ms);
-    }
-    if (r == 0) {
-        r = uv_tcp_getpeername(&stream->tcp, (struct sockaddr *)&address, &len);
-    }
+    r = r ? r : set_options(stream, user_timeout_ms);
+    r = r ? r : uv_tcp_getpeername(&stream->tcp, (struct sockaddr *)&address, &len);
     if (r == 0 && !sockaddr_to(&address, ret_from)) {
         r = -EAFNOSUPPORT;
     }
@@ -307,7 +273,7 @@ static int seal_record(struct stream *stream, const uint8_t header[FRAME_HEADER]
 {
     uint8_t record[TLS_RECORD_MAX];
     size_t room = TLS_RECORD_MAX - (first ? FRAME_HEADER : 0);
-    size_t n = *len < room ? *len : room;
+    size_t n = MIN(*len, room);
     const uint8_t *plain = *data;
 
     if (first) {

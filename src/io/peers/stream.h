@@ -4,13 +4,8 @@
 /* One framed TCP connection on the loop, inside TLS (io/peers/tls.h): socket options, whole frames in, frames out through the
  * kernel's queue and then ours. It knows neither nodes nor hellos; io/peers/peers.c decides what a stream is for and how much may wait in it. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <uv.h>
 
-#include "base/addr.h"
-#include "base/err.h"
 #include "io/peers/tls.h"
 #include "wire/frame.h"
 

@@ -11,10 +11,6 @@
 
 #include "io/peers/tls_key.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
@@ -136,8 +132,8 @@ static int find_key(SSL *ssl, const unsigned char *id, size_t len, SSL_SESSION *
 
 static bool set_groups(SSL_CTX *context)
 {
-    for (size_t i = 0; i < sizeof GROUPS / sizeof GROUPS[0]; i++) {
-        if (SSL_CTX_set1_groups_list(context, GROUPS[i]) == 1) {
+    FOR_ALL(group, GROUPS) {
+        if (SSL_CTX_set1_groups_list(context, *group) == 1) {
             ERR_clear_error();
             return true;
         }

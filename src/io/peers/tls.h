@@ -9,11 +9,6 @@
  * In the clear there is only the PSK's identity: 8 bytes that stand for the key and 8 that stand for the key and the
  * cluster's name, both derived from the key, so that who does not have the key learns neither. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
 #include "wire/invitation.h"
 
 #define TLS_KEY_SIZE 32

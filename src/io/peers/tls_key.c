@@ -2,12 +2,6 @@
 
 #include "io/peers/tls_key.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>
@@ -17,6 +11,7 @@
 #include <openssl/x509.h>
 
 #include "base/big_endian.h"
+#include "base/buffer.h"
 #include "io/peers/credential.h"
 
 #define INVITED 'i'
@@ -88,10 +83,7 @@ bool tls_key_derives(void)
 static void derive_invitation(const uint8_t inviting[TLS_KEY_SIZE], const char *cluster, uint64_t until_s,
                               uint8_t ret[INVITATION_SECRET_SIZE])
 {
-    char purpose[64];
-
-    snprintf(purpose, sizeof purpose, "vipd 1 invitation %" PRIu64, until_s);
-    derive(inviting, purpose, cluster, ret, INVITATION_SECRET_SIZE);
+    derive(inviting, PHRASE("vipd 1 invitation %ju", until_s), cluster, ret, INVITATION_SECRET_SIZE);
 }
 
 void tls_invite(const uint8_t key[TLS_KEY_SIZE], struct invitation *invitation)
@@ -120,7 +112,7 @@ bool tls_key_invited(const struct tls_key *key, const char *cluster, const uint8
     if (identity[0] != INVITED || invitation.key != key->id || key->identity_len != TLS_IDENTITY_SIZE) {
         return false;
     }
-    snprintf(invitation.cluster, sizeof invitation.cluster, "%s", cluster);
+    TEXT_COPY(invitation.cluster, cluster);
     derive_invitation(key->inviting, cluster, invitation.until_s, invitation.secret);
     tls_key_of_invitation(&invitation, ret);
     *ret_until_s = invitation.until_s;

@@ -3,10 +3,6 @@
 
 /* What follows from a cluster's key: the names and secrets by which TLS knows it, and those of invitations. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "io/peers/tls.h"
 
 #define TLS_KEY_HALF 8                       /* bytes of an identity: for the key, then for key and cluster */

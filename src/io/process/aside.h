@@ -4,11 +4,9 @@
 /* Long calculations with the present data of this process: a child process, which has a copy of its memory, does them and returns the result
  * as bytes. The loop does not wait for it. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <uv.h>
 
-#include "base/err.h"
+#include "base/base.h"
 
 struct aside;
 

@@ -5,97 +5,70 @@
 
 #include "io/process/child.h"
 
+#include <sys/mman.h>
+
 #include "base/utf8.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
+#define PIPE_BYTES 4096 /* that every pipe holds at once */
 
 struct child
 {
+    struct handles handles; /* closed: ended() was called, or never will be. The process holds it until its exit is reported */
     struct launcher *launcher;
     uint32_t id; /* of the launcher; 0: there is no process */
-    uv_pipe_t out;
+    uv_poll_t out;
     uv_timer_t timer;
-    struct child_ops ops;
+    struct child_ops ops; /* none, when it is abandoned */
     void *ud;
-    int open; /* handles, and the process */
-    bool told, abandoned;
     size_t n_output;
     char output[CHILD_OUTPUT_KEPT + 1];
-    char buffer[4096];
 };
 
-static void forget_one(struct child *child)
+/* ------------------------------------------------------------------ its end */
+
+static void release(void *self)
 {
-    if (--child->open > 0) {
-        return;
-    }
-    if (!child->abandoned && child->ops.gone) {
+    const struct child *child = self;
+
+    if (child->ops.gone) {
         child->ops.gone(child->ud);
     }
-    free(child);
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-    forget_one(handle->data);
-}
-
-static void close_once(uv_handle_t *handle)
-{
-    if (!uv_is_closing(handle)) {
-        uv_close(handle, on_closed);
-    }
-}
-
-static void kill_group(const struct child *child)
-{
-    if (child->id != 0) {
-        launcher_kill(child->launcher, child->id);
-    }
-}
-
-static void trim(char *text)
-{
-    for (size_t n = strlen(text); n > 0 && text[n - 1] == ' '; n--) {
-        text[n - 1] = '\0';
-    }
-}
-
-/* The process counts until its exit is reported. */
 static void tell(struct child *child, enum child_end end, int code)
 {
-    if (child->told) {
+    char why[CHILD_WHY_SIZE];
+
+    if (child->handles.closed) {
         return;
     }
-    child->told = true;
-    close_once((uv_handle_t *)&child->timer);
-    close_once((uv_handle_t *)&child->out);
-    if (!child->abandoned) {
-        utf8_clean(child->output, ' '); /* its last character may have been cut */
-        trim(child->output);
-        struct child_result result = {.end = end, .code = code, .output = child->output};
-        child->ops.ended(child->ud, &result);
+    handles_close(child);
+    utf8_clean(child->output, ' '); /* its last character may have been cut */
+    for (size_t n = strlen(child->output); n > 0 && child->output[n - 1] == ' '; n--) {
+        child->output[n - 1] = '\0';
     }
-}
-
-static void take_some(struct child *child)
-{
-    ssize_t n;
-    int fd;
-    if (uv_fileno((uv_handle_t *)&child->out, &fd) == 0 && (n = read(fd, child->buffer, sizeof(child->buffer))) > 0) {
-        child->n_output += (size_t)n;
+    const char *colon = child->output[0] ? ": " : "";
+    switch (end) {
+    case CHILD_EXITED:
+    case CHILD_SIGNALLED:
+        TEXT_PRINT(why, "%s %d%s%s", end == CHILD_EXITED ? "exit" : "ended by signal", code, colon, child->output);
+        break;
+    case CHILD_TIMED_OUT:
+        TEXT_PRINT(why, "not done in time, killed%s%s", colon, child->output);
+        break;
+    case CHILD_FLOODED:
+        TEXT_PRINT(why, "more than %d bytes of output, killed", CHILD_OUTPUT_MAX);
+        break;
+    case CHILD_REFUSED:
+        TEXT_COPY(why, child->output);
     }
+    child->ops.ended(child->ud, &(struct child_result){.end = end, .code = code, .passed = end == CHILD_EXITED && code == 0, .output = child->output, .why = why});
 }
 
 static void keep(struct child *child, const char *bytes, size_t n)
 {
     size_t used = strlen(child->output);
+
     for (size_t i = 0; i < n && used < CHILD_OUTPUT_KEPT; i++) {
         if (used > 0 || (unsigned char)bytes[i] > ' ') {
             child->output[used++] = bytes[i] != '\0' ? bytes[i] : ' ';
@@ -104,167 +77,97 @@ static void keep(struct child *child, const char *bytes, size_t n)
     child->output[used] = '\0';
 }
 
+/* A page of its output at most; false: that is at its end. */
+static bool take_output(struct child *child)
+{
+    char page[PIPE_BYTES];
+    ssize_t n = read(child->handles.fd, page, sizeof page);
+
+    keep(child, page, (size_t)MAX(n, 0));
+    child->n_output += (size_t)MAX(n, 0);
+    return n != 0;
+}
+
 static void on_report(void *ud, const struct launcher_report *report)
 {
     struct child *child = ud;
+
     if (report->end == LAUNCHER_REFUSED) {
         keep(child, report->why, strlen(report->why));
         tell(child, CHILD_REFUSED, 0);
         return;
     }
     child->id = 0;
-    if (!child->told) {
-        size_t before = child->n_output;
-        take_some(child); /* what it wrote just before; more than a page is not waited for */
-        keep(child, child->buffer, child->n_output - before);
-    }
+    (void)take_output(child); /* what it wrote just before; more is not waited for */
     tell(child, report->end == LAUNCHER_EXITED ? CHILD_EXITED : CHILD_SIGNALLED, report->code);
-    forget_one(child);
+    handles_drop(child);
 }
 
 static void on_timer(uv_timer_t *timer)
 {
     struct child *child = timer->data;
-    kill_group(child);
+
+    launcher_kill(child->launcher, child->id);
     tell(child, CHILD_TIMED_OUT, SIGKILL);
 }
 
-static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *ret)
+static void on_output(uv_poll_t *poll, int status, int events)
 {
-    struct child *child = handle->data;
-    (void)size;
-    *ret = uv_buf_init(child->buffer, sizeof(child->buffer));
-}
+    struct child *child = poll->data;
 
-static void on_output(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
-{
-    struct child *child = stream->data;
-    if (n < 0) {
-        (void)uv_read_stop(stream); /* its end; the exit tells the rest */
-        return;
-    }
-    keep(child, buf->base, (size_t)n);
-    child->n_output += (size_t)n;
-    if (child->n_output > CHILD_OUTPUT_MAX) {
-        kill_group(child);
+    if (!take_output(child)) {
+        (void)uv_poll_stop(poll); /* the exit tells the rest */
+    } else if (child->n_output > CHILD_OUTPUT_MAX) {
+        launcher_kill(child->launcher, child->id);
         tell(child, CHILD_FLOODED, SIGKILL);
     }
 }
 
-#define PIPE_BYTES 4096 /* that every pipe holds at once */
-
-static int open_large_input(const struct child_spec *spec)
+void child_abandon(struct child *child)
 {
-    int fd = memfd_create("input", MFD_CLOEXEC);
-    if (fd < 0) {
-        return -errno;
+    if (child) {
+        child->ops = (struct child_ops){0};
+        launcher_kill(child->launcher, child->id); /* its exit frees the rest */
+        handles_close(child);
     }
-    ssize_t n = write(fd, spec->input, spec->input_len);
-    if (n != (ssize_t)spec->input_len || lseek(fd, 0, SEEK_SET) < 0) {
-        int err = n < 0 ? -errno : -ENOSPC;
-        close(fd);
-        return err;
-    }
-    return fd;
 }
 
-/* Standard input: a pipe or a file that holds all of it, or nothing. Its descriptor, or -errno. */
+/* ------------------------------------------------------------------ its start */
+
+/* Standard input: a pipe or a file that holds all of it. Its descriptor, or -errno. */
 static int open_input(const struct child_spec *spec)
 {
-    int fds[2];
-    if (spec->input == NULL) {
-        int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-        return fd < 0 ? -errno : fd;
-    }
+    int ends[2] = {-1, -1};
+
     if (spec->input_len > CHILD_INPUT_MAX) {
         return -EMSGSIZE;
     }
-    if (spec->input_len > PIPE_BYTES) {
-        return open_large_input(spec);
-    }
-    if (pipe2(fds, O_CLOEXEC) < 0) {
+    if (spec->input_len > PIPE_BYTES ? (ends[0] = memfd_create("input", MFD_CLOEXEC)) < 0 : pipe2(ends, O_CLOEXEC) < 0) {
         return -errno;
     }
-    ssize_t n = write(fds[1], spec->input, spec->input_len);
-    int err = n < 0 ? -errno : 0;
-    close(fds[1]);
-    if (err < 0) {
-        close(fds[0]);
-    }
-    return err < 0 ? err : fds[0];
-}
-
-static int order(struct child *child, const struct child_spec *spec, int input, int output)
-{
-    struct launcher_order launch = {
-        .path = spec->path, .env = spec->env, .trusted = spec->trusted, .instead = spec->instead, .in = input, .out = output};
-    int err = launcher_start(child->launcher, &launch, on_report, child, &child->id);
-    child->open += err == 0;
-    return err;
-}
-
-/* `out`: the reading end of its output, taken over. */
-static int begin(struct child *child, const struct child_spec *spec, int input, int out, int output)
-{
-    uv_loop_t *loop = launcher_loop(child->launcher);
-    child->out.data = child->timer.data = child;
-    (void)uv_pipe_init(loop, &child->out, 0);
-    (void)uv_timer_init(loop, &child->timer);
-    child->open = 2;
-    int err = uv_pipe_open(&child->out, out);
-    if (err < 0) {
-        close(out);
-    } else {
-        err = uv_read_start((uv_stream_t *)&child->out, on_buffer, on_output);
-    }
-    if (err == 0) {
-        err = uv_timer_start(&child->timer, on_timer, spec->timeout_ms, 0);
-    }
-    if (err == 0) {
-        err = order(child, spec, input, output);
-    }
-    if (err < 0) {
-        child_abandon(child);
-    }
-    return err;
+    AUTO_CLOSE int in = ends[0], out = ends[1];
+    ssize_t n = out < 0 ? pwrite(in, spec->input, spec->input_len, 0) : spec->input ? write(out, spec->input, spec->input_len) : 0;
+    return n == (ssize_t)spec->input_len ? fd_take(&in) : n < 0 ? -errno : -ENOSPC;
 }
 
 int child_start(struct child **ret, struct launcher *launcher, const struct child_spec *spec, const struct child_ops *ops, void *ud)
 {
-    int fds[2];
-    struct child *child = calloc(1, sizeof(*child));
-    if (child == NULL) {
+    struct child *child = HANDLES_NEW(struct child, launcher_loop(launcher), release);
+    int ends[2] = {-1, -1};
+
+    if (!child) {
         return -ENOMEM;
     }
-    child->launcher = launcher;
-    child->ops = *ops;
-    child->ud = ud;
-    int input = open_input(spec);
-    if (input < 0 || pipe2(fds, O_CLOEXEC | O_NONBLOCK) < 0) {
-        int err = input < 0 ? input : -errno;
-        if (input >= 0) {
-            close(input);
-        }
-        free(child);
-        return err;
+    int err = handles_poll(child, &child->out, pipe2(ends, O_CLOEXEC) < 0 ? -errno : ends[0], on_output); /* which makes that end alone one that never waits */
+    AUTO_CLOSE int in = err ? err : open_input(spec), out = ends[1];
+    err = in < 0 ? in : launcher_start(launcher, &spec->program, in, out, on_report, child, &child->id);
+    if (!err) {
+        child->launcher = launcher;
+        child->ops = *ops;
+        child->ud = ud;
+        handles_hold(child);
+        handles_timer(child, &child->timer);
+        uv_timer_start(&child->timer, on_timer, spec->timeout_ms, 0);
     }
-    (void)fcntl(fds[1], F_SETFL, 0); /* a program expects an output that waits */
-    int err = begin(child, spec, input, fds[0], fds[1]);
-    close(input);
-    close(fds[1]);
-    if (err == 0) {
-        *ret = child;
-    }
-    return err;
-}
-
-void child_abandon(struct child *child)
-{
-    if (child == NULL) {
-        return;
-    }
-    child->abandoned = child->told = true;
-    close_once((uv_handle_t *)&child->timer);
-    close_once((uv_handle_t *)&child->out);
-    kill_group(child); /* its exit frees the rest */
+    return handles_opened(child, err, ret);
 }

@@ -5,16 +5,11 @@
  * What it leaves in its group when it ends is killed; what leaves the group (setsid) is out of reach, holds nothing of ours
  * and delays nothing. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <uv.h>
-
-#include "base/err.h"
 #include "io/process/launcher.h"
 
 #define CHILD_OUTPUT_MAX 65536 /* bytes; a program that writes more is killed */
 #define CHILD_OUTPUT_KEPT 200  /* of them, for people */
+#define CHILD_WHY_SIZE 256
 #define CHILD_INPUT_MAX 262144 /* bytes; more than a page comes as a file in memory, and not by a pipe, which may hold no more */
 
 enum child_end
@@ -30,7 +25,9 @@ struct child_result
 {
     enum child_end end;
     int code;           /* exit status or signal */
+    bool passed;        /* it exited with 0 */
     const char *output; /* the beginning of what it wrote, as one line without control characters; valid during the call */
+    const char *why;    /* likewise how it ended, with that output */
 };
 
 struct child_ops
@@ -44,10 +41,7 @@ struct child_ops
 
 struct child_spec
 {
-    const char *path;       /* absolute; the only word of its command line */
-    bool trusted;           /* run only if nobody but root could have written it (program.h) */
-    int (*instead)(const char *path); /* not NULL: the new process runs this, and no program; returns the exit status */
-    const char *const *env; /* the whole environment, up to a NULL */
+    struct program program;
     const char *input;      /* its standard input, or NULL */
     size_t input_len;       /* at most CHILD_INPUT_MAX */
     uint32_t timeout_ms;

@@ -6,28 +6,30 @@
 
 #include "io/process/clock.h"
 
-#include <errno.h>
-#include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define READ_TRIES 4
 #define PPM 1000000
 
-static uint64_t read_ns(clockid_t id)
+uint64_t clock_ns(clockid_t id)
 {
     struct timespec ts;
     clock_gettime(id, &ts); /* these clocks are in every kernel that has the fence */
     return (uint64_t)ts.tv_sec * 1000000000ull + (uint64_t)ts.tv_nsec;
 }
 
+uint64_t clock_ms(void)
+{
+    return clock_ns(CLOCK_MONOTONIC) / 1000000;
+}
+
 /* -EAGAIN: this process was interrupted between the clocks again and again. */
 static int read_pair(struct clock_pair *ret)
 {
     for (int i = 0; i < READ_TRIES; i++) {
-        uint64_t before = read_ns(CLOCK_MONOTONIC_RAW);
-        uint64_t mono = read_ns(CLOCK_MONOTONIC);
-        uint64_t after = read_ns(CLOCK_MONOTONIC_RAW);
+        uint64_t before = clock_ns(CLOCK_MONOTONIC_RAW);
+        uint64_t mono = clock_ns(CLOCK_MONOTONIC);
+        uint64_t after = clock_ns(CLOCK_MONOTONIC_RAW);
         if (after - before <= CLOCK_WIDTH_NS) {
             *ret = (struct clock_pair){.mono_ns = mono, .raw_ns = before + (after - before) / 2};
             return 0;
@@ -41,7 +43,7 @@ void clock_told(const struct timex *timex, int64_t *ret_least_ppm, int64_t *ret_
     int64_t nominal = 1000000 / sysconf(_SC_CLK_TCK);
     int64_t rate = ((int64_t)timex->tick - nominal) * PPM / nominal + timex->freq / 65536;
     int64_t offset_ns = timex->status & STA_NANO ? timex->offset : (int64_t)timex->offset * 1000;
-    int64_t constant = timex->constant < 0 ? 0 : timex->constant > 20 ? 20 : timex->constant;
+    int64_t constant = timex->constant < 0 ? 0 : MIN(timex->constant, 20);
     /* Each second the kernel works off 1/2^(2+constant) of the offset, and what it shows is what is left after that. */
     int64_t loop = offset_ns / 1000 / ((4 << constant) - 1);
 
@@ -66,9 +68,7 @@ static uint32_t beyond_steady(int64_t ppm)
 
 struct slew clock_slew(int64_t least_ppm, int64_t most_ppm, int64_t measured_ppm)
 {
-    int64_t least = measured_ppm < least_ppm ? measured_ppm : least_ppm;
-    int64_t most = measured_ppm > most_ppm ? measured_ppm : most_ppm;
-    return (struct slew){.slow_ppm = beyond_steady(-least), .fast_ppm = beyond_steady(most)};
+    return (struct slew){.slow_ppm = beyond_steady(-MIN(measured_ppm, least_ppm)), .fast_ppm = beyond_steady(MAX(measured_ppm, most_ppm))};
 }
 
 static void measure(struct clock *clock)
@@ -81,11 +81,6 @@ static void measure(struct clock *clock)
         clock->begin = now;
         clock->begun = true;
     }
-}
-
-void clock_init(struct clock *clock)
-{
-    memset(clock, 0, sizeof *clock);
 }
 
 void clock_look(struct clock *clock, uint64_t now_ns, struct slew *ret)

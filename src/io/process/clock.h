@@ -13,11 +13,9 @@
  * CLOCK_STEADY_PPM is no slew: as much as the kernel's frequency correction and adjtime(3) together may do all day long,
  * which the drift that every lease allows for covers. */
 
-#include <stdbool.h>
-#include <stdint.h>
 #include <sys/timex.h>
+#include <time.h>
 
-#include "base/err.h"
 #include "ownership/core.h"
 
 #define CLOCK_STEADY_PPM 1000           /* MAXFREQ and MAX_TICKADJ of the kernel, 500 ppm each */
@@ -40,9 +38,10 @@ struct clock
     struct slew slew;     /* the last answer */
 };
 
-void clock_init(struct clock *clock);
+uint64_t clock_ns(clockid_t id);
+uint64_t clock_ms(void); /* CLOCK_MONOTONIC */
 
-/* The slew now; `now_ns` is the own clock. Asked again within CLOCK_LOOK_NS it answers what it answered. */
+/* The slew now; `clock` is zeros at first, and `now_ns` is the own clock. Asked again within CLOCK_LOOK_NS it answers what it answered. */
 void clock_look(struct clock *clock, uint64_t now_ns, struct slew *ret);
 
 /* What the kernel was told, as the least and the greatest rate of the next second in ppm of the hardware's: tick and

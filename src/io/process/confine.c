@@ -1,8 +1,6 @@
 #include "io/process/confine.h"
 
-#include <errno.h>
 #include <sched.h>
-#include <stddef.h>
 
 #include <seccomp.h>
 
@@ -30,7 +28,7 @@ static const char *const REFUSED[] = {
 
 static int refuse_all(scmp_filter_ctx filter)
 {
-    for (size_t i = 0; i < sizeof REFUSED / sizeof REFUSED[0]; i++) {
+    for (size_t i = 0; i < LENGTH(REFUSED); i++) {
         int call = seccomp_syscall_resolve_name(REFUSED[i]);
         int rv = call == __NR_SCMP_ERROR ? 0 : seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), call, 0);
         if (rv < 0 && rv != -EDOM) { /* -EDOM: not a call of this architecture */
@@ -54,7 +52,7 @@ static int refuse_namespaces(scmp_filter_ctx filter)
     int call = seccomp_syscall_resolve_name("clone3");
     int rv = call == __NR_SCMP_ERROR ? 0 : seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOSYS), call, 0);
 
-    for (size_t i = 0; rv == 0 && i < sizeof flags / sizeof flags[0]; i++) {
+    for (size_t i = 0; rv == 0 && i < LENGTH(flags); i++) {
         rv = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), SCMP_SYS(clone), 1, CLONE_FLAGS(SCMP_CMP_MASKED_EQ, flags[i], flags[i]));
     }
     return rv;

@@ -1,26 +1,17 @@
 #include "io/process/host.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-#define PRIME 0x100000001b3 /* of FNV-1a */
+#include "base/file.h"
+#include "table/lookup.h"
 
 uint64_t host_id(void)
 {
     char boot[64];
     struct stat net;
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    ssize_t len = fd < 0 ? -1 : read(fd, boot, sizeof boot);
-    if (fd >= 0) {
-        close(fd);
-    }
+    ssize_t len = file_read("/proc/sys/kernel/random/boot_id", boot, sizeof boot);
     if (len <= 0 || stat("/proc/self/ns/net", &net) < 0) {
         return 0;
     }
-    uint64_t hash = 0xcbf29ce484222325 ^ net.st_ino;
-    for (ssize_t i = 0; i < len; i++) {
-        hash = (hash ^ (uint8_t)boot[i]) * PRIME;
-    }
-    return hash;
+    return fnv_bytes(FNV_BASIS ^ net.st_ino, boot, (size_t)len);
 }

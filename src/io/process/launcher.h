@@ -8,11 +8,7 @@
  * A program inherits its three descriptors and nothing else: priority, signals, limits and the OOM score are the defaults, and it has
  * no capabilities. It is killed when the launcher ends, and the launcher ends with the daemon. */
 
-#include <stdbool.h>
-#include <stdint.h>
-#include <uv.h>
-
-#include "base/err.h"
+#include "io/process/handles.h"
 
 #define LAUNCHER_TEXT_MAX 8192    /* bytes of a program's path and environment */
 #define LAUNCHER_WORDS_MAX 64     /* of the environment */
@@ -34,13 +30,12 @@ struct launcher_report
     char why[LAUNCHER_WHY_SIZE];
 };
 
-struct launcher_order
+struct program
 {
-    const char *path;                /* of the program */
-    const char *const *env;          /* all of it, up to a NULL */
-    bool trusted;                    /* refused unless nobody but root could have written it (program.h) */
+    const char *path;                 /* absolute; the only word of its command line */
+    const char *const *env;           /* besides PATH and LANG, up to a NULL; or NULL */
+    bool trusted;                     /* refused unless nobody but root could have written it (program.h) */
     int (*instead)(const char *path); /* not NULL: the new process runs this and no program; returns the exit status */
-    int in, out;                     /* standard input; standard output and error; still the caller's */
 };
 
 typedef void (*launcher_reported)(void *ud, const struct launcher_report *report);
@@ -53,12 +48,13 @@ NODISCARD int launcher_open(struct launcher **ret, uv_loop_t *loop);
 /* Ends the process and its children, of which nothing is reported any more. The memory is freed by the loop. NULL is fine. */
 void launcher_close(struct launcher *launcher);
 
-/* The loop goes on until the last report. 0 with an id; -E2BIG: too much environment; -EAGAIN: too many children, or the host is so busy that
+/* `in` is its standard input, `out` its standard output and error; they stay the caller's.
+ * The loop goes on until the last report. 0 with an id; -E2BIG: too much environment; -EAGAIN: too many children, or the host is so busy that
  * the launcher has not taken the orders before. */
-NODISCARD int launcher_start(struct launcher *launcher, const struct launcher_order *order, launcher_reported reported, void *ud,
+NODISCARD int launcher_start(struct launcher *launcher, const struct program *program, int in, int out, launcher_reported reported, void *ud,
                              uint32_t *ret_id);
 
-/* Kills the child with its group; its end is reported as ever. */
+/* Kills the child with its group; its end is reported as ever. 0 is none. */
 void launcher_kill(struct launcher *launcher, uint32_t id);
 
 uv_loop_t *launcher_loop(const struct launcher *launcher);

@@ -2,18 +2,10 @@
 
 #include "io/process/launcher_process.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #include "io/process/priority.h"
 #include "io/process/privilege.h"
@@ -67,7 +59,7 @@ static void have_default_signals(void)
 static _Noreturn void refuse(uint32_t id, const char *why)
 {
     struct launcher_report what = {.id = id, .end = LAUNCHER_REFUSED};
-    snprintf(what.why, sizeof what.why, "%s", why);
+    TEXT_COPY(what.why, why);
     report(&what);
     _exit(127);
 }
@@ -81,7 +73,7 @@ static const char *why_not(const char *path, int err)
     return err == ENOEXEC ? "neither a program of this machine nor a script whose first line names what runs it (#!/bin/sh)" : strerror(err);
 }
 
-static _Noreturn void become(struct launcher_message *message, const char *end, const int fds[2])
+static _Noreturn void become(struct launcher_message *message, const char *end, const struct launcher_rights *fds)
 {
     char *args[] = {message->text, NULL}, *env[LAUNCHER_WORDS_MAX + 1], why[LAUNCHER_WHY_SIZE];
     int n = 0;
@@ -89,7 +81,7 @@ static _Noreturn void become(struct launcher_message *message, const char *end, 
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     have_default_oom_score();
     have_default_signals();
-    if (dup2(fds[0], 0) < 0 || dup2(fds[1], 1) < 0 || dup2(fds[1], 2) < 0 || chdir("/") < 0) {
+    if (dup2(fds->in, 0) < 0 || dup2(fds->out, 1) < 0 || dup2(fds->out, 2) < 0 || chdir("/") < 0) {
         refuse(message->id, strerror(errno));
     }
     if (message->instead != NULL) {
@@ -103,7 +95,7 @@ static _Noreturn void become(struct launcher_message *message, const char *end, 
     }
     env[n] = NULL;
     (void)execve(message->text, args, env);
-    snprintf(why, sizeof why, "%.150s: %s", message->text, why_not(message->text, errno));
+    TEXT_PRINT(why, "%.150s: %s", message->text, why_not(message->text, errno));
     refuse(message->id, why);
 }
 
@@ -126,7 +118,7 @@ static void kill_all(pid_t pid)
     (void)kill(pid, SIGKILL);
 }
 
-static void start(struct launcher_message *message, size_t size, const int fds[2])
+static void start(struct launcher_message *message, size_t size, const struct launcher_rights *fds)
 {
     struct running *at = find(0);
     struct launcher_report what = {.id = message->id, .end = LAUNCHER_REFUSED};
@@ -138,41 +130,28 @@ static void start(struct launcher_message *message, size_t size, const int fds[2
         *at = (struct running){.id = message->id, .pid = pid};
         return;
     }
-    snprintf(what.why, sizeof what.why, "%s", at == NULL ? "too many programs" : strerror(errno));
+    TEXT_COPY(what.why, at == NULL ? "too many programs" : strerror(errno));
     report(&what);
     what.end = LAUNCHER_EXITED;
     what.code = 127;
     report(&what);
 }
 
-static void take_fds(struct msghdr *header, int fds[2])
-{
-    struct cmsghdr *rights = CMSG_FIRSTHDR(header);
-    if (rights != NULL && rights->cmsg_type == SCM_RIGHTS && rights->cmsg_len == CMSG_LEN(2 * sizeof fds[0])) {
-        memcpy(fds, CMSG_DATA(rights), 2 * sizeof fds[0]);
-    }
-}
-
 /* False: there is nobody who would order anything. */
 static bool serve_one(void)
 {
     static struct launcher_message message;
-    union {
-        struct cmsghdr align;
-        char bytes[CMSG_SPACE(2 * sizeof(int))];
-    } control;
+    struct launcher_rights rights = {.in = -1};
     struct iovec iov = {.iov_base = &message, .iov_len = sizeof message};
-    struct msghdr header = {.msg_iov = &iov, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
-    int fds[2] = {-1, -1};
+    struct msghdr header = {.msg_iov = &iov, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
     ssize_t n = recvmsg(SOCKET, &header, MSG_CMSG_CLOEXEC);
     if (n <= 0) {
         return n < 0 && errno == EINTR;
     }
-    take_fds(&header, fds);
-    if (fds[0] >= 0) {
-        start(&message, (size_t)n, fds);
-        close(fds[0]);
-        close(fds[1]);
+    if (header.msg_controllen == sizeof rights && rights.header.cmsg_len == sizeof rights) {
+        start(&message, (size_t)n, &rights);
+        close(rights.in);
+        close(rights.out);
     } else if (n == sizeof message.id && message.id != 0 && find(message.id) != NULL) {
         kill_all(find(message.id)->pid);
     }

@@ -16,6 +16,13 @@ struct launcher_message
     char text[LAUNCHER_TEXT_MAX];     /* path and environment, each with its NUL */
 };
 
+struct launcher_rights
+{
+    struct cmsghdr header;
+    int in, out;
+};
+_Static_assert(sizeof(struct launcher_rights) == CMSG_LEN(2 * sizeof(int)), "as cmsg(3) lays it out");
+
 /* Serves the socket until its other end is closed. files: the limit that children get. */
 _Noreturn void launcher_serve(int socket, const struct rlimit *files);
 

@@ -1,6 +1,5 @@
 #include "io/process/pages.h"
 
-#include <stdint.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -8,38 +7,41 @@
 #define MADV_POPULATE_WRITE 23 /* Linux 5.14 */
 #endif
 
-void pages_give_back(void *memory, size_t size)
+#define HUGE_PAGE (2u << 20)
+
+/* Of the whole pages within it. Where it fails, the memory is as it was. */
+static bool advise(void *memory, size_t size, int advice)
 {
     uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
     uintptr_t begin = ((uintptr_t)memory + page - 1) / page * page;
     uintptr_t end = ((uintptr_t)memory + size) / page * page;
 
-    if (end > begin) {
-        (void)madvise((void *)begin, end - begin, MADV_DONTNEED); /* where it fails, the memory stays used */
+    return end > begin && madvise((void *)begin, end - begin, advice) == 0;
+}
+
+void *pages_sparse(size_t size)
+{
+    void *memory = calloc(1, size);
+
+    if (memory && size >= HUGE_PAGE) {
+        (void)advise(memory, size, MADV_NOHUGEPAGE);
     }
+    return memory;
+}
+
+void pages_give_back(void *memory, size_t size)
+{
+    (void)advise(memory, size, MADV_DONTNEED);
 }
 
 void pages_take(void *memory, size_t size)
 {
-    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
-    uintptr_t begin = ((uintptr_t)memory + page - 1) / page * page;
-    uintptr_t end = ((uintptr_t)memory + size) / page * page;
-
-    if (end > begin) {
-        (void)madvise((void *)begin, end - begin, MADV_POPULATE_WRITE); /* where it fails, the pages come one by one */
-    }
+    (void)advise(memory, size, MADV_POPULATE_WRITE);
 }
 
 void pages_take_large(void *memory, size_t size)
 {
-    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
-    uintptr_t begin = ((uintptr_t)memory + page - 1) / page * page;
-    uintptr_t end = ((uintptr_t)memory + size) / page * page;
-
-    if (end > begin && madvise((void *)begin, end - begin, MADV_HUGEPAGE) == 0) {
-        pages_take(memory, size);
-        (void)madvise((void *)begin, end - begin, MADV_NOHUGEPAGE); /* what is there stays; what comes later comes in small ones */
-    } else {
-        pages_take(memory, size);
-    }
+    (void)advise(memory, size, MADV_HUGEPAGE);
+    pages_take(memory, size);
+    (void)advise(memory, size, MADV_NOHUGEPAGE); /* what is there stays; what comes later comes in small ones */
 }

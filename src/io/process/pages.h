@@ -1,7 +1,10 @@
 #ifndef VIPD_IO_PAGES_H
 #define VIPD_IO_PAGES_H
 
-#include <stddef.h>
+#include "base/base.h"
+
+/* As calloc(), for arrays of which little is used: they take only the small pages that are touched, also where the host gives huge ones by default. */
+void *pages_sparse(size_t size);
 
 /* Gives the memory of whole pages within [memory, memory + size) back to the kernel: what was in them is lost, the next look
  * finds zeros. Of memory of this process alone (malloc, calloc); of what is not a whole page nothing changes. For what is

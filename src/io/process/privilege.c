@@ -1,6 +1,5 @@
 #include "io/process/privilege.h"
 
-#include <errno.h>
 #include <grp.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -27,8 +26,8 @@ static int apply(int n)
     bool setpcap = capng_have_capability(CAPNG_EFFECTIVE, CAP_SETPCAP);
 
     capng_clear(CAPNG_SELECT_BOTH);
-    for (int i = 0; i < n; i++) {
-        if (capng_updatev(CAPNG_ADD, CAPNG_PERMITTED | CAPNG_EFFECTIVE, NEEDS[i].capability, -1)) {
+    FOR_FIRST(need, NEEDS, n) {
+        if (capng_updatev(CAPNG_ADD, CAPNG_PERMITTED | CAPNG_EFFECTIVE, need->capability, -1)) {
             return -EINVAL;
         }
     }
@@ -50,14 +49,14 @@ static int no_dumps(void)
 
 int privilege_drop(bool bpf, gid_t group, const char **ret_missing)
 {
-    int n = (int)(sizeof NEEDS / sizeof NEEDS[0]) - !bpf;
+    int n = (int)LENGTH(NEEDS) - !bpf;
 
     if (capng_get_caps_process()) {
         return -EIO;
     }
-    for (int i = 0; i < n; i++) {
-        if (!capng_have_capability(CAPNG_PERMITTED, NEEDS[i].capability)) {
-            *ret_missing = NEEDS[i].name;
+    FOR_FIRST(need, NEEDS, n) {
+        if (!capng_have_capability(CAPNG_PERMITTED, need->capability)) {
+            *ret_missing = need->name;
             return PRIVILEGE_MISSING;
         }
     }

@@ -3,10 +3,9 @@
 
 /* What this process may: the capabilities that it needs, and none besides. */
 
-#include <stdbool.h>
 #include <sys/types.h>
 
-#include "base/err.h"
+#include "base/base.h"
 
 #define PRIVILEGE_MISSING 1
 

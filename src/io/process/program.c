@@ -1,10 +1,5 @@
 #include "io/process/program.h"
 
-#include <errno.h>
-#include <limits.h>
-#include <stdbool.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -52,7 +47,7 @@ static int look(const char *path, const struct stat *dir, struct stat *ret, char
 static int follow(char way[PATH_MAX], size_t *at, size_t end)
 {
     char target[PATH_MAX], rest[PATH_MAX];
-    snprintf(rest, sizeof rest, "%s", way + end);
+    TEXT_COPY(rest, way + end);
     way[end] = '\0';
     ssize_t n = readlink(way, target, sizeof target);
     if (n <= 0) {
@@ -72,7 +67,7 @@ int program_trusted(const char *path, char *ret_why, size_t size)
     if (err < 0) {
         return err;
     }
-    if (path[0] != '/' || (size_t)snprintf(way, sizeof way, "%s", path) >= sizeof way) {
+    if (path[0] != '/' || (size_t)TEXT_COPY(way, path) >= sizeof way) {
         return refuse(ret_why, size, -EINVAL, path, "is not an absolute path");
     }
     dir = here = root;

@@ -1,23 +1,23 @@
-/* worker_run() wakes the thread, which works and wakes the loop, which calls done(). */
+/* The loop wakes the thread by a semaphore, and the thread the loop by an eventfd: with uv_async_send(), the loop would wait actively for a sender that
+ * loses the processor during the call. */
 
 #include "io/process/worker.h"
 
-#include <errno.h>
-#include <stdlib.h>
+#include <poll.h>
+#include <sys/eventfd.h>
 
+#include "io/process/clock.h"
 #include "io/process/priority.h"
-#include "io/process/wake.h"
 
 struct worker
 {
-    struct wake back; /* first */
+    struct handles handles;
+    uv_poll_t back;
     uv_thread_t thread;
     uv_sem_t wake; /* for each job, and for the end */
     bool stopping;
-    bool busy;     /* the loop's alone: from worker_run() to done() */
-    void (*work)(void *ud);
-    void (*done)(void *ud);
-    void *ud;
+    struct job *jobs; /* the thread is at the first one */
+    struct job own;   /* of worker_run() */
 };
 
 static void work_on(void *ud)
@@ -30,88 +30,96 @@ static void work_on(void *ud)
         if (worker->stopping) {
             return;
         }
-        worker->work(worker->ud);
-        wake_send(&worker->back);
+        worker->jobs->work(worker->jobs->ud);
+        (void)eventfd_write(worker->handles.fd, 1);
     }
 }
 
-static void when_woken(struct wake *back)
+static void on_back(uv_poll_t *poll, int status, int events)
 {
-    struct worker *worker = (struct worker *)back;
+    struct worker *worker = poll->data;
+    const struct job *job = worker->jobs;
+    eventfd_t times;
 
-    worker->busy = false;
-    uv_unref((uv_handle_t *)&back->poll);
-    if (worker->done) {
-        worker->done(worker->ud);
+    if (eventfd_read(worker->handles.fd, &times) < 0) {
+        return; /* worker_await() was first */
     }
-}
-
-static void forget(uv_handle_t *handle)
-{
-    struct worker *worker = (struct worker *)handle;
-
-    uv_sem_destroy(&worker->wake);
-    free(worker);
+    worker->jobs = job->next;
+    if (worker->jobs) {
+        uv_sem_post(&worker->wake);
+    } else {
+        uv_unref((uv_handle_t *)poll);
+    }
+    if (job->done) {
+        job->done(job->ud);
+    }
 }
 
 int worker_start(struct worker **ret, uv_loop_t *loop)
 {
-    struct worker *worker = calloc(1, sizeof *worker);
+    struct worker *worker = HANDLES_NEW(struct worker, loop, NULL);
 
-    if (worker == NULL) {
+    if (!worker) {
         return -ENOMEM;
     }
-    int r = uv_sem_init(&worker->wake, 0);
-    if (r < 0) {
-        free(worker);
-        return r;
-    }
-    r = wake_open(&worker->back, loop, when_woken);
-    if (r < 0) {
-        uv_sem_destroy(&worker->wake);
-        free(worker);
-        return r;
-    }
-    uv_unref((uv_handle_t *)&worker->back.poll);
-    r = uv_thread_create(&worker->thread, work_on, worker);
-    if (r < 0) {
-        wake_close(&worker->back, forget);
-        return r;
-    }
-    *ret = worker;
-    return 0;
+    int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int err = handles_poll(worker, &worker->back, fd < 0 ? -errno : fd, on_back);
+    uv_unref((uv_handle_t *)&worker->back);
+    err = err ? err : uv_sem_init(&worker->wake, 0);
+    return handles_opened(worker, err ? err : uv_thread_create(&worker->thread, work_on, worker), ret);
 }
 
 void worker_stop(struct worker *worker)
 {
-    if (worker == NULL) {
-        return;
+    if (worker) {
+        worker->stopping = true; /* seen behind the semaphore */
+        uv_sem_post(&worker->wake);
+        (void)!uv_thread_join(&worker->thread);
+        uv_sem_destroy(&worker->wake);
+        handles_close(worker);
     }
-    worker->stopping = true; /* seen behind the semaphore */
-    uv_sem_post(&worker->wake);
-    (void)!uv_thread_join(&worker->thread);
-    wake_close(&worker->back, forget);
 }
 
 bool worker_is_free(const struct worker *worker)
 {
-    return !worker->busy;
+    return !worker->jobs;
+}
+
+void worker_queue(struct worker *worker, struct job *job)
+{
+    struct job **last = &worker->jobs;
+
+    while (*last) {
+        last = &(*last)->next;
+    }
+    job->next = NULL;
+    *last = job;
+    if (worker->jobs == job) {
+        uv_ref((uv_handle_t *)&worker->back);
+        uv_sem_post(&worker->wake);
+    }
 }
 
 void worker_run(struct worker *worker, void (*work)(void *ud), void (*done)(void *ud), void *ud)
 {
-    if (worker->busy) {
+    if (worker->jobs) {
         abort();
     }
-    worker->busy = true;
-    worker->work = work;
-    worker->done = done;
-    worker->ud = ud;
-    uv_ref((uv_handle_t *)&worker->back.poll);
-    uv_sem_post(&worker->wake);
+    worker->own = (struct job){.work = work, .done = done, .ud = ud};
+    worker_queue(worker, &worker->own);
 }
 
 bool worker_await(struct worker *worker, int ms)
 {
-    return !worker->busy || wake_await(&worker->back, ms);
+    struct pollfd ready = {.fd = worker->handles.fd, .events = POLLIN};
+    uint64_t end_ms = clock_ms() + (uint64_t)MAX(ms, 0);
+
+    while (worker->jobs) {
+        uint64_t now_ms = clock_ms();
+        if (poll(&ready, 1, ms < 0 ? -1 : (int)(end_ms - MIN(now_ms, end_ms))) == 0) {
+            return false;
+        }
+        on_back(&worker->back, 0, UV_READABLE);
+    }
+    return true;
 }

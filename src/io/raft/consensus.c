@@ -1,9 +1,5 @@
 #include "io/raft/consensus.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "io/raft/consensus_private.h"
 
 _Static_assert(CONSENSUS_ENTRY_MAX == RAFT_MESSAGE_ENTRY_MAX, "an entry fits into a message");
@@ -123,8 +119,7 @@ static int load_log(struct consensus *c, const struct consensus_state *state)
                      : state->snapshot != NULL ? state->snapshot->index + 1
                                                : 1;
     consensus_log_reset(&c->log, first);
-    for (size_t i = 0; i < state->n_entries; i++) {
-        const struct consensus_entry *entry = &state->entries[i];
+    FOR_FIRST(entry, state->entries, state->n_entries) {
         int r = consensus_log_append(&c->log, entry->term, entry->type, entry->data, entry->len, 0);
         if (r < 0) {
             return r;
@@ -196,10 +191,10 @@ static int begin_only_voter(struct consensus *c, const struct consensus_state *s
     if (r < 0) {
         return r;
     }
-    for (unsigned i = 0; i < configuration.n; i++) {
-        bool votes = configuration.servers[i].role == RAFT_VOTER;
+    FOR_FIRST(server, configuration.servers, configuration.n) {
+        bool votes = server->role == RAFT_VOTER;
         voters += votes;
-        self = self || (votes && configuration.servers[i].id == c->options.id);
+        self = self || (votes && server->id == c->options.id);
     }
     raft_configuration_close(&configuration);
     if (!self || voters != 1) {
@@ -270,9 +265,7 @@ int consensus_start(struct consensus *c, const struct consensus_state *state, ui
     if (r == 0 && state->snapshot != NULL) {
         r = load_snapshot(c, state->snapshot, &metadata);
     }
-    if (r == 0) {
-        r = begin_only_voter(c, state);
-    }
+    r = r ? r : begin_only_voter(c, state);
     if (r >= 0) {
         r = start_library(c, state, r > 0, state->snapshot != NULL ? &metadata : NULL);
     }
@@ -290,8 +283,8 @@ uint64_t consensus_timeout_ms(const struct consensus *c)
 {
     uint64_t due = raft_timeout(&c->raft), first = consensus_first_due_ms(c);
 
-    due = due > c->not_before_ms ? due : c->not_before_ms;
-    return first < due ? first : due;
+    due = MAX(due, c->not_before_ms);
+    return MIN(first, due);
 }
 
 int consensus_tick(struct consensus *c, uint64_t now_ms)
@@ -328,7 +321,7 @@ int consensus_tick(struct consensus *c, uint64_t now_ms)
 static bool is_full(const struct consensus *c, size_t len)
 {
     uint64_t commit = raft_commit_index(&c->raft);
-    uint64_t done = commit < c->raft.last_stored ? commit : c->raft.last_stored;
+    uint64_t done = MIN(commit, c->raft.last_stored);
 
     return consensus_log_last(&c->log) - done >= c->options.pending_entries ||
            consensus_log_bytes_above(&c->log, done) + len > c->options.pending_bytes;

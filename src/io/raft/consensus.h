@@ -11,11 +11,7 @@
  * Times are milliseconds of any clock that the owner likes; one that goes back is taken to stand still. Functions return
  * 0, a negative errno, or a positive enum consensus_outcome. After `fatal` every call returns -EIO. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 #define CONSENSUS_ENTRY_MAX ((size_t)6 << 20)    /* bytes of one entry's data */
 #define CONSENSUS_SNAPSHOT_MAX ((size_t)63 << 20) /* bytes of a snapshot's data */

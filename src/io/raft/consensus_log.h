@@ -4,10 +4,6 @@
 /* The part of the log that a node keeps in memory: what the library may ask to be sent, and what is not applied yet.
  * Indexes are contiguous from `first`. The library itself remembers only terms. */
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
 #include "io/raft/consensus.h"
 
 /* The data of an entry, shared between the log and the jobs that write it. The count is touched by one thread only. */

@@ -2,9 +2,6 @@
 
 #include "io/raft/consensus_private.h"
 
-#include <errno.h>
-#include <stdlib.h>
-
 /* ------------------------------------------------------------------ what was written */
 
 static void note_disk(struct consensus *c, const struct consensus_job *job)
@@ -55,7 +52,7 @@ int consensus_persisted(struct consensus *c, struct consensus_job *job, int stat
     if (work == NULL || &work->job != job || work == c->works_due) {
         abort(); /* not the oldest, or never given out */
     }
-    c->now_ms = now_ms > c->now_ms ? now_ms : c->now_ms;
+    c->now_ms = MAX(now_ms, c->now_ms);
     if (status < 0) {
         consensus_die(c, status, "a write failed");
         return -EIO;
@@ -248,7 +245,7 @@ int consensus_pump(struct consensus *c)
     }
     c->pumping = true;
     /* After each duty that had something to do, begin again: what comes first may have got something new. */
-    for (size_t i = 0; i < sizeof duties / sizeof duties[0] && !c->dead;) {
+    for (size_t i = 0; i < LENGTH(duties) && !c->dead;) {
         i = duties[i](c) ? 0 : i + 1;
     }
     c->pumping = false;

@@ -1,7 +1,5 @@
 #include "io/raft/consensus_private.h"
 
-#include <errno.h>
-
 #include "wire/read_round.h"
 
 /* Raft's read index (dissertation, 6.4): what a leader has committed when it is asked is all that had been acknowledged by then,
@@ -20,8 +18,7 @@ static void ask(struct consensus *c)
     uint8_t frame[READ_ROUND_SIZE];
 
     read_round_encode(&question, frame);
-    for (unsigned i = 0; i < c->raft.configuration.n; i++) {
-        const struct raft_server *server = &c->raft.configuration.servers[i];
+    FOR_FIRST(server, c->raft.configuration.servers, c->raft.configuration.n) {
         const struct consensus_follower *follower = consensus_follower(c, server->id);
         if (server->role == RAFT_VOTER && server->id != c->raft.id && (follower == NULL || follower->read_round < c->read_round)) {
             consensus_post_bytes(c, server->id, frame, sizeof frame);

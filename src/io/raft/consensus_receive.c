@@ -1,8 +1,5 @@
 #include "io/raft/consensus_private.h"
 
-#include <errno.h>
-#include <string.h>
-
 #include "wire/read_round.h"
 
 /* Messages on their way in. consensus_believe.c holds back what the library would trip over; what it answers wrongly is answered here. */
@@ -50,8 +47,7 @@ static int own_entries(struct raft_append_entries *append)
         return -ENOMEM;
     }
     uint8_t *at = batch;
-    for (unsigned i = 0; i < append->n_entries; i++) {
-        struct raft_entry *entry = &append->entries[i];
+    FOR_FIRST(entry, append->entries, append->n_entries) {
         if (entry->buf.len > 0) {
             memcpy(at, entry->buf.base, entry->buf.len);
         }
@@ -104,7 +100,7 @@ int consensus_answer_again(struct consensus *c)
 {
     for (size_t i = 0; i < CONSENSUS_SERVERS_MAX && c->raft.state == RAFT_LEADER; i++) {
         struct consensus_follower *follower = &c->followers[i];
-        uint64_t told_ms = follower->answered_ms > follower->repeated_ms ? follower->answered_ms : follower->repeated_ms;
+        uint64_t told_ms = MAX(follower->answered_ms, follower->repeated_ms);
 
         if (told_ms >= c->raft.election_timer_start || !consensus_answers(c, follower->id)) {
             continue;
@@ -249,10 +245,10 @@ void consensus_disconnected(struct consensus *c, uint64_t id)
 {
     c->answer.term = 0; /* it may be lost */
     consensus_first_disconnected(c, id);
-    for (size_t i = 0; i < CONSENSUS_SERVERS_MAX; i++) {
-        if (c->followers[i].id == id) {
-            c->followers[i].install_ms = 0;
-            c->followers[i].sound = false; /* what was sent may be lost: heartbeats show it */
+    FOR_FIRST(follower, c->followers, CONSENSUS_SERVERS_MAX) {
+        if (follower->id == id) {
+            follower->install_ms = 0;
+            follower->sound = false; /* what was sent may be lost: heartbeats show it */
         }
     }
 }
@@ -262,8 +258,7 @@ int consensus_connected(struct consensus *c, uint64_t id, uint64_t now_ms)
     if (!consensus_begin(c, now_ms)) {
         return -EIO;
     }
-    for (size_t i = 0; i < CONSENSUS_SERVERS_MAX; i++) {
-        struct consensus_follower *follower = &c->followers[i];
+    FOR_FIRST(follower, c->followers, CONSENSUS_SERVERS_MAX) {
         if (follower->id != id) {
             continue;
         }

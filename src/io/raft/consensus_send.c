@@ -1,8 +1,5 @@
 #include "io/raft/consensus_private.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #define SPARE_ONE_IN 3
 
 /* Messages on their way out. They are encoded at once, because the log may change before they may be sent: those that
@@ -96,9 +93,9 @@ void consensus_letters_free(struct consensus *c)
 
 struct consensus_follower *consensus_follower(struct consensus *c, uint64_t id)
 {
-    for (size_t i = 0; i < CONSENSUS_SERVERS_MAX; i++) {
-        if (c->followers[i].id == id) {
-            return &c->followers[i];
+    FOR_FIRST(follower, c->followers, CONSENSUS_SERVERS_MAX) {
+        if (follower->id == id) {
+            return follower;
         }
     }
     for (size_t i = 0; i < CONSENSUS_SERVERS_MAX; i++) {
@@ -181,9 +178,9 @@ bool consensus_answers(struct consensus *c, uint64_t id)
 
 static bool votes(const struct raft_configuration *configuration, uint64_t id)
 {
-    for (unsigned i = 0; i < configuration->n; i++) {
-        if (configuration->servers[i].id == id) {
-            return configuration->servers[i].role == RAFT_VOTER;
+    FOR_FIRST(server, configuration->servers, configuration->n) {
+        if (server->id == id) {
+            return server->role == RAFT_VOTER;
         }
     }
     return false;
@@ -229,13 +226,13 @@ static void post_append(struct consensus *c, const struct raft_message *message)
     }
     unsigned left = append->n_entries;
     uint64_t reach = append->prev_log_index + append->n_entries;
-    uint64_t tells = reach < append->leader_commit ? reach : append->leader_commit;
+    uint64_t tells = MIN(reach, append->leader_commit);
 
     if (follower != NULL && spare(c, follower, message)) {
         return;
     }
     if (follower != NULL) {
-        follower->told = tells > follower->told ? tells : follower->told;
+        follower->told = MAX(tells, follower->told);
         follower->asked_ms = c->now_ms;
         follower->waits_ms = follower->waits_ms == 0 ? c->now_ms : follower->waits_ms;
     }
@@ -351,7 +348,7 @@ static void post_commit(struct consensus *c, const struct raft_server *server)
         return;
     }
     bool late = follower->withheld && first_withheld(c, server->id) == UINT64_MAX;
-    if (!late && (match < commit ? match : commit) <= follower->told) {
+    if (!late && MIN(match, commit) <= follower->told) {
         return;
     }
     uint64_t behind = late ? consensus_log_last(&c->log) - match : 0;
@@ -361,7 +358,7 @@ static void post_commit(struct consensus *c, const struct raft_server *server)
         .term = raft_current_term(&c->raft),
         .prev_log_index = match,
         .prev_log_term = consensus_term_of(c, match),
-        .n_entries = (unsigned)(behind < INFLIGHT_ENTRIES ? behind : INFLIGHT_ENTRIES),
+        .n_entries = (unsigned)MIN(behind, INFLIGHT_ENTRIES),
         .leader_commit = commit,
     };
     if (message.append_entries.prev_log_term != 0) {
@@ -400,7 +397,7 @@ static void post_beginning(struct consensus *c, uint64_t id)
         .term = raft_current_term(&c->raft),
         .prev_log_index = c->barrier - 1,
         .prev_log_term = consensus_term_of(c, c->barrier - 1),
-        .n_entries = (unsigned)(own < INFLIGHT_ENTRIES ? own : INFLIGHT_ENTRIES),
+        .n_entries = (unsigned)MIN(own, INFLIGHT_ENTRIES),
         .leader_commit = raft_commit_index(&c->raft),
     };
     if (message.append_entries.prev_log_term != 0) {

@@ -6,11 +6,6 @@
  * back to the one before the first. configuration_applied() in consensus_pump.c and consensus_configuration_mend() put that
  * right from the entries themselves. */
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/rule.h"
 #include "io/raft/consensus_private.h"
 
 /* The library's decoder reads past the end of what is damaged: check first. */
@@ -27,9 +22,9 @@ int consensus_decode(const void *data, size_t len, struct raft_configuration *re
 
 const struct raft_server *consensus_server(const struct consensus *c, uint64_t id)
 {
-    for (unsigned i = 0; i < c->raft.configuration.n; i++) {
-        if (c->raft.configuration.servers[i].id == id) {
-            return &c->raft.configuration.servers[i];
+    FOR_FIRST(server, c->raft.configuration.servers, c->raft.configuration.n) {
+        if (server->id == id) {
+            return server;
         }
     }
     return NULL;
@@ -128,8 +123,8 @@ static int encode(struct raft_configuration *configuration, int r, void **ret_da
     struct raft_buffer buffer = {0};
     bool voters = false;
 
-    for (unsigned i = 0; i < configuration->n; i++) {
-        voters = voters || configuration->servers[i].role == RAFT_VOTER;
+    FOR_FIRST(server, configuration->servers, configuration->n) {
+        voters = voters || server->role == RAFT_VOTER;
     }
     if (r == 0 && !voters) {
         r = -EINVAL;
@@ -178,9 +173,9 @@ int consensus_founding(const struct consensus_server *servers, unsigned n, void 
 
 static const struct consensus_server *find(const struct consensus_server *servers, unsigned n, uint64_t id)
 {
-    for (unsigned i = 0; i < n; i++) {
-        if (servers[i].id == id) {
-            return &servers[i];
+    FOR_FIRST(server, servers, n) {
+        if (server->id == id) {
+            return server;
         }
     }
     return NULL;
@@ -201,7 +196,7 @@ static int next_configuration(const struct consensus *c, const struct consensus_
         if (new != NULL) {
             r = add(ret, new);
         }
-        if (r == 0 && (new == NULL || new->role != old->role || strcmp(new->address, old->address) != 0)) {
+        if (r == 0 && (new == NULL || new->role != old->role || !text_is(new->address, old->address))) {
             ++*ret_changes;
         }
     }
@@ -217,8 +212,7 @@ static int next_configuration(const struct consensus *c, const struct consensus_
 /* A voter without the log would only be missed at the next majority. */
 static bool voters_caught_up(const struct consensus *c, const struct raft_configuration *configuration)
 {
-    for (unsigned i = 0; i < configuration->n; i++) {
-        const struct raft_server *server = &configuration->servers[i];
+    FOR_FIRST(server, configuration->servers, configuration->n) {
         const struct raft_server *old = consensus_server(c, server->id);
         uint64_t match = consensus_match(c, server->id);
         if (server->role == RAFT_VOTER && (old == NULL || old->role != RAFT_VOTER) &&
@@ -235,8 +229,7 @@ static bool majority_answers(struct consensus *c, const struct raft_configuratio
 {
     unsigned voters = 0, there = 0;
 
-    for (unsigned i = 0; i < configuration->n; i++) {
-        const struct raft_server *server = &configuration->servers[i];
+    FOR_FIRST(server, configuration->servers, configuration->n) {
         if (server->role != RAFT_VOTER) {
             continue;
         }
@@ -257,7 +250,7 @@ int consensus_configure(struct consensus *c, const struct consensus_server *serv
     if (c->dead) {
         return -EIO;
     }
-    c->now_ms = now_ms > c->now_ms ? now_ms : c->now_ms;
+    c->now_ms = MAX(now_ms, c->now_ms);
     if (n == 0 || n > CONSENSUS_SERVERS_MAX) {
         return -EINVAL;
     }

@@ -1,6 +1,3 @@
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "io/raft/consensus_private.h"
 
@@ -33,8 +30,8 @@ void consensus_work_free(struct consensus_work *work)
     if (work == NULL) {
         return;
     }
-    for (size_t i = 0; i < work->job.n_entries; i++) {
-        consensus_blob_unref(work->blobs[i]);
+    FOR_FIRST(blob, work->blobs, work->job.n_entries) {
+        consensus_blob_unref(*blob);
     }
     free(work->blobs);
     free(work->entries);

@@ -1,6 +1,3 @@
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "io/raft/consensus_private.h"
 
@@ -12,7 +9,7 @@ bool consensus_begin(struct consensus *c, uint64_t now_ms)
     if (!c->started) {
         abort(); /* consensus_start() first */
     }
-    c->now_ms = now_ms > c->now_ms ? now_ms : c->now_ms;
+    c->now_ms = MAX(now_ms, c->now_ms);
     return !c->dead;
 }
 
@@ -160,9 +157,7 @@ static int take_entries(struct consensus *c, struct consensus_work *work, struct
         r = consensus_log_append(&c->log, entry->term, (enum consensus_entry_type)entry->type, entry->buf.base,
                                  entry->buf.len, work->job.number);
     }
-    if (r == 0) {
-        r = job_entries(c, work, first, update->entries.n);
-    }
+    r = r ? r : job_entries(c, work, first, update->entries.n);
     raft_free(update->entries.batch[0].batch);
     if (r == 0 && cut) {
         consensus_configuration_mend(c);
@@ -339,8 +334,7 @@ void consensus_first_connected(struct consensus *c, uint64_t id)
         return;
     }
     c->first.reached[c->first.n_reached++] = id;
-    for (unsigned i = 0; i < configuration->n; i++) {
-        const struct raft_server *server = &configuration->servers[i];
+    FOR_FIRST(server, configuration->servers, configuration->n) {
         bool there = server->role == RAFT_VOTER && (server->id == c->raft.id || reaches(c, server->id));
         voters += server->role == RAFT_VOTER;
         reached += there;

@@ -1,8 +1,5 @@
 #include "io/raft/replica.h"
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "base/rule.h"
 #include "table/timing.h"
 #include "wire/snapshot.h"

@@ -6,7 +6,6 @@
 
 #include "io/raft/consensus.h"
 #include "ownership/core.h"
-#include "table/table.h"
 
 struct replica
 {

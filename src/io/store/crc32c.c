@@ -1,4 +1,5 @@
 #include "io/store/crc32c.h"
+#include "base/base.h"
 
 /* Of each nibble, for the reflected polynomial 0x82f63b78: 64 bytes of table instead of a computed one, and still far
  * faster than any disk. */
@@ -12,8 +13,8 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t len)
     const uint8_t *bytes = data;
 
     crc = ~crc;
-    for (size_t i = 0; i < len; i++) {
-        crc ^= bytes[i];
+    FOR_FIRST(byte, bytes, len) {
+        crc ^= *byte;
         crc = (crc >> 4) ^ nibbles[crc & 15];
         crc = (crc >> 4) ^ nibbles[crc & 15];
     }

@@ -1,13 +1,9 @@
+#include "base/buffer.h"
+#include "base/heap.h"
 #include "io/store/dir.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <limits.h>
-#include <stdbool.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -22,16 +18,9 @@
 /* So that the directory is still there after a power failure: nothing in it is worth more than its name. */
 static int sync_parent(const char *path)
 {
-    char copy[PATH_MAX];
+    AUTO_CLOSE int fd = open(dirname(PHRASE("%s", path)), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    snprintf(copy, sizeof copy, "%s", path);
-    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) {
-        return -errno;
-    }
-    int r = fsync(fd) < 0 ? -errno : 0;
-    close(fd);
-    return r;
+    return fd < 0 || fsync(fd) < 0 ? -errno : 0;
 }
 
 static int make_directory(const char *path, char text[STORE_TEXT_SIZE])
@@ -54,10 +43,10 @@ static int close_to_others(const char *path, char text[STORE_TEXT_SIZE])
     static const char *const files[] = {"", "/vipd.db", "/vipd.db-wal", "/vipd.db-shm", "/lock"};
     char file[PATH_MAX];
 
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+    for (size_t i = 0; i < LENGTH(files); i++) {
         struct stat stat;
 
-        snprintf(file, sizeof file, "%s%s", path, files[i]);
+        TEXT_PRINT(file, "%s%s", path, files[i]);
         if (lstat(file, &stat) < 0 || S_ISLNK(stat.st_mode) || (stat.st_mode & (S_IRWXG | S_IRWXO)) == 0) {
             continue;
         }
@@ -83,7 +72,7 @@ static void read_owner(int fd, char owner[16])
 static void write_owner(int fd)
 {
     char text[16];
-    int len = snprintf(text, sizeof text, "%d\n", getpid());
+    int len = TEXT_PRINT(text, "%d\n", getpid());
 
     /* To show, never to decide: the lock is the kernel's. */
     if (ftruncate(fd, 0) == 0) {
@@ -93,15 +82,14 @@ static void write_owner(int fd)
 
 int store_dir_lock(const char *path, int *ret_fd, char text[STORE_TEXT_SIZE])
 {
-    char file[PATH_MAX], owner[16];
+    char owner[16];
 
     int r = make_directory(path, text);
     r = r < 0 ? r : close_to_others(path, text);
     if (r < 0) {
         return r;
     }
-    snprintf(file, sizeof file, "%s/lock", path);
-    int fd = open(file, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int fd = open(PHRASE("%s/lock", path), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0) {
         r = -errno;
         snprintf(text, STORE_TEXT_SIZE, "the lock file in the data directory %.400s cannot be opened: %s", path,
@@ -307,8 +295,7 @@ void store_dir_room(const char *path, uint64_t *ret_free, uint64_t *ret_all)
 
 static const char *trace(const char *path, char buf[PATH_MAX])
 {
-    snprintf(buf, PATH_MAX, "%.*s/alive", PATH_MAX - 8, path);
-    return buf;
+    return text_format(buf, PATH_MAX, "%.*s/alive", PATH_MAX - 8, path);
 }
 
 void store_dir_touch(const char *path)

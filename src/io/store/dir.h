@@ -3,9 +3,6 @@
 
 /* The data directory itself: made, locked, and its write-ahead log looked at before SQLite silently repairs it. */
 
-#include <stdbool.h>
-
-#include "base/err.h"
 #include "io/store/store.h"
 
 /* Makes the directory if it is missing and locks it. *ret_fd holds the lock until it is closed, also by the end of the

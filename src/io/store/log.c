@@ -1,10 +1,5 @@
 #include "io/store/private.h"
 
-#include <errno.h>
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "io/store/crc32c.h"
 
 /* ------------------------------------------------------------------ records */
@@ -77,11 +72,11 @@ static int run_u64(struct store *store, enum statement which, uint64_t value)
 
 static int write_entries(struct store *store, const struct consensus_job *job, struct state *state)
 {
-    for (size_t i = 0; i < job->n_entries; i++) {
-        if (job->entries[i].index != state->last + 1) {
+    FOR_FIRST(entry, job->entries, job->n_entries) {
+        if (entry->index != state->last + 1) {
             abort(); /* the consensus and its disk have come apart */
         }
-        int r = write_entry(store, &job->entries[i]);
+        int r = write_entry(store, entry);
         if (r < 0) {
             return r;
         }
@@ -119,9 +114,7 @@ static int write_job(struct store *store, const struct consensus_job *job, struc
     if (job->truncate_from != 0) {
         r = cut(store, job->truncate_from, state);
     }
-    if (r == 0) {
-        r = write_entries(store, job, state);
-    }
+    r = r ? r : write_entries(store, job, state);
     if (r == 0 && job->snapshot != NULL) {
         r = write_snapshot(store, job->snapshot);
         if (state->last < job->snapshot->index) { /* installed: the log begins anew behind it */
@@ -146,9 +139,7 @@ int store_write(struct store *store, struct consensus_job *const *jobs, size_t n
     for (size_t i = 0; i < n && r == 0; i++) {
         r = write_job(store, jobs[i], &state);
     }
-    if (r == 0) {
-        r = store_write_state(store, &state);
-    }
+    r = r ? r : store_write_state(store, &state);
     r = store_end(store, r);
     if (r == 0) {
         store->state = state;
@@ -223,9 +214,7 @@ static int load_snapshot(struct store *store, char text[STORE_TEXT_SIZE])
     snapshot->configuration_index = sql_column_u64(statement, 2);
     uint64_t crc = sql_column_u64(statement, 5);
     r = copy_blob(statement, 3, &store->loaded.configuration, &snapshot->configuration_len);
-    if (r == 0) {
-        r = copy_blob(statement, 4, &store->loaded.snapshot_data, &snapshot->len);
-    }
+    r = r ? r : copy_blob(statement, 4, &store->loaded.snapshot_data, &snapshot->len);
     sql_reset(statement);
     if (r < 0) {
         return store_refuse(store, r, text);
@@ -233,8 +222,8 @@ static int load_snapshot(struct store *store, char text[STORE_TEXT_SIZE])
     snapshot->configuration = store->loaded.configuration;
     snapshot->data = store->loaded.snapshot_data;
     if (crc != snapshot_crc(snapshot)) {
-        return store_damaged(store, text, "the checksum of the snapshot at index %llu is wrong",
-                             (unsigned long long)snapshot->index);
+        return store_damaged(store, text, "the checksum of the snapshot at index %ju is wrong",
+                             snapshot->index);
     }
     store->loaded.state.snapshot = snapshot;
     return 0;
@@ -257,9 +246,9 @@ static int allocate_entries(struct store *store, char text[STORE_TEXT_SIZE])
     uint64_t bytes = sql_column_u64(statement, 1);
     sql_reset(statement);
     if (n != store->state.last + 1 - store->state.first) {
-        return store_damaged(store, text, "the log has %llu entries, and should have those from %llu to %llu",
-                             (unsigned long long)n, (unsigned long long)store->state.first,
-                             (unsigned long long)store->state.last);
+        return store_damaged(store, text, "the log has %ju entries, and should have those from %ju to %ju",
+                             n, store->state.first,
+                             store->state.last);
     }
     store->loaded.entries = calloc(n + 1, sizeof *store->loaded.entries);
     store->loaded.data = malloc(bytes + 8 * n + 8);
@@ -283,10 +272,10 @@ static int load_entry(struct store *store, size_t i, uint8_t **at, char text[STO
     }
     *at += padded(entry->len);
     if (entry->index != index) {
-        return store_damaged(store, text, "entry %llu of the log is missing", (unsigned long long)index);
+        return store_damaged(store, text, "entry %ju of the log is missing", index);
     }
     if (sql_column_u64(statement, 4) != entry_crc(entry)) {
-        return store_damaged(store, text, "the checksum of entry %llu of the log is wrong", (unsigned long long)index);
+        return store_damaged(store, text, "the checksum of entry %ju of the log is wrong", index);
     }
     return 0;
 }
@@ -318,15 +307,9 @@ int store_load(struct store *store, const struct consensus_state **ret, char tex
 {
     store_unload(store);
     int r = store_load_state(store, text);
-    if (r == 0) {
-        r = load_snapshot(store, text);
-    }
-    if (r == 0) {
-        r = allocate_entries(store, text);
-    }
-    if (r == 0) {
-        r = load_entries(store, text);
-    }
+    r = r ? r : load_snapshot(store, text);
+    r = r ? r : allocate_entries(store, text);
+    r = r ? r : load_entries(store, text);
     if (r < 0) {
         store_unload(store);
         return r;

@@ -1,10 +1,7 @@
+#include "base/buffer.h"
 #include "io/store/sql.h"
 
-#include <errno.h>
 #include <sqlite3.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "io/store/dir.h"
 #include "io/store/private.h"
@@ -42,7 +39,7 @@ static int fail(struct sql *sql, int rc)
 {
     int error = sql->db != NULL && (rc & 0xff) == SQLITE_IOERR ? sqlite3_system_errno(sql->db) : 0;
 
-    snprintf(sql->error, sizeof sql->error, "%.180s%s%.60s%s", sql->db != NULL ? sqlite3_errmsg(sql->db) : sqlite3_errstr(rc), error != 0 ? " (" : "",
+    TEXT_PRINT(sql->error, "%.180s%s%.60s%s", sql->db != NULL ? sqlite3_errmsg(sql->db) : sqlite3_errstr(rc), error != 0 ? " (" : "",
              error != 0 ? strerror(error) : "", error != 0 ? ")" : "");
     return error != 0 ? -error : map_error(rc);
 }
@@ -197,9 +194,7 @@ int store_end(struct store *store, int r)
 {
     char error[sizeof store->sql.error];
 
-    if (r == 0) {
-        r = sql_run(&store->sql, store->statements[SQL_COMMIT]);
-    }
+    r = r ? r : sql_run(&store->sql, store->statements[SQL_COMMIT]);
     if (r == 0 && store->sql.frames >= FORCE_FRAMES) {
         r = sql_checkpoint(&store->sql);
     }
@@ -216,18 +211,24 @@ int store_end(struct store *store, int r)
 static void take_room(struct store *store)
 {
     int64_t pages = 0;
-    char insert[96];
 
     (void)!sql_execute(&store->sql, "DROP TABLE IF EXISTS room"); /* of a run that was interrupted */
     if (sql_query(&store->sql, "PRAGMA page_count", &pages, NULL, 0) < 0 || (size_t)pages * PAGE_SIZE >= store->room ||
         !store_dir_has_room(store->path, 2 * store->room)) {
         return;
     }
-    snprintf(insert, sizeof insert, "CREATE TABLE room(data BLOB); INSERT INTO room VALUES(zeroblob(%zu))", store->room);
-    if (sql_execute(&store->sql, insert) == 0) {
+    if (sql_execute(&store->sql, PHRASE("CREATE TABLE room(data BLOB); INSERT INTO room VALUES(zeroblob(%zu))", store->room)) == 0) {
         (void)!sql_checkpoint(&store->sql);
     }
     (void)!sql_execute(&store->sql, "DROP TABLE IF EXISTS room");
+}
+
+bool store_is_untidy(struct store *store)
+{
+    pthread_mutex_lock(&store->mutex);
+    bool is = store->sql.frames >= TIDY_FRAMES || store->room > 0;
+    pthread_mutex_unlock(&store->mutex);
+    return is;
 }
 
 int store_tidy(struct store *store)

@@ -3,10 +3,7 @@
 
 /* SQLite, as much of it as the store needs. Errors are 0 or -errno; `error` then says more. */
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
+#include "base/base.h"
 
 struct sqlite3;
 struct sqlite3_stmt;

@@ -1,11 +1,5 @@
 #include "io/store/private.h"
 
-#include <errno.h>
-#include <limits.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -82,33 +76,17 @@ static int create(struct store *store, const struct store_options *options)
     if (r < 0) {
         return r;
     }
-    int len = snprintf(identity, sizeof identity, "%llu", (unsigned long long)store->identity);
-    snprintf(sql, sizeof sql, "PRAGMA user_version=%d", VERSION);
+    int len = TEXT_PRINT(identity, "%ju", store->identity);
+    TEXT_PRINT(sql, "PRAGMA user_version=%d", VERSION);
     r = sql_execute(&store->sql, "BEGIN IMMEDIATE");
-    if (r == 0) {
-        r = sql_execute(&store->sql, schema);
-    }
-    if (r == 0) {
-        r = sql_execute(&store->sql, sql);
-    }
-    if (r == 0) {
-        r = prepare(store);
-    }
-    if (r == 0) {
-        r = store_write_state(store, &empty);
-    }
-    if (r == 0) {
-        r = store_write_value(store, "cluster", options->cluster, strlen(options->cluster));
-    }
-    if (r == 0) {
-        r = store_write_value(store, "node", options->node, strlen(options->node));
-    }
-    if (r == 0) {
-        r = store_write_value(store, "identity", identity, (size_t)len);
-    }
-    if (r == 0) {
-        r = sql_execute(&store->sql, "COMMIT");
-    }
+    r = r ? r : sql_execute(&store->sql, schema);
+    r = r ? r : sql_execute(&store->sql, sql);
+    r = r ? r : prepare(store);
+    r = r ? r : store_write_state(store, &empty);
+    r = r ? r : store_write_value(store, "cluster", options->cluster, strlen(options->cluster));
+    r = r ? r : store_write_value(store, "node", options->node, strlen(options->node));
+    r = r ? r : store_write_value(store, "identity", identity, (size_t)len);
+    r = r ? r : sql_execute(&store->sql, "COMMIT");
     if (r == 0) {
         store->state = empty;
     }
@@ -119,7 +97,7 @@ static int check_name(struct store *store, const char *key, const char *wanted, 
                       char text[STORE_TEXT_SIZE])
 {
     char name[256] = "";
-    bool is_node = strcmp(key, "node") == 0;
+    bool is_node = text_is(key, "node");
     size_t len;
 
     int r = store_get(store, key, name, sizeof name - 1, &len);
@@ -128,7 +106,7 @@ static int check_name(struct store *store, const char *key, const char *wanted, 
                                  : store_refuse(store, r, text);
     }
     name[len] = '\0';
-    if (strcmp(name, wanted) != 0) {
+    if (!text_is(name, wanted)) {
         snprintf(text, STORE_TEXT_SIZE,
                  "the data directory %.300s belongs to %s \"%.63s\", and the configuration says \"%.63s\": give this "
                  "node a directory of its own, or correct the name%s%.63s%s%.63s",
@@ -144,8 +122,8 @@ static int check_made(struct store *store, const struct store_options *options, 
     char verdict[160] = "";
 
     int r = sql_query(&store->sql, "PRAGMA journal_mode", NULL, verdict, sizeof verdict);
-    if (r == 0 && strcmp(verdict, "wal") != 0) {
-        snprintf(store->sql.error, sizeof store->sql.error, "SQLite's write-ahead log cannot be used here");
+    if (r == 0 && !text_is(verdict, "wal")) {
+        TEXT_PRINT(store->sql.error, "SQLite's write-ahead log cannot be used here");
         r = -EIO;
     }
     if (r < 0) {
@@ -155,7 +133,7 @@ static int check_made(struct store *store, const struct store_options *options, 
     if (r < 0) {
         return store_refuse(store, r, text);
     }
-    if (strcmp(verdict, "ok") != 0) {
+    if (!text_is(verdict, "ok")) {
         return store_damaged(store, text, "%.150s", verdict);
     }
     r = prepare(store);
@@ -163,12 +141,8 @@ static int check_made(struct store *store, const struct store_options *options, 
         return store_damaged(store, text, "%s", store->sql.error); /* a table is missing */
     }
     r = check_name(store, "cluster", options->cluster, "cluster", text);
-    if (r == 0) {
-        r = check_name(store, "node", options->node, "node", text);
-    }
-    if (r == 0) {
-        r = store_load_state(store, text);
-    }
+    r = r ? r : check_name(store, "node", options->node, "node", text);
+    r = r ? r : store_load_state(store, text);
     if (r < 0) {
         return r;
     }
@@ -183,8 +157,8 @@ static int open_database(struct store *store, char text[STORE_TEXT_SIZE])
 {
     char file[PATH_MAX], wal[PATH_MAX];
 
-    if (snprintf(file, sizeof file, "%s/vipd.db", store->path) >= (int)sizeof file ||
-        snprintf(wal, sizeof wal, "%s/vipd.db-wal", store->path) >= (int)sizeof wal) {
+    if (TEXT_PRINT(file, "%s/vipd.db", store->path) >= (int)sizeof file ||
+        TEXT_PRINT(wal, "%s/vipd.db-wal", store->path) >= (int)sizeof wal) {
         return store_refuse(store, -ENAMETOOLONG, text);
     }
     int r = store_dir_check_wal(wal);
@@ -196,9 +170,7 @@ static int open_database(struct store *store, char text[STORE_TEXT_SIZE])
         return store_damaged(store, text, "vipd.db is missing, and its write-ahead log is there");
     }
     r = sql_open(&store->sql, file, pragmas);
-    if (r == 0) {
-        r = store_dir_extend_wal(wal, LOG_SIZE);
-    }
+    r = r ? r : store_dir_extend_wal(wal, LOG_SIZE);
     return r < 0 ? store_refuse(store, r, text) : 0;
 }
 
@@ -211,9 +183,7 @@ static int open_locked(struct store *store, const struct store_options *options,
         return r;
     }
     r = sql_query(&store->sql, "PRAGMA user_version", &version, NULL, 0);
-    if (r == 0) {
-        r = sql_query(&store->sql, "SELECT count(*) FROM sqlite_schema", &tables, NULL, 0);
-    }
+    r = r ? r : sql_query(&store->sql, "SELECT count(*) FROM sqlite_schema", &tables, NULL, 0);
     if (r < 0) {
         return store_refuse(store, r, text);
     }
@@ -222,8 +192,8 @@ static int open_locked(struct store *store, const struct store_options *options,
         return r < 0 ? store_refuse(store, r, text) : 0;
     }
     if (version != VERSION) {
-        snprintf(text, STORE_TEXT_SIZE, "the data directory %.300s has format %lld, and this vipd knows format %d",
-                 store->path, (long long)version, VERSION);
+        snprintf(text, STORE_TEXT_SIZE, "the data directory %.300s has format %jd, and this vipd knows format %d",
+                 store->path, version, VERSION);
         return -EPROTONOSUPPORT;
     }
     return check_made(store, options, text);
@@ -241,9 +211,7 @@ int store_open(const struct store_options *options, struct store **ret, char tex
     (void)lock_init(&store->mutex);
     store->path = strdup(options->path);
     int r = store->path == NULL ? -ENOMEM : store_dir_lock(store->path, &store->lock_fd, text);
-    if (r == 0) {
-        r = open_locked(store, options, text);
-    }
+    r = r ? r : open_locked(store, options, text);
     if (r < 0) {
         store_close(store);
         return r;

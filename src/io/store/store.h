@@ -7,11 +7,6 @@
  * What is refused at the start, with a text for a person: a directory in use by another process, of another cluster or
  * node, of another version, or damaged in any way that is not an unfinished last transaction. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "base/err.h"
 #include "io/raft/consensus.h"
 
 #define STORE_TEXT_SIZE 768
@@ -54,6 +49,7 @@ NODISCARD int store_write(struct store *store, struct consensus_job *const *jobs
 /* Moves what was written from the write-ahead log to its place, when there is enough of it. Worth doing when nobody waits
  * for a write: store_write() does it only when it must. Any thread. */
 NODISCARD int store_tidy(struct store *store);
+bool store_is_untidy(struct store *store); /* whether that would do anything */
 
 /* The disk of the data directory, as it is now. `alive`: leaves a trace there that this node had a majority at this moment. Any thread. */
 struct store_room

@@ -1,10 +1,5 @@
 #include "io/store/private.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "io/store/crc32c.h"
 
 static uint32_t meta_crc(const char *key, const void *value, size_t len)
@@ -44,7 +39,7 @@ static int get_locked(struct store *store, const char *key, void *ret_value, siz
     size_t len = sql_column_blob(statement, 0, &value);
     r = 0;
     if (sql_column_u64(statement, 1) != meta_crc(key, value, len)) {
-        snprintf(store->sql.error, sizeof store->sql.error, "the checksum of %s is wrong", key);
+        TEXT_PRINT(store->sql.error, "the checksum of %s is wrong", key);
         r = -EBADMSG;
     } else if (len > size) {
         r = -ENOBUFS;
@@ -73,7 +68,7 @@ int store_get(struct store *store, const char *key, void *ret_value, size_t size
 int store_set_u64(struct store *store, const char *key, uint64_t value)
 {
     char text[24];
-    int len = snprintf(text, sizeof text, "%llu", (unsigned long long)value);
+    int len = TEXT_PRINT(text, "%ju", value);
 
     return store_set(store, key, text, (size_t)len);
 }
@@ -92,7 +87,7 @@ int store_get_u64(struct store *store, const char *key, uint64_t *ret)
     errno = 0;
     unsigned long long value = strtoull(text, &rest, 10);
     if (len == 0 || *rest != '\0' || errno != 0) {
-        snprintf(store->sql.error, sizeof store->sql.error, "%s is no number", key);
+        TEXT_PRINT(store->sql.error, "%s is no number", key);
         return -EBADMSG;
     }
     *ret = value;
@@ -101,7 +96,7 @@ int store_get_u64(struct store *store, const char *key, uint64_t *ret)
 
 static void pin_key(uint64_t peer, char key[STORE_KEY_MAX])
 {
-    snprintf(key, STORE_KEY_MAX, "peer.%llu", (unsigned long long)peer);
+    snprintf(key, STORE_KEY_MAX, "peer.%ju", peer);
 }
 
 /* Where the pin is, or would be: peers connect while the disk may be slow, and the loop must not wait for it then. */

@@ -1,0 +1,154 @@
+#include "io/fence/programs.h"
+
+/* ---------------------------------------------------------------- what went wrong last, in words: the own ones, and those of libbpf */
+
+static _Thread_local char error_text[512];
+static _Thread_local char libbpf_text[256]; /* the first warning since it was emptied */
+
+const char *fence_error(void)
+{
+    return error_text;
+}
+
+int fence_fail(int r, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(error_text, sizeof error_text, format, args);
+    va_end(args);
+    return r;
+}
+
+int fence_if_failed(int r, const char *format, ...)
+{
+    char what[sizeof error_text];
+    va_list args;
+
+    if (r >= 0) {
+        return r;
+    }
+    va_start(args, format);
+    (void)vsnprintf(what, sizeof what, format, args);
+    va_end(args);
+    return fence_fail(r, "%s: %s", what, strerror(-r));
+}
+
+PRINTF(2, 0) static int on_libbpf_print(enum libbpf_print_level level, const char *format, va_list args)
+{
+    if (level == LIBBPF_WARN && libbpf_text[0] == '\0' && vsnprintf(libbpf_text, sizeof libbpf_text, format, args) > 0) {
+        libbpf_text[strcspn(libbpf_text, "\n")] = '\0';
+    }
+    return 0;
+}
+
+const char *fence_libbpf_text(void)
+{
+    return libbpf_text;
+}
+
+void fence_libbpf_listen(void)
+{
+    libbpf_text[0] = '\0';
+    (void)libbpf_set_print(on_libbpf_print);
+}
+
+/* ---------------------------------------------------------------- programs and maps */
+
+struct fence_key fence_key_of(const struct addr *addr)
+{
+    struct fence_key key = {.family = addr->family};
+    memcpy(key.addr, addr->bytes, addr_size(addr));
+    return key;
+}
+
+struct addr fence_key_addr(const struct fence_key *key)
+{
+    struct addr addr = {.family = (uint8_t)key->family};
+    memcpy(addr.bytes, key->addr, sizeof addr.bytes);
+    return addr;
+}
+
+int fence_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id)
+{
+    struct bpf_prog_info info = {0};
+    uint32_t len = sizeof info;
+
+    *ret_fd = bpf_program__fd(program);
+    int r = bpf_obj_get_info_by_fd(*ret_fd, &info, &len);
+    *ret_id = info.id;
+    return fence_if_failed(r, "cannot read the id of the program %s", bpf_program__name(program));
+}
+
+int fence_sum(int fd, const void *key, uint64_t *sums, size_t n)
+{
+    const size_t all = n * (size_t)MAX(libbpf_num_possible_cpus(), 0);
+    AUTO_FREE uint64_t *each = all ? HEAP_NEW(uint64_t, all) : NULL;
+    int r = each ? bpf_map_lookup_elem(fd, key, each) : -ENOMEM;
+
+    for (size_t i = 0; r == 0 && i < all; i++) {
+        sums[i % n] += each[i];
+    }
+    return r == -ENOENT ? 0 : fence_if_failed(r, "cannot read the kernel's counters");
+}
+
+/* ---------------------------------------------------------------- interfaces */
+
+int fence_each_link(int (*each)(const char *dev, unsigned ifindex, void *ud), void *ud)
+{
+    struct if_nameindex *links = if_nameindex();
+    int first = 0;
+
+    if (!links) {
+        return fence_if_failed(-errno, "cannot list the interfaces");
+    }
+    for (const struct if_nameindex *link = links; link->if_index != 0; link++) {
+        int r = each(link->if_name, link->if_index, ud);
+        first = first ? first : r;
+    }
+    if_freenameindex(links);
+    return first;
+}
+
+#define TC_HOOK(index, sides) (&(struct bpf_tc_hook){.sz = sizeof(struct bpf_tc_hook), .ifindex = (int)(index), .attach_point = (sides)})
+#define TC_SIDE(side) ((side) == FENCE_IN ? BPF_TC_INGRESS : BPF_TC_EGRESS)
+
+int fence_filter_add(unsigned ifindex, enum fence_side side, const struct fence_filter *filter, int prog_fd)
+{
+    LIBBPF_OPTS(bpf_tc_opts, opts, .prog_fd = prog_fd, .flags = filter->prog_id ? BPF_TC_F_REPLACE : 0, .handle = filter->handle, .priority = filter->priority);
+    return bpf_tc_attach(TC_HOOK(ifindex, TC_SIDE(side)), &opts);
+}
+
+int fence_filter_remove(unsigned ifindex, enum fence_side side, const struct fence_filter *filter)
+{
+    LIBBPF_OPTS(bpf_tc_opts, opts, .handle = filter->handle, .priority = filter->priority);
+    int r = bpf_tc_detach(TC_HOOK(ifindex, TC_SIDE(side)), &opts);
+    return r == -ENOENT ? 0 : r;
+}
+
+int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle, unsigned priority, struct fence_filter *ret)
+{
+    unsigned number = 0;
+
+    while (number < FENCE_HANDLES_MAX && has_bit(hook->handles_taken, (int)number)) {
+        number++;
+    }
+    while (priority <= FENCE_PRIORITIES_MAX && has_bit(hook->priorities_taken, (int)priority - 1)) {
+        priority++;
+    }
+    if (number == FENCE_HANDLES_MAX || priority > FENCE_PRIORITIES_MAX) {
+        return fence_fail(-ENOSPC, "%s: others' tc filters take the first %d priorities", dev, FENCE_PRIORITIES_MAX);
+    }
+    *ret = (struct fence_filter){.handle = handle | number << 1, .priority = (uint16_t)priority};
+    return 0;
+}
+
+int fence_qdisc_make(unsigned ifindex)
+{
+    return bpf_tc_hook_create(TC_HOOK(ifindex, BPF_TC_INGRESS | BPF_TC_EGRESS));
+}
+
+int fence_qdisc_remove(unsigned ifindex)
+{
+    int r = bpf_tc_hook_destroy(TC_HOOK(ifindex, BPF_TC_INGRESS | BPF_TC_EGRESS));
+    return r == -ENOENT ? 0 : r;
+}

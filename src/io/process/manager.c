@@ -1,0 +1,40 @@
+#include "io/process/manager.h"
+#include "base/base.h"
+#include "base/buffer.h"
+
+#include <systemd/sd-daemon.h>
+
+void manager_ready(void)
+{
+    (void)sd_notify(0, "READY=1");
+}
+
+void manager_stopping(void)
+{
+    (void)sd_notify(0, "STOPPING=1");
+}
+
+/* epoll reports an error for every table of the kernel's programs, and a service manager that polls closes what has one: FDPOLL=0. */
+void manager_keep(const char *name, int fd)
+{
+    (void)sd_pid_notify_with_fds(0, 0, PHRASE("FDSTORE=1\nFDPOLL=0\nFDNAME=%s", name), &fd, 1);
+}
+
+void manager_forget(const char *name)
+{
+    (void)sd_notifyf(0, "FDSTOREREMOVE=1\nFDNAME=%s", name);
+}
+
+int manager_kept(const char *name)
+{
+    char **names = NULL;
+    int n = sd_listen_fds_with_names(0, &names), found = -1;
+    for (int i = 0; i < n; i++) {
+        if (found < 0 && text_is(names[i], name)) {
+            found = SD_LISTEN_FDS_START + i;
+        }
+        free(names[i]);
+    }
+    free(names);
+    return found;
+}

@@ -1,0 +1,16 @@
+#ifndef VIPD_IO_PROCESS_MANAGER_H
+#define VIPD_IO_PROCESS_MANAGER_H
+
+/* What the service manager is told (sd_notify(3)); each does nothing where no service manager asked ($NOTIFY_SOCKET),
+ * and never fails in a way that would concern the caller. */
+
+void manager_ready(void);    /* Type=notify: start-up is over */
+void manager_stopping(void); /* orderly shutdown has begun */
+
+/* The service manager keeps a descriptor for the next run of this unit (FileDescriptorStoreMax=), under a name. */
+void manager_keep(const char *name, int fd);
+void manager_forget(const char *name);
+/* What it kept of an earlier run, or -1; the caller's. */
+int manager_kept(const char *name);
+
+#endif
