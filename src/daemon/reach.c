@@ -23,9 +23,9 @@ void reach_plan(struct reach_round *round, int vip, uint32_t ticks, bool soon)
     bits_put(round->soon, vip, soon);
 }
 
-int reach_echo(const struct reach_round *round, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag)
+int reach_echo(const struct reach_round *round, const struct addr *to, const struct echo_source *source, const struct echo_tag *tag)
 {
-    return echo_send(&round->echo[to->family == 6], to, way, tag ? tag : &(struct echo_tag){0});
+    return echo_send(&round->echo[to->family == 6], to, source, tag ? tag : &(struct echo_tag){0});
 }
 
 /* ---------------------------------------------------------------- answers */

@@ -12,19 +12,19 @@
 #define SILENT_AFTER 6 /* looks, a second apart */
 #define SAID_TICKS 50  /* for which it counts what the gateway said of itself */
 
-struct way_out
+struct egress
 {
     struct route_packet packet;
     struct neighbour gateway;
 };
 
-static int find_way_out(void *arg)
+static int find_egress(void *arg)
 {
-    struct way_out *way = arg;
-    const struct next_hop *hop = &way->packet.hop;
-    int err = route_follow(&way->packet);
+    struct egress *egress = arg;
+    const struct next_hop *hop = &egress->packet.hop;
+    int err = route_follow(&egress->packet);
 
-    return err || hop->via.family == 0 ? err : neighbour_find((unsigned)hop->ifindex, &hop->via, &way->gateway);
+    return err || hop->via.family == 0 ? err : neighbour_find((unsigned)hop->ifindex, &hop->via, &egress->gateway);
 }
 
 static struct far_gateway *gateway_of(struct reach_round *round, const struct next_hop *hop)
@@ -42,24 +42,24 @@ static struct far_gateway *gateway_of(struct reach_round *round, const struct ne
 static enum reach look_at_gateway(struct reach_round *round, const struct addr *vip)
 {
     struct daemon *d = round->d;
-    struct way_out way = {.packet = {.from = *vip, .to = *host_far_from(vip)}};
-    const struct next_hop *hop = &way.packet.hop;
+    struct egress egress = {.packet = {.from = *vip, .to = *host_far_from(vip)}};
+    const struct next_hop *hop = &egress.packet.hop;
 
-    if (requester_ask(d->requester, find_way_out, &way, sizeof way) || hop->via.family == 0) {
+    if (requester_ask(d->requester, find_egress, &egress, sizeof egress) || hop->via.family == 0) {
         return REACH_UNKNOWN;
     }
     struct far_gateway *gateway = gateway_of(round, hop);
-    if (way.gateway.is < NEIGHBOUR_KNOWN) {
-        gateway->fails = (uint8_t)MIN(gateway->fails + (way.gateway.is == NEIGHBOUR_SOUGHT), SILENT_AFTER);
+    if (egress.gateway.is < NEIGHBOUR_KNOWN) {
+        gateway->fails = (uint8_t)MIN(gateway->fails + (egress.gateway.is == NEIGHBOUR_SOUGHT), SILENT_AFTER);
         (void)reach_echo(round, &hop->via, NULL, NULL);
         return gateway->fails == SILENT_AFTER ? REACH_GATEWAY_SILENT : REACH_UNKNOWN;
     }
     gateway->fails = 0;
-    if (way.gateway.is == NEIGHBOUR_KNOWN) {
+    if (egress.gateway.is == NEIGHBOUR_KNOWN) {
         return REACH_UNKNOWN;
     }
     probe_once(d->probe, mirror_name(netlink_mirror(d->netlink), hop->ifindex), &hop->via, &(struct addr){0});
-    return gateway->said && round->tick - gateway->said <= SAID_TICKS && memcmp(gateway->mac, way.gateway.mac, MAC_SIZE) != 0 ? REACH_NO_GATEWAY : REACH_UNKNOWN;
+    return gateway->said && round->tick - gateway->said <= SAID_TICKS && memcmp(gateway->mac, egress.gateway.mac, MAC_SIZE) != 0 ? REACH_NO_GATEWAY : REACH_UNKNOWN;
 }
 
 /* ---------------------------------------------------------------- a VIP on a link */
@@ -141,9 +141,9 @@ static bool ask_routers(struct reach_round *round, int vip)
     for (unsigned own = 0; !in_vain && own <= (state->fails > 1); own++) {
         const struct echo_tag tag = {.number = (uint16_t)(REACH_OF_ROUTER | own * OF_OWN_ADDRESS | (unsigned)vip), .token = round->secret + state->moved};
         FOR_FIRST(router, round->node->neighbors, round->node->n_neighbors) {
-            const struct echo_way way = {.from = own ? (struct addr){0} : *addr, .ifindex = netlink_index(round->d->netlink, router->dev)};
+            const struct echo_source source = {.from = own ? (struct addr){0} : *addr, .ifindex = netlink_index(round->d->netlink, router->dev)};
             if (router->up && router->at.addr.family == addr->family) {
-                (void)reach_echo(round, &router->at.addr, &way, &tag); /* as if it were lost */
+                (void)reach_echo(round, &router->at.addr, &source, &tag); /* as if it were lost */
             }
         }
     }

@@ -132,7 +132,7 @@ void reach_tell_of(struct reach_round *round, int vip, enum reach reach);
 /* The VIP is looked at again after so many ticks: before others, if that is `soon`. */
 void reach_plan(struct reach_round *round, int vip, uint32_t ticks, bool soon);
 /* 0 or -errno. Without a tag nobody minds the answer: the kernel asks for the neighbour. */
-int reach_echo(const struct reach_round *round, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag);
+int reach_echo(const struct reach_round *round, const struct addr *to, const struct echo_source *source, const struct echo_tag *tag);
 
 /* reach_heard.c */
 enum host_seen

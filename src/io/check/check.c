@@ -182,7 +182,7 @@ static void on_echoes(uv_poll_t *poll, int status, int events)
 static void start_ping(struct check_run *run, const struct check_job *job)
 {
     struct endpoint *to = &run->target.at;
-    struct echo_way way = {0};
+    struct echo_source source = {0};
 
     if (to->addr.family == 0 && !job->gateway) {
         tell(run, false, "there is no default route");
@@ -190,7 +190,7 @@ static void start_ping(struct check_run *run, const struct check_job *job)
     }
     if (to->addr.family == 0) {
         to->addr = job->gateway->via;
-        way.ifindex = (unsigned)job->gateway->ifindex;
+        source.ifindex = (unsigned)job->gateway->ifindex;
     }
     if (getrandom(&run->tag.token, sizeof run->tag.token, 0) != sizeof run->tag.token) {
         abort();
@@ -202,7 +202,7 @@ static void start_ping(struct check_run *run, const struct check_job *job)
         run->udp = socket_to(NULL, to, SOCK_DGRAM);
         err = run->udp < 0 ? run->udp : send(run->udp, "", 0, 0) < 0 ? -errno : 0;
     }
-    if ((err = err ? err : echo_send(&run->echo, &to->addr, &way, &run->tag))) {
+    if ((err = err ? err : echo_send(&run->echo, &to->addr, &source, &run->tag))) {
         tell(run, false, "%s", strerror(-err));
     }
 }

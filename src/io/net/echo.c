@@ -59,7 +59,7 @@ int echo_open(struct echo *echo)
 
 /* ---------------------------------------------------------------- out */
 
-static int send_packet(const struct echo *echo, struct sockaddr_storage *to, const struct echo_way *way, struct packet packet)
+static int send_packet(const struct echo *echo, struct sockaddr_storage *to, const struct echo_source *source, struct packet packet)
 {
     bool four = echo->family == 4;
     struct packet_info info = {.header = {.cmsg_level = four ? SOL_IP : SOL_IPV6,
@@ -69,8 +69,8 @@ static int send_packet(const struct echo *echo, struct sockaddr_storage *to, con
     const struct msghdr header = {
         .msg_name = to, .msg_namelen = sizeof *to, .msg_iov = &vector, .msg_iovlen = 1, .msg_control = &info, .msg_controllen = info.header.cmsg_len};
 
-    memcpy(four ? (void *)&info.four.ipi_spec_dst : (void *)&info.six.ipi6_addr, way->from.bytes, four ? 4 : 16);
-    *(four ? (unsigned *)&info.four.ipi_ifindex : &info.six.ipi6_ifindex) = way->ifindex;
+    memcpy(four ? (void *)&info.four.ipi_spec_dst : (void *)&info.six.ipi6_addr, source->from.bytes, four ? 4 : 16);
+    *(four ? (unsigned *)&info.four.ipi_ifindex : &info.six.ipi6_ifindex) = source->ifindex;
     packet.checksum = 0;
     packet.checksum = four ? htons(checksum_of((const uint8_t *)&packet, vector.iov_len)) : 0; /* IPv6: the kernel's work */
     for (int i = 0; i < 2; i++) { /* an earlier packet's error comes first, once */
@@ -81,7 +81,7 @@ static int send_packet(const struct echo *echo, struct sockaddr_storage *to, con
     return -errno;
 }
 
-int echo_send(const struct echo *echo, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag)
+int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source, const struct echo_tag *tag)
 {
     const struct packet packet = {.type = echo->family == 4 ? ICMP_ECHO : ICMP6_ECHO_REQUEST,
                                   .id = htons(echo->id),
@@ -91,24 +91,24 @@ int echo_send(const struct echo *echo, const struct addr *to, const struct echo_
     struct sockaddr_storage name;
 
     (void)sockaddr_from(&(struct endpoint){.addr = *to}, &name);
-    return echo->fd < 0 ? echo->fd : send_packet(echo, &name, way ? way : &(struct echo_way){0}, packet);
+    return echo->fd < 0 ? echo->fd : send_packet(echo, &name, source ? source : &(struct echo_source){0}, packet);
 }
 
 /* ---------------------------------------------------------------- in */
 
 /* The address to which it came, and the interface. */
-static struct echo_way arrival(const struct echo *echo, struct msghdr *header)
+static struct echo_source arrival(const struct echo *echo, struct msghdr *header)
 {
-    struct echo_way way = {.from.family = echo->family};
+    struct echo_source source = {.from.family = echo->family};
 
     for (struct cmsghdr *c = CMSG_FIRSTHDR(header); c; c = CMSG_NXTHDR(header, c)) {
         const struct packet_info *info = (const void *)c;
         if (c->cmsg_type == (echo->family == 4 ? IP_PKTINFO : IPV6_PKTINFO)) {
-            memcpy(way.from.bytes, echo->family == 4 ? (const void *)&info->four.ipi_addr : (const void *)&info->six.ipi6_addr, addr_size(&way.from));
-            way.ifindex = echo->family == 4 ? (unsigned)info->four.ipi_ifindex : info->six.ipi6_ifindex;
+            memcpy(source.from.bytes, echo->family == 4 ? (const void *)&info->four.ipi_addr : (const void *)&info->six.ipi6_addr, addr_size(&source.from));
+            source.ifindex = echo->family == 4 ? (unsigned)info->four.ipi_ifindex : info->six.ipi6_ifindex;
         }
     }
-    return way;
+    return source;
 }
 
 /* An answer or, with MSG_ERRQUEUE, what was sent in vain. False: there is none. */
@@ -128,7 +128,7 @@ static bool receive(const struct echo *echo, int flags, echo_cb *cb, void *ud)
         return n >= 0 || errno != EAGAIN; /* an earlier packet's error is told once */
     }
     memcpy(&packet, bytes + skip, sizeof packet);
-    const struct echo_way came = arrival(echo, &header);
+    const struct echo_source came = arrival(echo, &header);
     const struct echo_tag tag = {.number = ntohs(packet.number), .token = packet.token};
     if (flags || (packet.type != ICMP_ECHO && packet.type != ICMP6_ECHO_REQUEST)) {
         if (packet.id == htons(echo->id)) {
@@ -136,7 +136,7 @@ static bool receive(const struct echo *echo, int flags, echo_cb *cb, void *ud)
         }
     } else if (echo->answers && came.ifindex != LOOPBACK && n == skip + (ssize_t)sizeof packet) {
         packet.type = echo->family == 4 ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY;
-        if (send_packet(echo, &name, &(struct echo_way){.from = came.from}, packet) == -EPERM) { /* from that address of this host, as the kernel answers */
+        if (send_packet(echo, &name, &(struct echo_source){.from = came.from}, packet) == -EPERM) { /* from that address of this host, as the kernel answers */
             cb(ud, &came.from, &tag, ECHO_MUTE);
         }
     }

@@ -38,14 +38,14 @@ enum echo_outcome
 NODISCARD int echo_open(struct echo *echo);
 
 /* What is 0 the kernel chooses. */
-struct echo_way
+struct echo_source
 {
     struct addr from;
     unsigned ifindex;
 };
 
-/* way: or NULL. 0 or -errno: nothing went out. */
-NODISCARD int echo_send(const struct echo *echo, const struct addr *to, const struct echo_way *way, const struct echo_tag *tag);
+/* source: or NULL. 0 or -errno: nothing went out. */
+NODISCARD int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source, const struct echo_tag *tag);
 
 /* Calls cb for what has come since, at most `max` answers and as many errors; `from` is whom the echo was sent to. */
 typedef void echo_cb(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome);
