@@ -26,8 +26,11 @@ def _receive(asked, size, until):
 
 def _exchange(path, request, until):
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as asked:
-        asked.settimeout(max(0.001, until - time.monotonic()))
+        left_s = max(0.001, until - time.monotonic())
+        # Only a connect() that blocks waits for room in the listen queue; after settimeout() it fails at once.
+        asked.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, struct.pack("ll", *divmod(int(left_s * 1e6), 10**6)))
         asked.connect(str(path))
+        asked.settimeout(max(0.001, until - time.monotonic()))
         body = msgpack.packb(request)
         asked.sendall(struct.pack(">I", len(body)) + body)
         (size,) = struct.unpack(">I", _receive(asked, 4, until))
