@@ -24,7 +24,7 @@
 #define LET_GO_MS 2000
 #define PAUSE_FIRST_MS 10 /* before what was removed is put back once more */
 #define PAUSE_MOST_MS 10000
-#define PAUSE_TOLD_MS 1000 /* from which on it is no chance */
+#define REMOVALS_TOLD 8    /* in a row: that is no chance */
 #define FORGOTTEN 10       /* pauses without a removal */
 
 enum origin
@@ -58,8 +58,8 @@ struct brought
         bool wanted, there;
         int error;         /* the last one that was logged */
         uint64_t until_ms; /* it is wanted no more, and goes then; 0 = not so */
-        uint64_t again_ms; /* it was put back, and is not again before this */
-        uint32_t pause_ms;
+        uint64_t back_ms;  /* when it was put back last ... */
+        uint16_t removals; /* ... after so many in a row */
     } items[PATHS_MAX];
 };
 
@@ -112,8 +112,10 @@ static void want(struct daemon *d, const struct path *path, const char *text)
         return;
     }
     item->wanted = true;
-    if (now < item->again_ms) {
-        timer_within(d, &brought->timer, brought_repair, item->again_ms - now);
+    struct backoff rule = {.first_ms = PAUSE_FIRST_MS, .most_ms = PAUSE_MOST_MS};
+    uint32_t pause_ms = backoff_ms(rule, item->removals);
+    if (now < item->back_ms + pause_ms) {
+        timer_within(d, &brought->timer, brought_repair, item->back_ms + pause_ms - now);
         return;
     }
     int err = ask(d, *path, true);
@@ -124,10 +126,10 @@ static void want(struct daemon *d, const struct path *path, const char *text)
         log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", kind, of, text, strerror(-err));
     }
     if (err == 0 && item->there) { /* it was gone */
-        uint32_t before = now > item->again_ms + (uint64_t)FORGOTTEN * item->pause_ms ? 0 : item->pause_ms;
-        item->pause_ms = MAX(MIN(2 * before, PAUSE_MOST_MS), PAUSE_FIRST_MS);
-        item->again_ms = now + item->pause_ms;
-        if (before < PAUSE_TOLD_MS && item->pause_ms >= PAUSE_TOLD_MS) {
+        rule.window_ms = FORGOTTEN * pause_ms;
+        item->removals = backoff_count(rule, item->removals, now - item->back_ms);
+        item->back_ms = now;
+        if (item->removals == REMOVALS_TOLD) {
             log_write(LOG_NETLINK, "what=\"something removes a route or rule of a VIP again and again; it is put back less and less often\" %s-of=%s", kind, of);
         }
     }

@@ -24,8 +24,7 @@ static void failed(struct sending *s, const struct receiver *receiver, bool refu
     uint64_t now = daemon_now_ms();
 
     s->failing_ms = s->tries == 0 ? now : s->failing_ms;
-    s->next_ms = now + MIN((uint64_t)AGAIN_MS << MIN(s->tries, 8), AGAIN_MAX_MS);
-    s->tries++;
+    s->next_ms = now + backoff_ms((struct backoff){.first_ms = AGAIN_MS, .most_ms = AGAIN_MAX_MS}, ++s->tries);
     TEXT_COPY(s->why, why[0] ? why : "it did not say why");
     bool lost = (refused && s->tries >= REFUSED_TRIES) || now - s->failing_ms > PATIENCE_MS;
     log_write(lost ? LOG_NOTIFY_LOST : LOG_NOTIFY_FAILED, "notification=%s tries=%u why=\"%s\"", receiver->name, s->tries, LOG_QUOTED(s->why));

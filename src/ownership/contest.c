@@ -23,12 +23,8 @@
 #define PROBE_LOST (2000 * MS)
 #define PROBE_FAILED (200 * MS) /* the link could not be asked: again after this */
 #define SILENCE (30000 * MS)
-#define REFUSED_FIRST (200 * MS)  /* until the kernel is tried again; twice that after each further refusal, ... */
-#define REFUSED_MOST (10000 * MS) /* ... up to this */
 #define REFUSED_LONG (600000 * MS) /* then other nodes are asked again */
 #define ATTACH_TIME_MS 20000 /* that the program may take */
-#define ATTACH_FIRST (1000 * MS) /* until it is run again, as with REFUSED_FIRST */
-#define ATTACH_MOST (30000 * MS)
 #define ATTACH_TRIES 3
 #define ATTACH_VERIFY (30000 * MS)
 #define DEFEND_INTERVAL (10000 * MS) /* RFC 5227, 1.1: from one announcement of an address in its defence to the next */
@@ -37,6 +33,9 @@
 #define INTERVAL_MIN_MS 20
 #define INTERVAL_MAX_MS 70
 #define ROUTER_MS 1100 /* routers of VRRP and CARP speak once a second: three of these are enough to hear one with the same virtual MAC address */
+
+/* Until the kernel is tried again, and until the program is run again. */
+static const struct backoff REFUSED = {.first_ms = 200, .most_ms = 10000}, ATTACH = {.first_ms = 1000, .most_ms = 30000};
 
 static uint32_t probe_interval_ms(const struct timing *timing, const struct vip *vip)
 {
@@ -317,12 +316,10 @@ void contest_kernel(struct core *core, unsigned vip, const struct event *event, 
     }
     if (event->kernel.present && (refused || attaching)) {
         set_kind(core, vip, CONFLICT_NONE);
-        c->pause = 0;
+        c->tries = 0;
         c->at = vip_is_attached(&core->table->vips[vip]) ? event->now + ATTACH_VERIFY : 0;
     } else if (event->kernel.failed && event->kernel.error && (refused || attaching || c->kind == CONFLICT_NONE)) {
-        c->pause = c->pause ? 2 * c->pause : REFUSED_FIRST;
-        c->pause = MIN(c->pause, REFUSED_MOST);
-        c->at = event->now + c->pause;
+        c->at = event->now + backoff_ms(REFUSED, ++c->tries) * MS;
         c->error = event->kernel.error;
         core->agent.results = true; /* no echo of what is known: there is a next time */
         if (!refused) {
@@ -378,16 +375,16 @@ void contest_attached(struct core *core, const struct event *event)
     c->attaches = false;
     core->agent.dirty = true;
     core->agent.contest_at = 0;
-    c->pause = attached ? 0 : c->pause ? 2 * c->pause : ATTACH_FIRST;
-    c->pause = MIN(c->pause, ATTACH_MOST);
+    c->tries = attached ? 0 : c->tries + 1;
+    time_ns pause = backoff_ms(ATTACH, c->tries) * MS;
     c->clear = c->clear || attached;
     if (event->hook.point == HOOK_VERIFY) {
-        c->at = event->now + (attached ? ATTACH_VERIFY : c->pause);
+        c->at = event->now + (attached ? ATTACH_VERIFY : pause);
         return;
     }
-    c->at = attached ? 0 : event->now + c->pause;
+    c->at = attached ? 0 : event->now + pause;
     c->error = event->hook.error;
-    if (c->kind == CONFLICT_ATTACHING && c->pause >= ATTACH_FIRST << (ATTACH_TRIES - 1)) {
+    if (c->kind == CONFLICT_ATTACHING && c->tries >= ATTACH_TRIES) {
         c->heard = event->now;
         set_kind(core, vip, CONFLICT_REFUSED);
     }
@@ -444,7 +441,7 @@ bool contest_prepare_add(struct core *core, unsigned vip, unsigned *n, time_ns n
     }
     if (conflict_is_refusal(c->kind)) {
         bool due = now >= c->at;
-        c->at = due ? now + REFUSED_FIRST : c->at; /* unless the kernel answers before */
+        c->at = due ? now + REFUSED.first_ms * MS : c->at; /* unless the kernel answers before */
         return due;
     }
     if (c->kind != CONFLICT_TAKEN && c->kind != CONFLICT_YIELDED && (!v->fresh || vip_skips_probe(v) || c->clear || !RULE(N6_PROBE))) {

@@ -63,7 +63,7 @@ struct contest
     uint16_t error;  /* of the kernel or the program, last; of CONFLICT_TAKEN: 1, if that host answers for every address */
     time_ns heard;   /* the other host, last; or the kernel's refusal, first */
     time_ns at;      /* probing: given up then; else asked, or tried, again then */
-    time_ns pause;   /* between the last two tries */
+    uint32_t tries;  /* that failed in a row */
     time_ns defended; /* not announced for its defence again before */
 };
 
@@ -371,7 +371,7 @@ struct core
         time_ns shunned[VIPS_MAX];              /* since when the VIP keeps off nodes where it was not reached; 0 = it does not */
         time_ns offered[VIPS_MAX];              /* since when it may go back there ... */
         uint64_t offered_to[VIPS_MAX];          /* ... to these nodes ... */
-        uint8_t relapses[VIPS_MAX];             /* ... and how often that was too soon */
+        uint16_t relapses[VIPS_MAX];            /* ... and how often that was too soon */
         struct reached_item items[REACHED_MAX];
     } reach;
 

@@ -1,27 +1,13 @@
 #include "ownership/damping.h"
-#include "base/base.h"
+
+#include "base/backoff.h"
+
+static const struct backoff FLAPPING = {DAMPING_FREE, DAMPING_WINDOW_MS, DAMPING_HOLD_MS, DAMPING_HOLD_MS << DAMPING_DOUBLINGS_MAX};
 
 int64_t damping_hold_ms(const struct damping *damping)
 {
-    int doublings = damping->n_fails - DAMPING_FREE - 1;
-
-    if (damping->verdict != DAMPING_FAILS || doublings < 0) {
-        return 0;
-    }
-    return damping->failed_ms + ((int64_t)DAMPING_HOLD_MS
-                                 << MIN(doublings, DAMPING_DOUBLINGS_MAX));
-}
-
-static void fail(struct damping *damping, int64_t now_ms)
-{
-    if (now_ms - damping->failed_ms > DAMPING_WINDOW_MS) {
-        damping->n_fails = 0;
-    }
-    if (damping->n_fails < UINT8_MAX) {
-        damping->n_fails++;
-    }
-    damping->failed_ms = now_ms;
-    damping->verdict = DAMPING_FAILS;
+    uint32_t ms = backoff_ms(FLAPPING, damping->n_fails);
+    return damping->verdict == DAMPING_FAILS && ms ? damping->failed_ms + ms : 0;
 }
 
 bool damping_result(struct damping *damping, bool passed, uint8_t fall, uint8_t rise, int64_t now_ms)
@@ -37,7 +23,9 @@ bool damping_result(struct damping *damping, bool passed, uint8_t fall, uint8_t 
         return false;
     }
     if (!passed) {
-        fail(damping, now_ms);
+        damping->n_fails = backoff_count(FLAPPING, damping->n_fails, (uint64_t)(now_ms - damping->failed_ms));
+        damping->failed_ms = now_ms;
+        damping->verdict = DAMPING_FAILS;
         return true;
     }
     if (now_ms < damping_hold_ms(damping)) {

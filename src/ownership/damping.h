@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define DAMPING_WINDOW_MS 60000 /* failures further apart are no flapping */
-#define DAMPING_FREE 2          /* times that it may fail within the window without a hold-down */
+#define DAMPING_WINDOW_MS 60000 /* without a failure or a hold-down, after which it is no flapping */
+#define DAMPING_FREE 2          /* times that it may fail in a row without a hold-down */
 #define DAMPING_HOLD_MS 5000    /* the first hold-down; each further one is twice as long ... */
 #define DAMPING_DOUBLINGS_MAX 4 /* ... at most 80 s */
 
@@ -25,7 +25,7 @@ struct damping
     enum damping_verdict verdict;
     uint8_t row;      /* results in a row that speak against the verdict; it stops at 255 */
     bool last;        /* ... and what they were */
-    uint8_t n_fails;  /* verdicts `fails` within the window */
+    uint16_t n_fails; /* verdicts `fails` in a row */
     int64_t failed_ms; /* the last of them */
 };
 

@@ -30,16 +30,12 @@ static void forget(struct core *core, int vip)
 
 static void fall(struct core *core, int vip, int node, time_ns now)
 {
-    const struct settings *settings = &core->table->settings;
     struct fitness *fit = &core->lead.fit.of[vip][node];
-    uint64_t well_ms = now / MS - fit->since_ms;
-    uint32_t hold_ms = plan_hold_down_ms(settings, fit->falls);
-    uint32_t falls = well_ms > settings->hold_window_ms + hold_ms ? 0 : fit->falls;
-    if (is_withdrawn(&core->table->nodes[node])) {
-        return;
+
+    if (!is_withdrawn(&core->table->nodes[node])) {
+        fit->falls = backoff_count(plan_hold_down(core->table), fit->falls, now / MS - fit->since_ms);
+        core->lead.fit.unsteady |= (uint64_t)(fit->falls > core->table->settings.hold_after) << node;
     }
-    fit->falls = (falls < UINT16_MAX ? falls + 1 : falls) & UINT16_MAX;
-    core->lead.fit.unsteady |= (uint64_t)(fit->falls > settings->hold_after) << node;
 }
 
 static void look_at(struct core *core, int vip, uint64_t could, time_ns now)

@@ -232,8 +232,10 @@ uint64_t core_reached_but_by(const struct core *core, int vip)
 #define LOOK_EVERY (500 * MS)
 #define TOLD_AFTER (2000 * MS)          /* history is told of a silence that lasts */
 #define LEAVES_AFTER (5000 * MS)        /* ... and the VIP leaves */
-#define SHUNNED_FOR (600 * 1000 * MS)   /* where it was not reached it is not offered to again before ... */
-#define SHUNNED_DOUBLINGS 7             /* ... and twice as long each time that it was not reached there again: up to 21 hours */
+
+/* Where it was not reached it is not offered to again for ten minutes, and twice as long each time that it was not reached there again, up to 21 hours.
+ * That is over when it was well for as long as it had been kept away. */
+static const struct backoff SHUNNED = {.first_ms = 600000, .most_ms = 600000 << 7};
 
 /* One node alone may be faulty. */
 static bool is_agreed(uint64_t nodes, uint64_t askers)
@@ -270,20 +272,18 @@ static uint64_t able(const struct core *core, const struct vip *vip, time_ns now
 /* For how long a VIP is kept from where it was not reached. */
 static time_ns shunned_for(const struct core *core, int vip)
 {
-    return SHUNNED_FOR << core->reach.relapses[vip];
+    return backoff_ms(SHUNNED, core->reach.relapses[vip] + 1u) * MS;
 }
 
 /* It is not reached where it is, once more: whether it had been let go back there, and that was too soon. */
 static void note_relapse(struct core *core, int vip, time_ns now)
 {
-    uint8_t *relapses = &core->reach.relapses[vip];
+    uint16_t *relapses = &core->reach.relapses[vip];
     bool again = core->reach.offered_to[vip] >> core->table->vips[vip].owner & 1;
     time_ns offered = again ? core->reach.offered[vip] : 0;
 
-    if (offered && now - offered >= shunned_for(core, vip)) {
-        *relapses = 0; /* it was well for as long as it had been kept away */
-    } else if (offered && *relapses < SHUNNED_DOUBLINGS) {
-        (*relapses)++;
+    if (offered) {
+        *relapses = backoff_count(SHUNNED, *relapses + 1u, (now - offered) / MS) - 1;
     }
     core->reach.offered[vip] = again ? 0 : core->reach.offered[vip];
 }

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/backoff.h"
 #include "table/command.h"
 #include "table/limits.h"
 #include "table/table.h"
@@ -88,8 +89,8 @@ void plan_could_hold(const struct plan_input *input, struct plan_scratch *scratc
 /* Nobody answers the node by that interface, though other nodes are answered in its subnet: it gets no VIPs there. */
 bool plan_link_is_dead(const struct table *table, int node, const struct link *link);
 
-/* The hold-down of what has failed so many times in a row. */
-uint32_t plan_hold_down_ms(const struct settings *settings, uint32_t times);
+/* Of a node that was fenced, or could not hold a VIP: as the cluster's settings say. */
+struct backoff plan_hold_down(const struct table *table);
 
 /* Why a node is, or is not, the owner that the planner wants for a VIP. */
 enum plan_step

@@ -231,14 +231,10 @@ bool plan_link_is_dead(const struct table *table, int node, const struct link *l
     return false;
 }
 
-uint32_t plan_hold_down_ms(const struct settings *settings, uint32_t times)
+struct backoff plan_hold_down(const struct table *table)
 {
-    uint64_t ms = settings->hold_first_ms;
-
-    for (uint32_t n = settings->hold_after + 1u; n < times && ms > 0 && ms < settings->hold_max_ms; n++) {
-        ms *= 2;
-    }
-    return times <= settings->hold_after ? 0 : ms < settings->hold_max_ms ? (uint32_t)ms : settings->hold_max_ms;
+    const struct settings *settings = &table->settings;
+    return (struct backoff){settings->hold_after, settings->hold_window_ms, settings->hold_first_ms, settings->hold_max_ms};
 }
 
 /* Nobody is known to answer the node where the VIP would be, and nodes have found out who is answered there. */
@@ -261,7 +257,7 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
     FOR_UNIT(vip, plan, unit) {
         struct fitness fitness = input->fitness != NULL ? input->fitness[vip][node] : (struct fitness){0};
         uint64_t own_ms = fitness.since_ms == 0 ? well_ms : input->now_ms - fitness.since_ms;
-        uint32_t hold_ms = plan_hold_down_ms(&plan->table->settings, fitness.falls);
+        uint32_t hold_ms = backoff_ms(plan_hold_down(plan->table), fitness.falls);
 
         well_ms = MIN(own_ms, well_ms);
         wait_ms = MAX(hold_ms, wait_ms);

@@ -136,8 +136,8 @@ struct settings
     /* A VIP is drawn back to a node that it prefers once that could hold it for so long without a break: 0 = never, 1 = at
      * once, else up to a day */
     uint32_t failback_ms;
-    /* L4's hold-down: a node that was fenced more than `hold_after` times, none of them further than `hold_window_ms` from the
-     * last, is admitted only `hold_first_ms` after the fence, twice that after the next, up to `hold_max_ms` */
+    /* L4's hold-down: a node that was fenced more than `hold_after` times in a row (base/backoff.h, with `hold_window_ms`)
+     * is admitted only `hold_first_ms` after the fence, twice that after the next, up to `hold_max_ms` */
     uint16_t hold_after;      /* up to 1000 */
     uint32_t hold_window_ms;  /* these three: up to an hour; the first not above the max */
     uint32_t hold_first_ms;

@@ -48,7 +48,8 @@ static void fall_and_rise(void **state)
     assert_false(damping_result(&damping, false, 3, 2, 0)); /* no news */
 }
 
-/* Each failure within the window beyond the free ones doubles the time for which a pass does not count. */
+/* Each failure within the window beyond the free ones doubles the time for which a pass does not count. The longest one is longer than the window,
+ * and does not end the row. */
 static void flapping_is_held_down(void **state)
 {
     struct damping damping = {0};
@@ -60,17 +61,17 @@ static void flapping_is_held_down(void **state)
         feed(&damping, "++", now_ms);
         assert_int_equal(damping.verdict, DAMPING_PASSES);
     }
-    for (int i = 0; i <= DAMPING_DOUBLINGS_MAX + 1; i++) {
+    for (int i = 0; i <= DAMPING_DOUBLINGS_MAX + 2; i++) {
         feed(&damping, "---", now_ms);
         assert_int_equal(damping_hold_ms(&damping), now_ms + hold_ms);
         feed(&damping, "++++++", now_ms + hold_ms - 1);
         assert_int_equal(damping.verdict, DAMPING_FAILS);
         feed(&damping, "+", now_ms + hold_ms);
         assert_int_equal(damping.verdict, DAMPING_PASSES);
+        now_ms += hold_ms + 10;
         hold_ms *= i < DAMPING_DOUBLINGS_MAX ? 2 : 1;
-        now_ms += 10; /* the window counts from failure to failure */
     }
-    now_ms += DAMPING_WINDOW_MS + 1;
+    now_ms += DAMPING_WINDOW_MS;
     feed(&damping, "---", now_ms);
     assert_int_equal(damping_hold_ms(&damping), 0);
 }
