@@ -5,7 +5,7 @@ import subprocess
 import sys
 import time
 
-from cluster import CALM, Cluster, ip, ip_batch, wait_until
+from cluster import CALM, Cluster, Timeout, ip, ip_batch, wait_until
 from witness import spawn
 
 CONNECTIONS = 40
@@ -36,9 +36,10 @@ CLIENT = """
 import socket, sys, time
 address, port, n = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 all = [socket.create_connection((address, port), 10) for _ in range(n)]
+speaker = {}
 for one in all[n // 2:]:
     one.sendall(b"listen\\n")
-    one.recv(100)
+    speaker[one] = one.recv(100).split()[0]
 for number in range(10**6):
     begun = time.monotonic()
     servers, clients, good, end = set(), set(), 0, begun + 8
@@ -51,7 +52,9 @@ for number in range(10**6):
                     while one.recv(65536): pass
                 except BlockingIOError: pass
                 one.settimeout(max(0.3, end - time.monotonic()))
-                good += one.recv(100)[-2:] == b"x\\n"
+                if one.recv(100)[-2:] == b"x\\n":
+                    good += 1
+                    servers.add(speaker[one])
                 continue
             one.sendall(b"%d\\n" % number)
             said = None
@@ -100,7 +103,11 @@ def look(client):
 
 def wait_whole(client, whole):
     """Until every connection works: one that was cut never does again, and one that was held up says so once its kernel tries again."""
-    wait_until(lambda: look(client) == whole, 60, f"all of them: {whole}")
+    looks = []
+    try:
+        wait_until(lambda: looks.append(look(client)) or looks[-1] == whole, 60, f"all of them: {whole}")
+    except Timeout as late:
+        raise Timeout(f"{late}; the first look had {looks[0]}, the last {looks[-1]}") from None
 
 
 def output(netns, text, *args):
