@@ -1,5 +1,5 @@
-/* The addresses of the VIPs that this node holds: added and removed as the core asks, announced, and renewed, so that they go away by themselves if this
- * process never comes back. */
+/* The addresses of the VIPs that this node holds: added and removed as the core asks, which waits for the kernel's answer (N3); announced; and renewed, so
+ * that they go away by themselves if this process never comes back. What else becomes of them is the pass of brought.c. */
 
 #include "daemon/kernel.h"
 #include "daemon/services.h"
@@ -93,106 +93,52 @@ static uint32_t valid_s(const struct daemon *d)
     return d->fence ? (uint32_t)MAX(MAX((n4 + n6) / RENEW_PER_S, walks), 3) : d->table->timing.promise_ms / 1000 + 2;
 }
 
-/* From one round of renewals to the next. */
-static uint64_t renew_ms(const struct daemon *d)
+/* valid_s(), for addresses that get it now. The fence knows when what it was told of is gone, should nobody renew it. */
+static uint32_t give_lifetime(struct daemon *d)
 {
-    return (uint64_t)valid_s(d) * 1000 / 3;
-}
+    uint32_t s = valid_s(d);
 
-/* The fence knows when what it was told of is gone, should nobody renew it. */
-static void note_lifetime(struct daemon *d)
-{
+    d->shortest_s = MIN(s, d->shortest_s);
     if (d->fence) {
-        fence_set_lifetime(d->fence, daemon_now() + (valid_s(d) + 2ull) * 1000 * MS);
+        fence_set_lifetime(d->fence, daemon_now() + (s + 2ull) * 1000 * MS);
     }
-}
-
-/* It is the address of a VIP, whoever put it there, or wrote over what this node had put there: from now on it is ours to take away,
- * and goes away by itself. */
-static void take_over(struct daemon *d, int slot, struct netlink_item *item)
-{
-    int rv = netlink_address_del(d->netlink, &item->address.addr);
-
-    item->result = rv ? rv : make_carrier(d, slot, item);
-    if (!item->result) {
-        (void)!netlink_add(d->netlink, item, 1, valid_s(d), 0);
-    }
-}
-
-/* Gives a batch of held VIPs from `*slot` on, below `end`, the interface that the table says; how many are in `items` then. */
-static int correct(struct daemon *d, int *slot, int end)
-{
-    time_ns now = daemon_now();
-    int n = 0;
-
-    for (; *slot < end && n < BATCH_MAX; ++*slot) {
-        const struct vip *vip = &d->table->vips[*slot];
-        const struct link *link = vip->used ? core_link_for(d->core, *slot) : NULL;
-        if (!link || !core_may_hold(d->core, *slot, now) || !host_has_vip(d, vip)) {
-            continue;
-        }
-        struct netlink_item *item = &items[n++];
-        *item = carrier_of(d, *slot, link, (uint8_t[MAC_SIZE]){0});
-        if (!netlink_is_ours(d->netlink, item->dev, &vip->address.addr) ||
-            (vip->settings.vmac && netlink_link(d->netlink, item->dev)->parent != (int)netlink_index(d->netlink, link->name))) {
-            take_over(d, *slot, item);
-        }
-        if (announce_is_elsewhere(d->announce, (uint16_t)*slot, item->dev)) { /* its interface is another one, or has another name */
-            addresses_announce(d, (uint16_t)*slot);
-        }
-    }
-    note_lifetime(d);
-    return n;
+    return s;
 }
 
 static daemon_fn on_renew;
 
+/* The next round comes after a third of the shortest lifetime. */
 static void on_renewed(void *ud)
 {
     struct daemon *d = ud;
-    timer_start(d, &d->renew_timer, on_renew, d->renew_at == 0 && !d->renew_again ? renew_ms(d) : RENEW_TICK_MS);
+    timer_start(d, &d->renew_timer, on_renew, d->renew_at ? RENEW_TICK_MS : MIN(valid_s(d), d->shortest_s) * 1000ull / 3);
 }
 
 /* Whatever goes wrong shows as an address that is gone, which netlink reports and the core mends. */
 static void on_renew(struct daemon *d)
 {
-    d->renew_again = d->renew_again && d->renew_at != 0;
-    int n = correct(d, &d->renew_at, d->table->vips_end);
-    if (d->renew_at >= d->table->vips_end) {
-        d->renew_at = 0;
+    int n = 0;
+
+    if (d->renew_at == 0) {
+        d->shortest_s = UINT32_MAX;
         brought_repair(d); /* the kernel removes some routes without a word */
     }
-    if (n == 0 || !netlink_renew(d->netlink, items, n, valid_s(d), on_renewed, d)) {
+    for (time_ns now = daemon_now(); d->renew_at < d->table->vips_end && n < BATCH_MAX; d->renew_at++) {
+        const struct vip *vip = &d->table->vips[d->renew_at];
+        if (vip->used && core_link_for(d->core, d->renew_at) && core_may_hold(d->core, d->renew_at, now) && host_has_vip(d, vip)) {
+            items[n++].address = vip->address;
+        }
+    }
+    d->renew_at = d->renew_at < d->table->vips_end ? d->renew_at : 0;
+    if (n == 0 || !netlink_renew(d->netlink, items, n, give_lifetime(d), on_renewed, d)) {
         on_renewed(d);
     }
 }
 
-/* While the worker renews, the timer does not run. */
-static void renew_within(struct daemon *d, uint64_t ms)
+void addresses_renew_in_time(struct daemon *d, bool at_once)
 {
-    if (timer_runs(&d->renew_timer)) {
-        timer_within(d, &d->renew_timer, on_renew, ms);
-    }
-}
-
-void addresses_renew_in_time(struct daemon *d)
-{
-    renew_within(d, renew_ms(d));
-}
-
-void addresses_renew_soon(struct daemon *d)
-{
-    d->renew_again = true;
-    renew_within(d, RENEW_TICK_MS);
-}
-
-void addresses_vips_changed(struct daemon *d, int first, int end)
-{
-    addresses_renew_soon(d);
-    if (d->replica.caught_up && !d->stopping) {
-        kernel_table_changed(d); /* the fence first */
-        (void)correct(d, &first, end);
-        brought_follow(d);
+    if (timer_runs(&d->renew_timer)) { /* not while the worker renews */
+        timer_within(d, &d->renew_timer, on_renew, at_once ? RENEW_TICK_MS : valid_s(d) * 1000ull / 3);
     }
 }
 
@@ -202,6 +148,36 @@ int addresses_open(struct daemon *d)
 
     timer_start(d, &d->renew_timer, on_renew, RENEW_TICK_MS);
     return announce_init(&d->announce, &d->loop, &OPS, d);
+}
+
+/* ---------------------------------------------------------------- what the pass asks */
+
+/* It is the address of a VIP, whoever put it there, or wrote over what this node had put there: from now on it is ours to take away,
+ * and goes away by itself. */
+static void take_over(struct daemon *d, int slot, struct netlink_item *item)
+{
+    int rv = netlink_address_del(d->netlink, &item->address.addr);
+
+    item->result = rv ? rv : make_carrier(d, slot, item);
+    if (!item->result) {
+        (void)!netlink_add(d->netlink, item, 1, give_lifetime(d), 0);
+    }
+}
+
+bool addresses_place(struct daemon *d, int slot)
+{
+    const struct link *link = core_link_for(d->core, slot);
+    struct netlink_item item = carrier_of(d, slot, link, (uint8_t[MAC_SIZE]){0});
+    bool strays = link && (!netlink_is_ours(d->netlink, item.dev, &item.address.addr) ||
+                           (d->table->vips[slot].settings.vmac && netlink_link(d->netlink, item.dev)->parent != (int)netlink_index(d->netlink, link->name)));
+
+    if (strays) {
+        take_over(d, slot, &item);
+    }
+    if (link && announce_is_elsewhere(d->announce, (uint16_t)slot, item.dev)) { /* its interface is another one, or has another name */
+        addresses_announce(d, (uint16_t)slot);
+    }
+    return strays && !item.result;
 }
 
 /* ---------------------------------------------------------------- what the core asks */
@@ -215,8 +191,7 @@ static int add_batch(struct daemon *d, const struct action *list, int n)
         refused[i] = make_carrier(d, list[i].vip, &items[i]);
         guard_address_comes(d, list[i].vip);
     }
-    note_lifetime(d);
-    n = netlink_add(d->netlink, items, n, valid_s(d), BUDGET_MS);
+    n = netlink_add(d->netlink, items, n, give_lifetime(d), BUDGET_MS);
     for (int i = 0; i < n; i++) {
         if (items[i].result == NETLINK_FOREIGN) {
             take_over(d, list[i].vip, &items[i]);

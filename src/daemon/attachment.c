@@ -254,18 +254,23 @@ static void on_round(void *ud)
     }
 }
 
+bool attachment_is_busy(const struct daemon *d)
+{
+    return worker_has(d->workers[WORKER_FENCE], go_round);
+}
+
 void attachment_round(struct daemon *d, bool look)
 {
     if (!d->fence || !d->replica.caught_up || d->stopping) {
         return;
     }
-    if (!worker_is_free(d->watchman)) {
+    if (attachment_is_busy(d)) {
         d->attachment->again = true;
         return;
     }
     prepare(d);
     d->attachment->look = look;
-    worker_run(d->watchman, go_round, on_round, d);
+    worker_run(d->workers[WORKER_FENCE], go_round, on_round, d);
 }
 
 void attachment_anew(struct daemon *d)
@@ -305,6 +310,6 @@ void attachment_open(struct daemon *d)
 
 void attachment_close(struct daemon *d)
 {
-    worker_stop(d->watchman);
+    worker_forget(d->workers[WORKER_FENCE], d);
     free(d->attachment->visited);
 }

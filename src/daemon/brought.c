@@ -1,5 +1,6 @@
-/* Happy path: a VIP is added, and with it what it wants (want_all()); one pass over all VIPs marks what they want, adds what is new, and takes the rest
- * away (brought_follow()), however a VIP went. A VIP that is here and may be held no more keeps what it has, until its address goes.
+/* Happy path: the core has a VIP's address added (addresses.c), and with it comes what the VIP wants (want_all()). One pass over all VIPs (brought_follow())
+ * puts each address on its interface, marks the routes and rules that they want, adds what is new, and takes the rest away, and virtual MAC addresses
+ * without a VIP, however a VIP went. A VIP that is here and may be held no more keeps what it has, until its address goes.
  *
  * The route of a subnet stands behind every other one, so the host's own takes precedence whenever it
  * comes; a VIP's own routes and rules stand in front of the host's. With `source` what the host sends by its routes comes from the VIP; a VIP with
@@ -21,6 +22,8 @@
 #include "table/vip_texts.h"
 
 #define PATHS_MAX 768 /* routes and rules of VIPs on one node */
+#define PLACED_MAX 64 /* addresses that one pass adds anew: the next follows SOON_MS later */
+#define SOON_MS 20
 #define LET_GO_MS 2000
 #define PAUSE_FIRST_MS 10 /* before what was removed is put back once more */
 #define PAUSE_MOST_MS 10000
@@ -331,7 +334,7 @@ void brought_follow(struct daemon *d)
 {
     struct brought *brought = d->brought;
     time_ns now = daemon_now();
-    int self = own_slot(d);
+    int self = own_slot(d), placed = 0;
     struct path path;
 
     if (d->stopping || d->earlier) { /* of the addresses that an earlier run left it is not known yet what they want */
@@ -344,9 +347,14 @@ void brought_follow(struct daemon *d)
         want(d, subnet_path(d, lost->dev, &lost->subnet, &path), "");
     }
     FOR_USED_VIPS(slot, vip, d->table) {
-        bool is_here = host_has_vip(d, vip);
-        if (is_here) {
-            want_all(d, slot, core_may_hold(d->core, slot, now));
+        bool is_here = host_has_vip(d, vip), is_held = is_here && core_may_hold(d->core, slot, now);
+        if (is_held && brought->repairs && placed < PLACED_MAX && addresses_place(d, slot)) {
+            brought_need(d, slot);
+            if (++placed == PLACED_MAX) {
+                brought_soon(d);
+            }
+        } else if (is_here) {
+            want_all(d, slot, is_held);
         }
         /* Every node announces it with or without its address; one that is disabled, while the ends of its connections are told. */
         const struct link *link = vip_is_everywhere(vip) && core_is_leased(d->core, now) ? links_find(d->report.links, d->report.n_links, vip) : NULL;
@@ -363,6 +371,12 @@ void brought_follow(struct daemon *d)
             brought->full = false;
         }
     }
+    (void)!netlink_vmac_tidy(d->netlink); /* logged there */
+}
+
+void brought_soon(struct daemon *d)
+{
+    timer_within(d, &d->brought->timer, brought_repair, SOON_MS);
 }
 
 void brought_repair(struct daemon *d)

@@ -54,7 +54,7 @@ static bool queue_up(struct reading what)
     if (reading) {
         *reading = what;
         reading->job = (struct job){.work = on_thread, .done = on_read, .ud = reading};
-        worker_queue(what.daemon->reader, &reading->job);
+        worker_queue(what.daemon->workers[WORKER_DOCUMENTS], &reading->job);
     }
     return reading != NULL;
 }

@@ -37,11 +37,6 @@ static void copy_all(void *ud)
     (void)!balance_each(s->balance, collect, s); /* of those that are missing they hear when they are used again */
 }
 
-static void on_copied(void *s)
-{
-    ((struct services *)s)->copying = false;
-}
-
 static void end_copy(struct services *s)
 {
     free(s->all);
@@ -71,19 +66,18 @@ static uint32_t waiting(const struct services *s)
 static void send_all(struct daemon *d)
 {
     struct services *s = d->services;
+    bool last = !worker_has(d->workers[WORKER_TABLES], copy_all);
     if (!s->all_to) {
-        FOR_BITS(node, worker_is_free(s->counter) ? s->heirs : 0) {
+        FOR_BITS(node, last ? s->heirs : 0) {
             s->all_to |= (uint64_t)(s->copies[node].ready && !s->copies[node].told) << node;
         }
         s->all = s->all || !s->all_to ? s->all : calloc(BALANCE_ROOM, sizeof *s->all); /* what is not touched takes no memory */
-        s->copying = s->all_to && s->all;
-        if (s->copying) {
+        if (s->all_to && s->all) {
             s->n_all = s->sent_all = 0; /* of one that nobody waits for any more */
-            worker_run(s->counter, copy_all, on_copied, s);
+            worker_run(d->workers[WORKER_TABLES], copy_all, NULL, s);
         }
         return;
     }
-    bool last = !s->copying;
     size_t n = atomic_load_explicit(&s->n_all, memory_order_acquire);
     for (int i = 0; i < ALL_PER_TURN && s->sent_all + (last ? 0 : FLOWS_MAX - 1) < n && waiting(s) < WAITING_MAX; i++) {
         s->sent_all += flows_send(d, s->all_to, s->all + s->sent_all, n - s->sent_all);
@@ -315,6 +309,5 @@ void copies_stop(struct services *s)
 {
     s->n_leaving = 0; /* the core waits no longer than it said */
     end_copy(s);
-    s->copying = false;
     memset(s->copies, 0, sizeof s->copies);
 }

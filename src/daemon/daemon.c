@@ -204,13 +204,14 @@ static int allow_files(void)
 
 static int open_threads(struct daemon *d)
 {
-    struct worker **workers[] = {&d->renewer, &d->watchman, &d->finder, &d->reader};
     int rv = requester_open(&d->requester, &d->loop, kernel_requester_free, d);
 
-    FOR_ALL(worker, workers) {
-        rv = rv ? rv : worker_start(*worker, &d->loop);
+    for (int role = 0; role < WORKERS_N && !rv; role++) {
+        if (role == WORKER_TABLES) {
+            priority_keep(); /* the others have it, and the one that writes to the disk */
+        }
+        rv = worker_start(&d->workers[role], &d->loop);
     }
-    priority_keep(); /* these threads have it, and the one that writes to the disk */
     return log_error(LOG_FATAL, "threads", rv);
 }
 
@@ -287,6 +288,9 @@ int daemon_run(const struct config *config)
     }
     uv_run(&d->loop, UV_RUN_DEFAULT);
     d->loop.data = NULL;
+    FOR_ALL(worker, d->workers) {
+        worker_stop(*worker);
+    }
     launcher_close(d->launcher);
     uv_walk(&d->loop, close_left, NULL);
     uv_run(&d->loop, UV_RUN_DEFAULT);

@@ -74,6 +74,17 @@ enum verdict
 };
 #define VERDICTS_N 4
 
+/* The threads beside the loop (docs/design/process.md). A slow request to the kernel is a job of the first one. */
+enum worker_role
+{
+    WORKER_KERNEL,
+    WORKER_RENEWALS,  /* of addresses, and ... */
+    WORKER_FENCE,     /* ... its attachment: safety rests on when these are done, so they wait for no other job */
+    WORKER_DOCUMENTS,
+    WORKER_TABLES,    /* of connections and flows: these take the processor for long, so it has the ordinary priority */
+    WORKERS_N,
+};
+
 struct daemon
 {
     const struct config *config;
@@ -119,14 +130,12 @@ struct daemon
     bool found_soon; /* they are a majority, but not every other founder was asked yet */
 
     /* kernel.c */
-    struct worker *finder; /* thread that asks for the hardware addresses of members that send nothing: of these */
-    struct addr silent[NODES_MAX];
+    struct addr silent[NODES_MAX]; /* members that send nothing: a worker asks for their hardware addresses */
     unsigned n_silent;
     uint64_t asked_ms;
     uint64_t cut_ms; /* since when the link by which the others reach this node is down, 0 = it is up */
     struct launcher *launcher; /* starts hooks and health checks */
-    struct worker *reader;     /* call_document.c */
-    struct worker *renewer, *watchman; /* threads for calls that the kernel may delay: one renews addresses, the other tests the fence */
+    struct worker *workers[WORKERS_N];
     struct requester *requester; /* makes the requests that wait for the kernel's lock of the network configuration */
     struct netlink *netlink;
     struct announce *announce;
@@ -161,7 +170,7 @@ struct daemon
     int n_lost;
     char fence_trouble[192]; /* "" = in force on every link */
     int renew_at; /* addresses are renewed in portions: the VIP slot with which the next one begins */
-    bool renew_again;  /* interfaces have changed: the next round begins at once */
+    uint32_t shortest_s; /* of the lifetimes that were given since that round began */
     bool path_gone;    /* a route or rule of a VIP may have been removed */
     bool taken_away;   /* an address that this node may hold was removed */
     uint32_t n_vips6;

@@ -171,7 +171,7 @@ void flows_count(struct daemon *d)
 {
     struct services *s = d->services;
     uint64_t now_ms = daemon_now_ms();
-    if (!worker_is_free(s->counter) || now_ms < s->count_after_ms) {
+    if (worker_has(d->workers[WORKER_TABLES], count) || now_ms < s->count_after_ms) {
         return;
     }
     s->n_counts = 0;
@@ -185,7 +185,7 @@ void flows_count(struct daemon *d)
     }
     s->count_of = d->table->applied;
     s->count_began_ms = now_ms;
-    worker_run(s->counter, count, on_counted, d);
+    worker_run(d->workers[WORKER_TABLES], count, on_counted, d);
 }
 
 /* ----------------------------------------------------------------
@@ -209,10 +209,7 @@ static void on_adopted(void *ud)
 void transit_look(struct daemon *d)
 {
     struct services *s = d->services;
-    if (!balance_has_arrivals(s->balance) || (!s->adopter && worker_start(&s->adopter, &d->loop))) {
-        return; /* without a thread: the next turn */
-    }
-    if (worker_is_free(s->adopter)) {
-        worker_run(s->adopter, adopt, on_adopted, s);
+    if (balance_has_arrivals(s->balance) && !worker_has(d->workers[WORKER_TABLES], adopt)) {
+        worker_run(d->workers[WORKER_TABLES], adopt, on_adopted, s);
     }
 }

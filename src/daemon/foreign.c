@@ -261,6 +261,6 @@ int foreign_open(struct daemon *d)
     static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own};
     static const struct probe_ops PROBE = {.wanted = probe_wanted, .over = on_probed};
     d->others = parts_memory(d, sizeof *d->others);
-    int rv = watch_init(&d->watch, &d->loop, &WATCH, d);
+    int rv = watch_init(&d->watch, &d->loop, d->workers[WORKER_KERNEL], &WATCH, d);
     return rv ? rv : probe_init(&d->probe, &d->loop, &PROBE, d);
 }

@@ -130,25 +130,19 @@ static void table_moved(struct daemon *d)
 
 #define IN_KERNEL (VIP_SET_DEV | VIP_SET_ROUTE | VIP_SET_RULE | VIP_SET_SOURCE | VIP_SET_VMAC | VIP_SET_BGP)
 
-/* VIPs that are there already get another interface, other routes or rules. */
+/* VIPs that are there already get another interface, other routes or rules: before a heartbeat says that the entry is applied. */
 static void follow_settings(struct daemon *d, const struct command *command)
 {
-    int first = VIPS_MAX, last = 0;
-    if (command->type == COMMAND_VIP_SET && (command->vip_set.set & IN_KERNEL) != 0) {
-        first = last = command->vip_set.vip;
+    bool changed = command->type == COMMAND_VIP_SET && (command->vip_set.set & IN_KERNEL) != 0;
+
+    FOR_FIRST(item, command->apply.vips, command->type == COMMAND_APPLY ? command->apply.n_vips : 0) {
+        changed |= (item->set & VIP_SET_ALL) != VIP_SET_ALL && (item->set & IN_KERNEL) != 0;
     }
-    for (uint32_t i = 0; command->type == COMMAND_APPLY && i < command->apply.n_vips; i++) {
-        const struct vip_item *item = &command->apply.vips[i];
-        if ((item->set & VIP_SET_ALL) != VIP_SET_ALL && (item->set & IN_KERNEL) != 0) {
-            first = MIN(item->slot, first);
-            last = MAX(item->slot, last);
-        }
-    }
-    if (first <= last && last < VIPS_MAX) {
-        addresses_vips_changed(d, first, last + 1);
+    if (changed && d->replica.caught_up && !d->stopping) {
+        kernel_table_changed(d); /* the fence first */
+        brought_repair(d);
     }
 }
-
 /* Whether the command changes nothing that the kernel has of VIPs: only how it is decided where they are. */
 static bool is_of_decisions(const struct command *command)
 {

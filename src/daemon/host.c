@@ -24,7 +24,7 @@ static void take_routes(void *ud)
 
     if (host->is_read) {
         if (memcmp(&host->next.rules, &host->routes.rules, sizeof host->next.rules) != 0) {
-            addresses_renew_soon(d); /* VIPs beside the host's addresses follow its rules for those */
+            brought_soon(d); /* VIPs beside the host's addresses follow its rules for those */
         }
         memcpy(&host->routes, &host->next, sizeof host->next);
         netlink_take_routes(d->netlink, &host->routes.on_link);
@@ -33,8 +33,8 @@ static void take_routes(void *ud)
 
 void host_look(struct daemon *d)
 {
-    if (!d->stopping && worker_is_free(d->finder)) {
-        worker_run(d->finder, read_routes, take_routes, d);
+    if (!d->stopping && !worker_has(d->workers[WORKER_KERNEL], read_routes)) {
+        worker_run(d->workers[WORKER_KERNEL], read_routes, take_routes, d);
     }
 }
 
@@ -135,10 +135,10 @@ static void on_source_set(void *ud)
 
 static void on_source_timer(struct daemon *d)
 {
-    if (!worker_is_free(d->finder)) {
+    if (worker_has(d->workers[WORKER_KERNEL], set_source)) {
         host_look_at_source(d);
     } else if ((d->host_has->source.wanted = !d->config->witness && d->n_vips6 > 0) || d->host_has->source.result != 0) {
-        worker_run(d->finder, set_source, on_source_set, d);
+        worker_run(d->workers[WORKER_KERNEL], set_source, on_source_set, d);
     }
 }
 

@@ -81,9 +81,6 @@ static void on_back(struct daemon *d)
 
     d->path_gone = d->taken_away = false;
     (path_gone ? brought_repair : brought_follow)(d);
-    if (!d->stopping) {
-        (void)!netlink_vmac_tidy(d->netlink); /* logged there; the next address that goes has it tried again */
-    }
     if (path_gone) {
         host_look_at_source(d);
     }
@@ -164,7 +161,6 @@ void kernel_requester_free(void *ud, uint64_t ms)
     }
     if (!d->stopping) {
         on_path_gone(d);
-        addresses_renew_soon(d);
         links_changed(d);
     }
 }
@@ -182,7 +178,7 @@ void kernel_table_changed(struct daemon *d)
         links_changed(d);
     }
     services_look(d);
-    addresses_renew_in_time(d);
+    addresses_renew_in_time(d, false);
     host_look_at_source(d);
     bgp_table_changed(d);
     if (added) {
@@ -194,6 +190,7 @@ void kernel_caught_up(struct daemon *d)
 {
     services_caught_up(d);
     attachment_begin(d);
+    addresses_renew_in_time(d, true); /* those that an earlier run left */
     links_changed(d);
 }
 
@@ -204,7 +201,8 @@ int kernel_open(struct daemon *d)
     static const struct netlink_ops NETLINK = {
         .links = on_links, .hardware = on_hardware, .address = on_address, .filter_gone = guard_filter_gone, .path_gone = on_path_gone,
         .deaf = on_deaf, .resync = on_resync};
-    const struct netlink_config config = {.interfaces = d->config->interfaces, .n = d->config->n_interfaces, .worker = d->renewer, .requester = d->requester};
+    const struct netlink_config config = {.interfaces = d->config->interfaces, .n = d->config->n_interfaces, .worker = d->workers[WORKER_RENEWALS],
+                                          .requester = d->requester};
     int rv = log_error(LOG_FATAL, "netlink", netlink_init(&d->netlink, &d->loop, &config, &NETLINK, d));
 
     if (rv) {
@@ -269,8 +267,8 @@ void kernel_close(struct daemon *d)
     probe_close(d->probe);
     adopt_forget(d);
     bgp_close(d);
-    worker_stop(d->renewer);
-    worker_stop(d->finder);
+    worker_forget(d->workers[WORKER_RENEWALS], d->netlink);
+    worker_forget(d->workers[WORKER_KERNEL], d);
     brought_close(d, d->left_behind);
     host_close(d, d->left_behind);
     netlink_close(d->netlink);

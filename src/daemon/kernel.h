@@ -38,12 +38,10 @@ static inline const struct link *own_link(const struct daemon *d, const char *na
 /* ------------------------------------------------------------------ addresses.c */
 
 NODISCARD int addresses_open(struct daemon *d);
-/* Of fewer VIPs each address lives shorter: the next round of renewals comes in time for that. */
-daemon_fn addresses_renew_in_time;
-/* What VIPs need from the host has changed: a round begins at once, or follows the one that is under way. It moves each to its interface. */
-daemon_fn addresses_renew_soon;
-/* The same after an entry that changed VIPs of these slots: the first batch at once, before a heartbeat says that the entry is applied. */
-void addresses_vips_changed(struct daemon *d, int first, int end);
+/* Of fewer VIPs each address lives shorter: the next round of renewals comes in time for that, or at once. */
+void addresses_renew_in_time(struct daemon *d, bool at_once);
+/* The address of a held VIP is to be vipd's own, on the interface that the table says, and announced there. Whether it had to be added anew. */
+bool addresses_place(struct daemon *d, int slot);
 /* ACT_ADDR_ADD and ACT_ADDR_DEL: carries out the first ones of the list together; returns how many. */
 unsigned addresses_change(struct daemon *d, const struct action *list, unsigned n);
 void addresses_announce(struct daemon *d, uint16_t vip);
@@ -99,14 +97,16 @@ daemon_fn attachment_anew;
 /* Puts it where it is not yet, beside the loop, and sees to it that it still is on what carries VIPs; `look`: and on a few others.
  * Calls links_changed() when that makes a difference to what can carry VIPs. */
 void attachment_round(struct daemon *d, bool look);
+/* Whether a round is under way. */
+bool attachment_is_busy(const struct daemon *d);
 /* Whether it is in force on the interface, as far as the last round went; true without a fence. */
 bool attachment_covers(const struct daemon *d, const char *dev);
 /* Whether the programs of services are on the interfaces, likewise. */
 bool attachment_serves(const struct daemon *d);
 
 /* ------------------------------------------------------------------ brought.c
- * The one list of what VIPs bring to the kernel besides their addresses: the route of their subnet, where the host has none; `vip set --route`,
- * --rule and --source; the route for BGP; and rules like those of the host's own addresses. */
+ * The one pass over what VIPs bring to the kernel: the address on its interface; a virtual MAC address; the route of their subnet, where the host has
+ * none; `vip set --route`, --rule and --source; the route for BGP; and rules like those of the host's own addresses. */
 
 NODISCARD int brought_open(struct daemon *d);     /* takes over the subnets' routes that an earlier run left */
 void brought_close(struct daemon *d, bool leave); /* takes all away, unless the next run comes at once */
@@ -114,8 +114,9 @@ void brought_close(struct daemon *d, bool leave); /* takes all away, unless the 
 void brought_need(struct daemon *d, int vip);
 /* One pass over all VIPs: adds what is new, and removes what none wants any more. */
 daemon_fn brought_follow;
-/* Likewise, and puts back what somebody has removed. */
+/* Likewise, and what was there before is checked and put right, also the addresses. Not while actions of the core are carried out. */
 daemon_fn brought_repair;
+daemon_fn brought_soon; /* the same in a moment, when the core and the fence know of what has changed */
 /* A rule of the host for an own address that VIPs beside it cannot follow, as it asks for more than the address; NULL: there is none. */
 const char *brought_lack(const struct daemon *d);
 
@@ -142,7 +143,7 @@ struct host
 };
 
 NODISCARD int host_open(struct daemon *d);
-void host_close(struct daemon *d, bool leave); /* after the finder has stopped. leave: the copies of routes stay for the next run */
+void host_close(struct daemon *d, bool leave); /* after its jobs are forgotten. leave: the copies of routes stay for the next run */
 /* Looks whether its routes and rules have changed: beside the loop, now and then. */
 daemon_fn host_look;
 /* The VIPs or the host's addresses have changed, which may change its source of IPv6. */

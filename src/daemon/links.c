@@ -230,7 +230,7 @@ void links_changed(struct daemon *d)
     if (changed) {
         host_links_changed(d, report.links, report.n_links);
         guard_update_here(d);
-        addresses_renew_soon(d);
+        brought_soon(d);
     }
     tell_core(d);
     brought_follow(d);

@@ -215,7 +215,7 @@ void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests)
 {
     uint64_t now = daemon_now_ms(), least = SILENT_INTERVALS * (rests ? REST_INTERVALS : 1u) * d->table->timing.interval_ms;
     uint64_t silent = peers_silent_ms(d->peers, id);
-    if (silent < least || silent > GIVEN_UP_MS || now - d->asked_ms < silent / SELDOM || !worker_is_free(d->finder)) {
+    if (silent < least || silent > GIVEN_UP_MS || now - d->asked_ms < silent / SELDOM || worker_has(d->workers[WORKER_KERNEL], ask)) {
         return;
     }
     d->asked_ms = now;
@@ -226,5 +226,5 @@ void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests)
             d->silent[d->n_silent++] = node->at.addr;
         }
     }
-    worker_run(d->finder, ask, NULL, d);
+    worker_run(d->workers[WORKER_KERNEL], ask, NULL, d);
 }

@@ -360,8 +360,8 @@ static void ask_hosts(struct reach_round *round)
     bool doubts = round->doubt && (int32_t)(round->doubt - round->tick) >= 0 && link != SLOT_NONE;
     struct addrs silent = {.n = 1, .of = {round->silent}};
 
-    if ((!doubts && !round->n_silent) || round->tick - round->hosts_at < AGAIN || !worker_is_free(round->d->finder)) {
-        return; /* the thread may be busy at the same moment of each second: then the next tick */
+    if ((!doubts && !round->n_silent) || round->tick - round->hosts_at < AGAIN ) {
+        return;
     }
     round->hosts_at = round->tick;
     FOR_FIRST(question, round->silent_of, round->n_silent) {
@@ -459,6 +459,7 @@ void reach_close(struct daemon *d)
     if (!d->reach) {
         return;
     }
+    worker_forget(d->workers[WORKER_KERNEL], d->reach);
     FOR_ALL(probe, d->reach->tcp_probes) {
         if (probe->open) {
             fd_close(&probe->fd);

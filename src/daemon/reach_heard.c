@@ -103,16 +103,17 @@ static void on_looked(void *ud)
 
 void heard_look(struct reach_round *round, const struct addrs *silent)
 {
+    struct worker *worker = round->d->workers[WORKER_KERNEL];
     struct look *look = &round->next_look;
 
-    if (daemon_now_ms() - round->look.at_ms < LOOK_MS) {
+    if (daemon_now_ms() - round->look.at_ms < LOOK_MS || worker_has(worker, work)) {
         return;
     }
     for (look->n_links = 0; look->n_links < round->node->n_links; look->n_links++) {
         look->ifindex[look->n_links] = netlink_index(round->d->netlink, round->node->links[look->n_links].name);
     }
     look->again = *silent;
-    worker_run(round->d->finder, work, on_looked, round);
+    worker_run(worker, work, on_looked, round);
 }
 
 /* ---------------------------------------------------------------- what hosts have told */

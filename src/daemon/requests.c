@@ -469,8 +469,7 @@ void requests_close(struct daemon *d)
         value_arena_close(&report->arena);
         report->args = NULL;
     }
-    if (d->reader) {
-        (void)worker_await(d->reader, -1);
-        worker_stop(d->reader);
+    if (d->workers[WORKER_DOCUMENTS]) {
+        (void)worker_await(d->workers[WORKER_DOCUMENTS], -1);
     }
 }

@@ -18,7 +18,6 @@ struct asked
 struct resets
 {
     struct daemon *d;
-    struct worker *worker; /* NULL: they cannot be reset here */
     struct connections_result result;
     struct asked waiting[VIPS_MAX], at_work[VIPS_MAX];
     struct addr addrs[VIPS_MAX];
@@ -80,10 +79,10 @@ void resets_poll(struct daemon *d)
         }
         r->n_waiting = 0;
         r->begun = daemon_now();
-        if (r->worker) {
-            worker_run(r->worker, reset, on_done, r);
-        } else {
+        if (d->no_reset || d->closed) {
             report(r);
+        } else {
+            worker_run(d->workers[WORKER_TABLES], reset, on_done, r);
         }
     }
 }
@@ -93,7 +92,6 @@ void resets_open(struct daemon *d)
     struct resets *r = d->resets = parts_memory(d, sizeof *r);
     r->d = d;
     int rv = connections_can_reset();
-    rv = rv ? rv : worker_start(&r->worker, &d->loop);
     if (rv) {
         d->no_reset = rv == -EOPNOTSUPP ? "this kernel has no CONFIG_INET_DIAG_DESTROY, or could not load the module tcp_diag when vipd started" : strerrordesc_np(-rv);
     }
@@ -101,8 +99,5 @@ void resets_open(struct daemon *d)
 
 void resets_close(struct daemon *d)
 {
-    if (d->resets) {
-        worker_stop(d->resets->worker);
-        d->resets->worker = NULL;
-    }
+    worker_forget(d->workers[WORKER_TABLES], d->resets);
 }

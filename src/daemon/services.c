@@ -301,10 +301,9 @@ static void stop(struct daemon *d, bool remove)
     struct services *s = d->services;
     timer_stop(&s->timer);
     timer_stop(&s->news_timer);
-    worker_stop(s->counter);
+    worker_forget(d->workers[WORKER_TABLES], d);
+    worker_forget(d->workers[WORKER_TABLES], s);
     copies_stop(s);
-    worker_stop(s->adopter);
-    s->counter = s->adopter = NULL;
     if (remove && balance_remove_all()) { /* an earlier run's as well */
         log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
     }
@@ -376,11 +375,8 @@ static void start(struct daemon *d)
         tell(s, "services need the kernel fence ('fence: addresses' does without it)");
         return;
     }
-    if (!s->counter && worker_start(&s->counter, &d->loop)) {
-        return; /* the next turn */
-    }
     s->opening = true;
-    worker_run(s->counter, open_balance, on_opened, d);
+    worker_run(d->workers[WORKER_TABLES], open_balance, on_opened, d);
 }
 
 #define REMEMBERED "services" /* in the data directory: whether there are some */
@@ -399,7 +395,7 @@ static void follow(struct daemon *d)
     if (wanted && !s->balance && !s->refused) {
         start(d);
     } else if (!wanted && (s->balance || !s->looked) && d->fence) {
-        if (!worker_is_free(d->watchman) || daemon_now_ms() < s->ends_ms) {
+        if (attachment_is_busy(d) || daemon_now_ms() < s->ends_ms) {
             return; /* the next turn */
         }
         stop(d, true);
@@ -423,15 +419,11 @@ void services_caught_up(struct daemon *d)
         start(d);
     }
     if (s->opening) {
-        worker_stop(s->counter); /* waits for it */
-        s->counter = NULL;
+        worker_forget(d->workers[WORKER_TABLES], d); /* waits for it */
         if (!s->opened && !s->refused) {
             open_balance(d); /* it had not begun */
         }
         take_into_use(d); /* and on interfaces with the fence, a moment later */
-        if (s->balance && worker_start(&s->counter, &d->loop)) {
-            daemon_fatal(d, "threads");
-        }
     }
 }
 

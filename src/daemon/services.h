@@ -69,12 +69,10 @@ struct services
     size_t sent_all;
     atomic_size_t n_all; /* grows while the worker makes it */
     uint64_t all_to;
-    bool copying; /* the worker makes it */
 
-    struct worker *adopter; /* flows.c; NULL: nothing has come yet */
-    char adopted[192];      /* what failed; "": nothing */
+    char adopted[192]; /* flows.c: what failed; "": nothing */
 
-    struct worker *counter; /* reads the flow table beside the loop */
+    /* the worker's, while it counts the flows */
     struct balance_count counts[SERVICES_MAX * BACKENDS_MAX];
     size_t n_counts, n_flows;
     struct balance_silent silent;

@@ -155,6 +155,25 @@ def test_another_interface_counts_at_once():
         assert time.monotonic() - start < ROUND_S / 2
 
 
+def test_more_vips_change_their_interface_than_one_pass_moves():
+    """The passes follow each other, and do not wait for rounds of renewals either."""
+    with Cluster(1, profile=CALM) as cluster:
+        node = cluster["a"]
+        node.extra["interfaces"] = f"[eth0, {DEV}]"
+        add_side(node, 1)
+        node.exec("ip", "addr", "add", "10.98.0.1/24", "dev", "eth0")
+        cluster.start().wait_formed()
+        moving = {f"10.98.0.{number}" for number in range(10, 210)}
+        node.vipctl("vip", "add", *[cluster.vip4(number) for number in range(4000)], *moving, "--no-probe", "--wait")
+        assert moving <= node.addresses("eth0")
+
+        start = time.monotonic()
+        ip_batch([f"addr add 10.98.0.1/24 dev {DEV}", "addr del 10.98.0.1/24 dev eth0"], node.netns)
+        wait_until(lambda: moving <= node.addresses(DEV), SOON, f"all are on {DEV}")
+        assert time.monotonic() - start < ROUND_S / 2
+        assert not moving & node.addresses("eth0")
+
+
 def test_a_named_interface_that_lost_its_network():
     """The VIP would be there, and could answer nobody. It goes where that interface has an address of its network."""
     with Cluster(3, profile=CALM, separate=True) as cluster:

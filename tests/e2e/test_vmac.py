@@ -53,3 +53,13 @@ def test_a_client_that_ignores_announcements_follows_the_vip():
         wait_until(lambda: holders(cluster) == [third], SOON, "a new run has removed what the killed one left")
         cluster.any().vipctl("vip", "set", vip, "--vmac", "none", "--wait")
         wait_until(lambda: holders(cluster) == [] and third.has(vip), SOON, "the VIP is on its interface again")
+
+
+def test_a_virtual_mac_address_without_its_vip_is_removed():
+    """As after an address that the kernel refused, or a removal that failed: no address goes, and no VIP changes."""
+    with Cluster(1, profile=CALM) as cluster:
+        node = cluster.start().wait_formed().any()
+        cluster.add_vip(cluster.vip4(0))
+        node.exec("ip", "link", "add", "vipd.51.7", "link", "eth0", "address", MAC, "type", "macvlan")
+        wait_until(lambda: holders(cluster) == [], SOON, "it is removed")
+        assert node.has(cluster.vip4(0))

@@ -17,6 +17,7 @@
 #include <uv.h>
 
 #include "io/net/watch.h"
+#include "io/process/worker.h"
 #include "netns.h"
 #include "wire/arp_nd.h"
 
@@ -27,6 +28,7 @@ struct fixture
 {
     uv_loop_t loop;
     struct watch *watch;
+    struct worker *worker;
     int home, peer;
     int wire; /* writes on the peer's end */
     int calls, probes;
@@ -100,7 +102,8 @@ static int setup(void **state)
     fx->home = netns_new();
     make_cable();
     assert_int_equal(uv_loop_init(&fx->loop), 0);
-    assert_int_equal(watch_init(&fx->watch, &fx->loop, &ops, NULL), 0);
+    assert_int_equal(worker_start(&fx->worker, &fx->loop), 0);
+    assert_int_equal(watch_init(&fx->watch, &fx->loop, fx->worker, &ops, NULL), 0);
     assert_int_equal(watch_set_links(fx->watch, v0, 1), 0);
     return 0;
 }
@@ -108,6 +111,8 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     watch_close(fx->watch);
+    uv_run(&fx->loop, UV_RUN_DEFAULT);
+    worker_stop(fx->worker);
     uv_run(&fx->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&fx->loop), 0);
     close(fx->wire);

@@ -192,7 +192,7 @@ static void renewed(void *ud)
 
 bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, uint32_t valid_s, void (*done)(void *ud), void *ud)
 {
-    if (!worker_is_free(nl->config.worker)) {
+    if (worker_has(nl->config.worker, renew)) {
         return false;
     }
     nl->renewal.n = 0;

@@ -86,7 +86,7 @@ static void over(void *ud)
 
 int requester_ask(struct requester *requester, int (*request)(void *arg), void *arg, size_t size)
 {
-    if (!requester || !worker_is_free(requester->worker)) {
+    if (!requester || worker_has(requester->worker, carry_out)) {
         return requester ? REQUESTER_BUSY : request(arg);
     }
     if (!(requester->arg = malloc(size))) {

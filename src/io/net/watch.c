@@ -10,7 +10,7 @@
  * missed is repeated by whoever announces.
  *
  * Closing such a socket waits until no processor is in the kernel's network code, and one may be there with a process that does not get it back.
- * So a thread closes them. */
+ * So a worker closes them. */
 
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
@@ -63,7 +63,7 @@ struct watch
     void *ud;
     uint64_t frames;
     struct port *ports;
-    struct worker *closer;
+    struct worker *worker;
 };
 
 /* ---- the kernel's filter ---- */
@@ -199,7 +199,7 @@ static void on_closed(uv_handle_t *handle)
     struct port *port = handle->data;
 
     port->closing = (struct job){.work = close_socket, .done = forget, .ud = port};
-    worker_queue(port->watch->closer, &port->closing);
+    worker_queue(port->watch->worker, &port->closing);
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -267,14 +267,9 @@ static void close_others(struct watch *watch, const char (*names)[DEV_SIZE], con
 
 /* ---- what is called from outside ---- */
 
-static void release(void *self)
+int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const struct watch_ops *ops, void *ud)
 {
-    worker_stop(((struct watch *)self)->closer);
-}
-
-int watch_init(struct watch **ret, uv_loop_t *loop, const struct watch_ops *ops, void *ud)
-{
-    struct watch *watch = HANDLES_NEW(struct watch, loop, release);
+    struct watch *watch = HANDLES_NEW(struct watch, loop, NULL);
 
     if (!watch) {
         return -ENOMEM;
@@ -282,7 +277,8 @@ int watch_init(struct watch **ret, uv_loop_t *loop, const struct watch_ops *ops,
     watch->ranges.all = true;
     watch->ops = *ops;
     watch->ud = ud;
-    return handles_opened(watch, worker_start(&watch->closer, loop), ret);
+    watch->worker = worker;
+    return handles_opened(watch, 0, ret);
 }
 
 void watch_close(struct watch *watch)

@@ -25,7 +25,10 @@ struct watch_ops
     bool (*own)(void *ud, const uint8_t mac[6]);
 };
 
-NODISCARD int watch_init(struct watch **ret, uv_loop_t *loop, const struct watch_ops *ops, void *ud);
+struct worker;
+
+/* The worker closes its sockets, and is not stopped while the loop runs. */
+NODISCARD int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const struct watch_ops *ops, void *ud);
 
 /* Stops; the loop frees it. Takes NULL. */
 void watch_close(struct watch *watch);

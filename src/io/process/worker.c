@@ -17,7 +17,7 @@ struct worker
     uv_sem_t wake; /* for each job, and for the end */
     bool stopping;
     struct job *jobs; /* the thread is at the first one */
-    struct job own;   /* of worker_run() */
+    struct job own[WORKER_KINDS]; /* of worker_run() */
 };
 
 static void work_on(void *ud)
@@ -80,11 +80,6 @@ void worker_stop(struct worker *worker)
     }
 }
 
-bool worker_is_free(const struct worker *worker)
-{
-    return !worker->jobs;
-}
-
 void worker_queue(struct worker *worker, struct job *job)
 {
     struct job **last = &worker->jobs;
@@ -102,24 +97,59 @@ void worker_queue(struct worker *worker, struct job *job)
 
 void worker_run(struct worker *worker, void (*work)(void *ud), void (*done)(void *ud), void *ud)
 {
-    if (worker->jobs) {
-        abort();
+    FOR_ALL(job, worker->own) {
+        if ((!job->work || job->work == work) && !worker_has(worker, work)) {
+            *job = (struct job){.work = work, .done = done, .ud = ud};
+            worker_queue(worker, job);
+            return;
+        }
     }
-    worker->own = (struct job){.work = work, .done = done, .ud = ud};
-    worker_queue(worker, &worker->own);
+    abort();
+}
+
+bool worker_has(const struct worker *worker, void (*work)(void *ud))
+{
+    const struct job *job = worker->jobs;
+
+    while (job && job->work != work) {
+        job = job->next;
+    }
+    return job;
+}
+
+/* False: the time is over. */
+static bool wait_for_first(struct worker *worker, int ms)
+{
+    int ready = poll(&(struct pollfd){.fd = worker->handles.fd, .events = POLLIN}, 1, ms);
+
+    if (ready > 0) {
+        on_back(&worker->back, 0, UV_READABLE);
+    }
+    return ready != 0;
+}
+
+void worker_forget(struct worker *worker, const void *ud)
+{
+    for (struct job *job = worker ? worker->jobs : NULL; job; job = job->next) {
+        while (job->next && job->next->ud == ud) {
+            job->next = job->next->next;
+        }
+    }
+    while (worker && worker->jobs && worker->jobs->ud == ud) {
+        worker->jobs->done = NULL;
+        (void)wait_for_first(worker, -1);
+    }
 }
 
 bool worker_await(struct worker *worker, int ms)
 {
-    struct pollfd ready = {.fd = worker->handles.fd, .events = POLLIN};
     uint64_t end_ms = clock_ms() + (uint64_t)MAX(ms, 0);
 
     while (worker->jobs) {
         uint64_t now_ms = clock_ms();
-        if (poll(&ready, 1, ms < 0 ? -1 : (int)(end_ms - MIN(now_ms, end_ms))) == 0) {
+        if (!wait_for_first(worker, ms < 0 ? -1 : (int)(end_ms - MIN(now_ms, end_ms)))) {
             return false;
         }
-        on_back(&worker->back, 0, UV_READABLE);
     }
     return true;
 }

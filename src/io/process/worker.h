@@ -7,6 +7,8 @@
 
 #include "io/process/handles.h"
 
+#define WORKER_KINDS 8
+
 struct worker;
 
 /* work(ud) in the thread, then done(ud), which may be NULL, in the loop. */
@@ -23,12 +25,14 @@ NODISCARD int worker_start(struct worker **ret, uv_loop_t *loop);
 /* Waits for the job under way, whose done() is not called any more, and forgets the others; the memory is freed by the loop. NULL is fine. */
 void worker_stop(struct worker *worker);
 
-/* Whether done() of the last job has been called, or is being. */
-bool worker_is_free(const struct worker *worker);
 /* Behind those that it has. The job stays the caller's, and must last until its done(). */
 void worker_queue(struct worker *worker, struct job *job);
-/* Likewise, but only when it is free. */
+/* Likewise, for up to WORKER_KINDS functions `work`, of which it must not have this one. */
 void worker_run(struct worker *worker, void (*work)(void *ud), void (*done)(void *ud), void *ud);
+/* Whether it has a job with that function, whose done() has not begun. */
+bool worker_has(const struct worker *worker, void (*work)(void *ud));
+/* Drops the jobs with that `ud`, and waits for one that is under way; done() is not called. NULL is fine. */
+void worker_forget(struct worker *worker, const void *ud);
 /* Waits up to `ms` for its jobs, -1: however long it takes. Whether all are over: then their done() has been called. */
 bool worker_await(struct worker *worker, int ms);
 

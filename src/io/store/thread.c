@@ -46,7 +46,7 @@ static void on_worked(void *ud);
 
 static void go_on(struct store_thread *thread)
 {
-    if (thread->handles.closed || !worker_is_free(thread->worker) || !(thread->is_untidy || thread->first || thread->looks)) {
+    if (thread->handles.closed || worker_has(thread->worker, work) || !(thread->is_untidy || thread->first || thread->looks)) {
         return;
     }
     for (thread->n = 0; !thread->is_untidy && thread->first && thread->n < STORE_GROUP_MAX; thread->first = thread->first->owner) {
