@@ -69,7 +69,8 @@ static unsigned count(const struct daemon *d, struct requests *r)
 struct api_view requests_view(struct daemon *d, bool local)
 {
     struct requests *r = d->requests;
-    const char *own_address = addr_format(&d->config->listen.addr, r->own_address), *dev = kernel_dev_of(d, &d->config->listen.addr);
+    const struct addr *own = &d->config->listen.addr;
+    const char *dev = kernel_dev_of(d, own);
     uint64_t close = members_close(d); /* of the others' connections the end is noticed late */
 
     r->hooks = hooks_describe(d);
@@ -87,8 +88,8 @@ struct api_view requests_view(struct daemon *d, bool local)
         .services_why = d->services->trouble[0] ? d->services->trouble : NULL,
         .names_interfaces = d->config->n_interfaces > 0,
         .listen = &d->config->listen,
-        .off_address = kernel_has_own_address(d) ? NULL : own_address,
-        .taken_address = kernel_lost_own_address(d) ? own_address : NULL,
+        .off_address = kernel_has_own_address(d) ? NULL : addr_format(own, r->own_address),
+        .taken_address = kernel_lost_own_address(d) ? addr_format(own, r->own_address) : NULL,
         .refusals = r->refusals,
         .n_keys = d->keys.n,
         .n_counters = count(d, r),
