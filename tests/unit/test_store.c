@@ -601,7 +601,7 @@ struct run
 {
     struct store_thread *thread;
     uint64_t done, failed;
-    uint64_t expected;
+    uint64_t expected, queued;
     struct consensus_job jobs[JOBS];
     struct consensus_entry entries[JOBS];
 };
@@ -615,12 +615,28 @@ static void when_done(void *ud, struct consensus_job *job, int status)
     assert_true(status < 0 || run->failed == 0);
     run->done += status == 0;
     run->failed += status < 0;
+    for (int i = 0; i < 2 && run->queued < JOBS; i++) { /* while others are written, or done and not reported yet */
+        store_thread_write(run->thread, &run->jobs[run->queued++]);
+    }
     if (run->expected > JOBS) {
         store_thread_stop(run->thread);
     }
 }
 
-static struct run *run_thread(struct store *store, size_t entry_len)
+/* By all threads of this process. */
+static uint64_t bytes_written(void)
+{
+    char counters[512] = "";
+    FILE *io = fopen("/proc/self/io", "re");
+
+    assert_non_null(io);
+    assert_true(fread(counters, 1, sizeof counters - 1, io) > 0);
+    fclose(io);
+    return strtoull(strstr(counters, "wchar:") + strlen("wchar:"), NULL, 10);
+}
+
+/* at_first: so many jobs are queued at once, the others by callbacks. The loop stands still until `unaided` bytes are written. */
+static struct run *run_thread(struct store *store, size_t entry_len, uint64_t at_first, uint64_t unaided)
 {
     static uint8_t big[65536];
     struct run *run = calloc(1, sizeof *run);
@@ -634,7 +650,14 @@ static struct run *run_thread(struct store *store, size_t entry_len)
         run->entries[i] = (struct consensus_entry){
             .index = 2 + i, .term = 1, .type = CONSENSUS_COMMAND, .data = big, .len = entry_len};
         run->jobs[i] = (struct consensus_job){.number = 1 + i, .entries = &run->entries[i], .n_entries = 1};
-        store_thread_write(run->thread, &run->jobs[i]);
+        }
+    uint64_t before = bytes_written(), deadline = uv_hrtime() + 60 * 1000000000ull;
+    while (run->queued < at_first) {
+        store_thread_write(run->thread, &run->jobs[run->queued++]);
+    }
+    while (bytes_written() - before < unaided) {
+        assert_true(uv_hrtime() < deadline);
+        uv_sleep(1);
     }
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
@@ -642,16 +665,27 @@ static struct run *run_thread(struct store *store, size_t entry_len)
     return run;
 }
 
-static void test_thread(void **state)
+static void all_are_written(size_t entry_len, uint64_t at_first, uint64_t unaided)
 {
     clear_dir();
     struct store *store = opened();
     found(store);
-    struct run *run = run_thread(store, 100);
+    struct run *run = run_thread(store, entry_len, at_first, unaided);
     assert_int_equal(run->done, JOBS);
     assert_int_equal(loaded(store)->n_entries, JOBS + 1);
     store_close(store);
     free(run);
+}
+
+static void test_thread(void **state)
+{
+    all_are_written(100, JOBS, 0);
+    all_are_written(100, 1, 0);
+}
+
+static void test_the_disk_does_not_wait_for_the_loop(void **state)
+{
+    all_are_written(8192, JOBS, JOBS * 8192ull);
 }
 
 /* A disk that takes no more: jobs fail from there on, in order, and what was said to be done is there. */
@@ -671,7 +705,7 @@ static void test_full_disk(void **state)
         setrlimit(RLIMIT_FSIZE, &limit);
         struct store *store = opened();
         found(store);
-        struct run *run = run_thread(store, 65536);
+        struct run *run = run_thread(store, 65536, JOBS, 0);
         bool good = run->failed > 0 && run->done + run->failed == JOBS && store_error(store)[0] != '\0' &&
                     write(pipes[1], &run->done, sizeof run->done) == (ssize_t)sizeof run->done;
         _exit(good ? 0 : 1);
@@ -814,6 +848,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_missing_database),
         cmocka_unit_test(test_killed),
         cmocka_unit_test(test_thread),
+        cmocka_unit_test(test_the_disk_does_not_wait_for_the_loop),
         cmocka_unit_test(test_full_disk),
         cmocka_unit_test(test_space),
         cmocka_unit_test(test_room),

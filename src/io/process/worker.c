@@ -9,13 +9,16 @@
 #include "io/process/clock.h"
 #include "io/process/priority.h"
 
+#define OVER 1 /* what the eventfd adds up: odd, if the job is over */
+#define GOES_ON 2
+
 struct worker
 {
     struct handles handles;
     uv_poll_t back;
     uv_thread_t thread;
     uv_sem_t wake; /* for each job, and for the end */
-    bool stopping;
+    _Atomic bool stopping;
     struct job *jobs; /* the thread is at the first one */
     struct job own[WORKER_KINDS]; /* of worker_run() */
 };
@@ -31,24 +34,30 @@ static void work_on(void *ud)
             return;
         }
         worker->jobs->work(worker->jobs->ud);
-        (void)eventfd_write(worker->handles.fd, 1);
+        (void)eventfd_write(worker->handles.fd, OVER);
     }
+}
+
+bool worker_tell(struct worker *worker)
+{
+    (void)eventfd_write(worker->handles.fd, GOES_ON);
+    return !worker->stopping;
 }
 
 static void on_back(uv_poll_t *poll, int status, int events)
 {
     struct worker *worker = poll->data;
-    const struct job *job = worker->jobs;
+    struct job *job = worker->jobs;
     eventfd_t times;
 
     if (eventfd_read(worker->handles.fd, &times) < 0) {
         return; /* worker_await() was first */
     }
-    worker->jobs = job->next;
-    if (worker->jobs) {
-        uv_sem_post(&worker->wake);
-    } else {
+    worker->jobs = times & OVER ? job->next : job;
+    if (!worker->jobs) {
         uv_unref((uv_handle_t *)poll);
+    } else if (times & OVER) {
+        uv_sem_post(&worker->wake);
     }
     if (job->done) {
         job->done(job->ud);
@@ -72,7 +81,7 @@ int worker_start(struct worker **ret, uv_loop_t *loop)
 void worker_stop(struct worker *worker)
 {
     if (worker) {
-        worker->stopping = true; /* seen behind the semaphore */
+        worker->stopping = true;
         uv_sem_post(&worker->wake);
         (void)!uv_thread_join(&worker->thread);
         uv_sem_destroy(&worker->wake);

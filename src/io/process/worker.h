@@ -29,7 +29,9 @@ void worker_stop(struct worker *worker);
 void worker_queue(struct worker *worker, struct job *job);
 /* Likewise, for up to WORKER_KINDS functions `work`, of which it must not have this one. */
 void worker_run(struct worker *worker, void (*work)(void *ud), void (*done)(void *ud), void *ud);
-/* Whether it has a job with that function, whose done() has not begun. */
+/* From work(), which goes on: done() is called for what it has done so far. False: it should end, as the worker is being stopped. */
+bool worker_tell(struct worker *worker);
+/* Whether it has a job with that function that is not over. */
 bool worker_has(const struct worker *worker, void (*work)(void *ud));
 /* Drops the jobs with that `ud`, and waits for one that is under way; done() is not called. NULL is fine. */
 void worker_forget(struct worker *worker, const void *ud);

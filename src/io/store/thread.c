@@ -1,5 +1,5 @@
-/* The worker does one thing at a time: it tidies if the last write asked for that; else it writes what has piled up, at most STORE_GROUP_MAX jobs, in one
- * transaction; else it looks at the disk.
+/* The worker writes what has piled up, at most STORE_GROUP_MAX jobs in one transaction, tells the loop, tidies if that is due, and goes on with what has come
+ * meanwhile: the disk does not wait for the loop. With nothing to write, it looks at the disk.
  *
  * Failure modes: a write failed: its group and all later jobs are reported with the error, and nothing is written any
  * more, since a later job rests on the earlier. The disk stalls: jobs pile up; their number is bounded by whoever makes
@@ -16,29 +16,43 @@ struct store_thread
     struct store *store;
     store_thread_done done;
     void *ud;
-    struct consensus_job *first, *last; /* those that wait, linked by `owner` */
+    struct consensus_job *first, *last; /* those that are not reported yet, linked by `owner`, which the worker reads, too */
     bool looks, alive;                  /* it is to look at the disk; and to leave a trace */
     struct store_room room;
+    size_t n_reported; /* jobs since the start, as the next two */
     /* The worker's, while it is at work: */
-    struct consensus_job *group[STORE_GROUP_MAX];
-    size_t n;
-    int status; /* of the group, and of all that follows once it is an error */
-    bool is_untidy, traces;
+    _Atomic size_t n_done, n_written;
+    struct consensus_job *next;
+    int status; /* of all jobs behind those that were written */
+    bool traces;
     struct store_room seen;
 };
 
 static void work(void *ud)
 {
     struct store_thread *thread = ud;
+    struct consensus_job *group[STORE_GROUP_MAX], *job = thread->next;
 
-    if (thread->is_untidy) {
-        thread->status = store_tidy(thread->store); /* what was written is written; but the next write would not be */
-        thread->is_untidy = false;
-    } else if (thread->n == 0) {
+    if (!job) {
         store_look(thread->store, thread->traces, &thread->seen);
-    } else if (thread->status == 0) {
-        thread->status = store_write(thread->store, thread->group, thread->n);
-        thread->is_untidy = thread->status == 0 && store_is_untidy(thread->store);
+    }
+    while (job) {
+        size_t n = 0;
+        for (; job && n < STORE_GROUP_MAX; job = __atomic_load_n(&job->owner, __ATOMIC_ACQUIRE)) {
+            group[n++] = job;
+        }
+        if (thread->status == 0 && (thread->status = store_write(thread->store, group, n)) == 0) {
+            thread->n_written += n;
+        }
+        job = __atomic_load_n(&group[n - 1]->owner, __ATOMIC_ACQUIRE);
+        thread->n_done += n; /* the loop may free them from here on */
+        bool is_untidy = thread->status == 0 && store_is_untidy(thread->store);
+        if ((job || is_untidy) && !worker_tell(thread->worker)) {
+            return;
+        }
+        if (is_untidy) {
+            thread->status = store_tidy(thread->store); /* what was written is written; but the next write would not be */
+        }
     }
 }
 
@@ -46,31 +60,31 @@ static void on_worked(void *ud);
 
 static void go_on(struct store_thread *thread)
 {
-    if (thread->handles.closed || worker_has(thread->worker, work) || !(thread->is_untidy || thread->first || thread->looks)) {
+    if (thread->handles.closed || worker_has(thread->worker, work)) {
         return;
     }
-    for (thread->n = 0; !thread->is_untidy && thread->first && thread->n < STORE_GROUP_MAX; thread->first = thread->first->owner) {
-        thread->group[thread->n++] = thread->first;
+    thread->room = thread->seen;
+    thread->next = thread->first;
+    for (size_t i = thread->n_reported; i < thread->n_done; i++) {
+        thread->next = thread->next->owner;
     }
-    thread->looks &= thread->is_untidy || thread->n > 0;
-    thread->traces = thread->alive;
-    worker_run(thread->worker, work, on_worked, thread);
+    if (thread->next || thread->looks) {
+        thread->looks &= thread->next != NULL;
+        thread->traces = thread->alive;
+        worker_run(thread->worker, work, on_worked, thread);
+    }
 }
 
 static void on_worked(void *ud)
 {
     struct store_thread *thread = ud;
-    struct consensus_job *group[STORE_GROUP_MAX];
-    const size_t n = thread->n;
-    const int status = thread->status;
 
-    memcpy(group, thread->group, sizeof group);
-    thread->room = thread->seen;
     go_on(thread);
     handles_hold(thread); /* a callback may stop it */
-    for (size_t i = 0; i < n && !thread->handles.closed; i++) {
-        group[i]->owner = NULL;
-        thread->done(thread->ud, group[i], status);
+    for (size_t end = thread->n_done; thread->n_reported < end && !thread->handles.closed;) {
+        struct consensus_job *job = thread->first;
+        thread->first = job->owner;
+        thread->done(thread->ud, job, thread->n_reported++ < thread->n_written ? 0 : thread->status);
     }
     handles_drop(thread);
 }
@@ -92,7 +106,7 @@ void store_thread_write(struct store_thread *thread, struct consensus_job *job)
 {
     job->owner = NULL;
     if (thread->first) {
-        thread->last->owner = job;
+        __atomic_store_n(&thread->last->owner, job, __ATOMIC_RELEASE);
     } else {
         thread->first = job;
     }
