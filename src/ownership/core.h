@@ -78,7 +78,7 @@ enum node_state
 /* The state of a VIP as this node sees it (complete on the leader; on others as far as it hears). `ret_why` gets one
  * sentence when the state is not held. */
 enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, char ret_why[192]);
-/* The VIP's conflict with a foreign host, and that host's hardware address; the owner knows of it a moment before the
+/* The VIP's conflict with a foreign host, and, if there is one, that host's hardware address; the owner knows of it a moment before the
  * table. */
 enum conflict_kind core_vip_conflict(const struct core *core, int vip, char ret_mac[MAC_TEXT_SIZE]);
 /* Whether the kernel of the VIP's owner refuses the address, and a sentence that names all whose kernel did, and the last error. */

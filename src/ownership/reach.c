@@ -269,12 +269,6 @@ static uint64_t able(const struct core *core, const struct vip *vip, time_ns now
     return nodes && vip->settings.bgp ? nodes | 1ull << vip->owner : nodes;
 }
 
-/* For how long a VIP is kept from where it was not reached. */
-static time_ns shunned_for(const struct core *core, int vip)
-{
-    return backoff_ms(SHUNNED, core->reach.relapses[vip] + 1u) * MS;
-}
-
 /* It is not reached where it is, once more: whether it had been let go back there, and that was too soon. */
 static void note_relapse(struct core *core, int vip, time_ns now)
 {
@@ -314,7 +308,7 @@ static void judge(struct core *core, int vip, time_ns now, struct reached_item *
         ret->silence = v->silence != 0 ? v->silence : (uint8_t)why; /* those that ask may have different reasons, in turn */
     }
     *shunned = !v->unreached ? 0 : *shunned ? *shunned : now;
-    if (*shunned && now - *shunned >= shunned_for(core, vip)) {
+    if (*shunned && now - *shunned >= backoff_ms(SHUNNED, core->reach.relapses[vip] + 1u) * MS) {
         ret->unreached = 0;
         core->reach.offered[vip] = now;
         core->reach.offered_to[vip] = v->unreached;

@@ -101,11 +101,9 @@ enum conflict_kind core_vip_conflict(const struct core *core, int vip, char ret_
     const struct vip *v = &core->table->vips[vip];
     const struct contest *own = own_contest(core, vip);
     enum conflict_kind kind = own ? own->kind : v->conflict.kind;
-    if (kind == CONFLICT_NONE) {
-        ret_mac[0] = '\0';
-        return kind;
+    if (kind != CONFLICT_NONE) {
+        mac_format(own ? own->mac : v->conflict.mac, ret_mac);
     }
-    mac_format(own ? own->mac : v->conflict.mac, ret_mac);
     return conflict_is_refusal(kind) || kind == CONFLICT_ATTACHING ? CONFLICT_NONE : kind;
 }
 

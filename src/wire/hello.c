@@ -3,7 +3,7 @@
 #include "wire/fields.h"
 #include "wire/frame.h"
 
-/* Memory for one tree: a hello has 16 fields; the limit also bounds what a stranger's 4 KiB can make of it. */
+/* Memory for one tree: the limit also bounds what a stranger's 4 KiB can make of it. */
 #define ARENA_LIMIT ((size_t)256 << 10)
 
 /* What every hello has, under the names of the members. */
