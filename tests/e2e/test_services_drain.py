@@ -99,7 +99,9 @@ def test_a_drain_ends_with_its_last_client(say):
             assert waiting.stdout.readline() == f"{pools[mode][0]}: {staying[mode]} connections remain\n"
             print(file=present[mode].stdin, flush=True)
             assert int(present[mode].stdout.readline()) == 20, "each of them works"
-            assert waiting.stdout.readline() == f"{pools[mode][0]}: drained, no connection remains\n"
+            *between, last = waiting.stdout.readlines()  # they may be counted while the client closes them
+            assert all(0 < int(line.split()[1]) < staying[mode] for line in between)
+            assert last == f"{pools[mode][0]}: drained, no connection remains\n"
             assert waiting.wait(5) == 0
 
 
