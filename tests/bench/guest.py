@@ -85,10 +85,8 @@ def run(script):
     """What a script of tests/bench says in such a guest."""
     with tempfile.TemporaryDirectory(prefix="vipd-guest-") as folder:
         folder = pathlib.Path(folder)
-        kernel, root = TOP / "build" / "kernel", folder / "root"
+        kernel, root = pathlib.Path(clusters.run(TOP / "tests" / "vm" / "kernel", timeout=LIMIT_S).stdout.strip()), folder / "root"
         root.mkdir()
-        if not kernel.exists():
-            clusters.run(TOP / "tests" / "vm" / "kernel", kernel)
         make_root(root, kernel, script)
         with open(folder / "initrd", "wb") as initrd:
             files = subprocess.run(["find", ".", "-print0"], cwd=root, stdout=subprocess.PIPE, check=True).stdout
