@@ -110,7 +110,7 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"hold-down.after", 0, ATTRIBUTE_NUMBER, OF(settings, hold_after), .max = 1000, .standard = 5,
      .help = "fences in a row without a hold-down"},
     {"hold-down.window", 0, ATTRIBUTE_TIME, OF(settings, hold_window_ms), .max = HOLD_MAX_MS, .standard = 60000,
-     .help = "fences further apart are not in a row"},
+     .help = "so long without a fence or a hold-down ends a row"},
     {"hold-down.first", 0, ATTRIBUTE_TIME, OF(settings, hold_first_ms), .max = HOLD_MAX_MS, .standard = 1000,
      .help = "the first hold-down; each further one is twice as long"},
     {"hold-down.max", 0, ATTRIBUTE_TIME, OF(settings, hold_max_ms), .max = HOLD_MAX_MS, .standard = 8000,
