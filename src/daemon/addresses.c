@@ -130,7 +130,8 @@ static void on_renew(struct daemon *d)
         }
     }
     d->renew_at = d->renew_at < d->table->vips_end ? d->renew_at : 0;
-    if (n == 0 || !netlink_renew(d->netlink, items, n, give_lifetime(d), on_renewed, d)) {
+    uint32_t s = give_lifetime(d); /* also if none is renewed: the fence has to know of those that an earlier run left */
+    if (n == 0 || !netlink_renew(d->netlink, items, n, s, on_renewed, d)) {
         on_renewed(d);
     }
 }

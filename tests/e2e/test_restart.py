@@ -1,10 +1,16 @@
 """A daemon that comes back within its lease keeps its VIPs: nobody else moves, and hardly a ping is lost."""
 
+import contextlib
+import json
+import pathlib
+import re
 import signal
+import sys
+import time
 
 import pytest
 
-from cluster import Cluster, wait_until
+from cluster import CALM, Cluster, run, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -159,3 +165,22 @@ def test_a_fence_that_is_given_up_is_gone(cluster):
         finally:
             node.write_config()
         witness.assert_single()
+
+
+def lifetime_s(node):
+    """Until when, on CLOCK_BOOTTIME, the fence of this daemon takes addresses that expire for being there."""
+    for fd in pathlib.Path(f"/proc/{node.pid}/fdinfo").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # a descriptor that was open for a moment
+            found = re.search(r"^map_id:\s*(\d+)", fd.read_text(), re.MULTILINE)
+            if found and json.loads(run("bpftool", "-j", "map", "show", "id", found[1]).stdout)["name"] == "lifetime":
+                (entry,) = json.loads(run("bpftool", "-j", "map", "dump", "id", found[1]).stdout)
+                return int.from_bytes([int(byte, 16) for byte in entry["value"]], sys.byteorder) / 1e9
+    raise AssertionError("the daemon has no such map")
+
+
+def test_the_fence_knows_the_lifetime_of_addresses_that_this_run_has_not_renewed():
+    """Those of an earlier run are there before it has added or renewed any; the fence would let the host answer for them."""
+    with Cluster(1, profile=CALM) as cluster:
+        node = cluster.start().wait_formed().any()
+        later = time.clock_gettime(time.CLOCK_BOOTTIME) + 6  # beyond what it was told at the start
+        wait_until(lambda: lifetime_s(node) > later, 10, "it goes on being told")
