@@ -710,11 +710,11 @@ static void test_full_disk(void **state)
                     write(pipes[1], &run->done, sizeof run->done) == (ssize_t)sizeof run->done;
         _exit(good ? 0 : 1);
     }
+    close(pipes[1]); /* a child that fails writes nothing */
     assert_int_equal(read(pipes[0], &said, sizeof said), sizeof said);
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
     close(pipes[0]);
-    close(pipes[1]);
     struct store *store = opened();
     assert_int_equal(loaded(store)->n_entries, said + 1);
     store_close(store);
