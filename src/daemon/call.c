@@ -194,7 +194,7 @@ void call_no_quorum(struct daemon *d, struct call *call)
                                   .retry = true};
     struct api_view view = requests_view(d, false);
 
-    if (call->state != CALL_FORWARDED && call->state != CALL_PROPOSED) {
+    if (call->state != CALL_FORWARDED && call->state != CALL_PROPOSED && !(call->kind == API_DAEMON && call->index)) {
         api_no_quorum(&view, &reply);
     } else if ((call->kind == API_CHANGE || call->kind == API_DAEMON) && !call->request.dry_run) {
         api_unknown(&reply);

@@ -170,7 +170,7 @@ static void change(struct daemon *d, struct call *call)
     }
 }
 
-/* Done when this node leads no more; `index` notes that it was asked. */
+/* Done when this node leads no more; `index` notes that it was asked. An attempt stops changes for an election timeout: they get as long before the next. */
 static void transfer(struct daemon *d, struct call *call)
 {
     CALL_ARENA(arena);
@@ -178,17 +178,14 @@ static void transfer(struct daemon *d, struct call *call)
     struct api_view view = requests_view(d, false);
     uint64_t to = 0;
 
-    call_again(call, CALL_AGAIN_MS);
-    if (call->index) {
-        return;
-    }
     if (api_transfer(&view, &call->request, &arena, &to, &reply)) {
         call_finish(d, call, &reply);
     } else if (call->request.dry_run) {
         call_outcome(d, call, &(struct outcome){.code = OUTCOME_DONE});
     } else {
         int rv = consensus_transfer(d->consensus, to, daemon_now_ms()); /* above 0: not a leader any more, or not ready */
-        call->index = rv == 0;
+        call->index |= rv == 0;
+        call_again(call, rv ? CALL_AGAIN_MS : 2 * d->replica.timing.election_ms);
         raft_check(d, rv, "transfer");
     }
 }

@@ -5,7 +5,8 @@ import itertools
 
 import pytest
 
-from cluster import CALM, Cluster, wait_until
+from cluster import CALM, DONE, TIMED_OUT, Cluster, wait_until
+from desk import vipctl
 
 pytestmark = pytest.mark.slow
 
@@ -75,6 +76,28 @@ def test_a_disk_that_hangs_costs_no_vip_its_only_place():
             made.thaw(node.data)
             wait_until(lambda: not warnings(made["a"]), 20, "nothing to warn of")
             witness.assert_single()
+
+
+def test_the_leadership_goes_to_a_node_once_its_disk_answers():
+    """Raft gives a transfer up after its election timeout. Changes are made between two attempts."""
+    with Cluster(3, profile=CALM) as made:
+        old, _, heir = made
+        if made.own_disk(heir) is None:
+            pytest.skip("this host has no loop devices to make a file system on")
+        made.start().wait_formed()
+        made.add_vip(made.vip4(0), "--nodes", heir.name)  # so it is not fenced
+        old.vipctl("leader", "transfer", old.name, "--wait")
+        made.freeze(heir.data)
+        old.vipctl("vip", "add", made.vip4(1))
+        late = old.vipctl_raw("leader", "transfer", heir.name, "--timeout", "200ms")
+        assert late.returncode == TIMED_OUT and "no leader" not in late.stderr, late
+        old.vipctl("vip", "add", made.vip4(2))
+        with vipctl(old, "leader", "transfer", heir.name, "--timeout", "60s") as asked:
+            for number in range(3, 13):
+                old.vipctl("vip", "add", made.vip4(number))
+            made.thaw(heir.data)
+            assert asked.code() == DONE, asked.text
+        wait_until(lambda: made.leader() is heir, 10, f"{heir.name} leads")
 
 
 def test_a_program_that_a_disk_keeps_does_not_keep_the_daemon():

@@ -1257,6 +1257,24 @@ static void test_transfer(void **state)
     world_end();
 }
 
+/* It acknowledges one entry while it writes the next, and would not stand for election then. */
+static void test_transfer_to_one_that_writes(void **state)
+{
+    for (unsigned entries = 2; entries < 12; entries++) {
+        struct node *old = quiet();
+        struct node *next = other_than(old, NULL);
+
+        next->disk_ms = 10;
+        for (unsigned i = 0; i < entries; i++) {
+            assert_true(submit(old));
+        }
+        assert_int_equal(consensus_transfer(old->consensus, next->id, world.now), 0);
+        run_until(world.now + ELECTION_MS);
+        assert_true(consensus_is_leader(next->consensus));
+        world_end();
+    }
+}
+
 static void test_one_voter(void **state)
 {
     struct consensus_server server = {.id = FIRST_ID, .address = "10.0.0.0:7400", .role = CONSENSUS_VOTER};
@@ -2086,6 +2104,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_teardown(test_first_election_is_over, clean_up),
         cmocka_unit_test_teardown(test_commit_is_told, clean_up),
         cmocka_unit_test_teardown(test_transfer, clean_up),
+        cmocka_unit_test_teardown(test_transfer_to_one_that_writes, clean_up),
         cmocka_unit_test_teardown(test_one_voter, clean_up),
         cmocka_unit_test_teardown(test_one_voter_again, clean_up),
         cmocka_unit_test_teardown(test_demoted_and_the_only_one, clean_up),

@@ -297,6 +297,16 @@ static void post_vote_result(struct consensus *c, const struct raft_message *mes
     post_frame(c, &result, NULL);
 }
 
+/* The library sends it after any acknowledgement, and once. A server that still writes ignores it. */
+static void post_timeout_now(struct consensus *c, const struct raft_message *message)
+{
+    if (consensus_is_leader(c) && consensus_match(c, message->server_id) < consensus_log_last(&c->log)) {
+        c->raft.leader_state.transferring = false;
+    } else {
+        post_frame(c, message, NULL);
+    }
+}
+
 void consensus_post(struct consensus *c, const struct raft_message *message)
 {
     switch (message->type) {
@@ -314,8 +324,10 @@ void consensus_post(struct consensus *c, const struct raft_message *message)
         c->answer_ms = c->now_ms;
         post_frame(c, message, NULL);
         return;
-    case RAFT_REQUEST_VOTE:
     case RAFT_TIMEOUT_NOW:
+        post_timeout_now(c, message);
+        return;
+    case RAFT_REQUEST_VOTE:
     default:
         post_frame(c, message, NULL);
     }
