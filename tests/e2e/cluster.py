@@ -467,6 +467,16 @@ class Cluster:
         wait_until(formed, timeout, f"a cluster of {', '.join(wanted)}", every=0.03)
         return self
 
+    def wait_fenced(self, node, at):
+        """Until the table at `at` has the node's fence. Its status is `down` earlier, while the leader writes that entry: a node that
+        runs again by then is `up`, and loses its VIPs a moment later."""
+
+        def fenced():
+            kinds = [row["kind"] for row in at.vipctl("history") if row["subject"] == node.name]
+            return [kind for kind in kinds if kind in ("fence", "clear", "admit")][-1:] in (["fence"], ["clear"])
+
+        wait_until(fenced, 30, f"{node.name} is fenced")
+
     def can_hold(self, name, at=None):
         """The cluster knows the node's shared link, that it is up, and of no time since which nobody answers the node there."""
         shown = control.ask((at or self.any()).control, "node.show", {"name": name}) or {}

@@ -3,7 +3,10 @@ together, as a host does that gets no processor; and so does the test before it 
 
     STALLS=1 PYTHONPATH=tests/e2e python3 -m pytest -p stalls tests/e2e/test_basic.py
 
-A lease of the default timing is no longer than that: VIPs move by themselves where a test does not have the timing CALM."""
+A lease of the default timing is no longer than that: VIPs move by themselves where a test does not have the timing CALM.
+
+Disks are slow, too (slow_disk.c), so a test can see the table while the leader has decided something that is not written yet. With
+STALLS=disks they alone are."""
 
 import contextlib
 import os
@@ -13,7 +16,8 @@ import threading
 import time
 
 import control
-from cluster import Cluster, Node
+import witness
+from cluster import TOP, Cluster, Node
 
 FREEZER = pathlib.Path("/sys/fs/cgroup/freezer")
 GAP_S, STILL_S = (0.02, 0.6), (0.02, 0.5)
@@ -55,7 +59,15 @@ def late(ask, draw):
     return ask_late
 
 
+def on_slow_disk(start):
+    library = witness.compiled(TOP / "build" / "e2e", pathlib.Path(__file__).with_name("slow_disk.c"), ["-shared", "-fPIC"])
+    return lambda node, before=(), **more: start(node, ("env", f"LD_PRELOAD={library}", *before), **more)
+
+
 def pytest_configure(config):
+    Node.start = on_slow_disk(Node.start)
+    if os.environ["STALLS"] == "disks":
+        return
     draw = random.Random(os.environ["STALLS"] + os.environ.get("PYTEST_XDIST_WORKER", ""))
     Node.vipctl_raw, control.ask = late(Node.vipctl_raw, draw), late(control.ask, draw)
     group, ended = FREEZER / f"vipd-e2e-{os.getpid()}-stalls", threading.Event()

@@ -99,8 +99,8 @@ def warned(cluster, name):
 
 
 def unheld(cluster, name):
-    """The row of the VIP, once nobody holds it."""
-    return wait_until(lambda: (row := cluster.vip(name))["state"] == "unheld" and row, 10, f"{name} is held by nobody")
+    """The row of the VIP, once it has an owner that does not hold it."""
+    return wait_until(lambda: (row := cluster.vip(name))["state"] == "unheld" and row["owner"] and row, 10, f"{name} is held by nobody")
 
 
 def checks(node):

@@ -136,6 +136,12 @@ def test_both_masters_over(say):
         cluster.start().wait_formed()
         own = [[True, True, False], [False, False, True]]
         wait_until(lambda: [[node.has(vip) for vip in vips] for node in (a, b)] == own, 30, "each has its own")
+
+        def known(node):
+            links = str(a.vipctl("node", "show", node.name)["links"])
+            return [vip.split("/")[0] in links for vip in vips]
+
+        wait_until(lambda: [known(a), known(b)] == own, 20, "the cluster knows whose addresses they are")
         document = cluster.folder / "switch.yaml"
         files = [f"{node.name}={daemon.config}" for node, daemon in pair.items()]
         document.write_text(run(VIPCTL, "import", "--no-probe", *files).stdout)

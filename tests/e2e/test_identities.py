@@ -48,7 +48,7 @@ def test_a_member_acts_only_as_itself(say):
         b.start()  # as another member would that has the key, and all that members know of b
         wait_until(lambda: "node b does not have the credential on record" in b.log_text(), 20, "it is told")
         wait_until(lambda: "node b does not have the credential on record" in a.log_text() + c.log_text(), 20, "who refused it says so")
-        wait_until(lambda: rows(a)["b"]["status"] == "fenced" or rows(a)["b"]["status"] == "down", 30, "b counts as lost")
+        cluster.wait_fenced(b, a)
         b.kill()
         meta(b, "credential", own)
         b.start()

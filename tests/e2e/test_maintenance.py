@@ -183,7 +183,7 @@ def test_unsafe_beginnings(scene):
     down = other(scene, leader.name)
     third = other(scene, leader.name, down.name)
     down.kill()
-    wait_until(lambda: status_of(leader, down.name) in ("fenced", "down"), 30, "it is missed")
+    scene.cluster.wait_fenced(down, leader)
     for names in ("a,b,c", third.name):
         refused = leader.vipctl_raw("maintenance", "run", "--nodes", names, "--", "true")
         assert refused.returncode == UNSAFE, refused.stdout + refused.stderr

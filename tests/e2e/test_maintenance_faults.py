@@ -174,7 +174,7 @@ def test_the_node_under_maintenance_dies(scene, desk):
         at.kill()
         desk.let_go(at.name)
         wait_until(lambda: at.name in desk.ran, 30, "the command ends")
-        wait_until(lambda: status_of(leader, at.name) in ("fenced", "down"), 30, "it is missed")
+        scene.cluster.wait_fenced(at, leader)
         assert show(leader)["step"] == "running"  # nobody could say that it has ended
         at.start()
         assert desk.asks() == leader.name

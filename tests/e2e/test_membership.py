@@ -119,7 +119,7 @@ def test_what_is_unsafe_is_refused_and_a_node_moves(say):
             wait_until(lambda node=node: told in str(node.vipctl_raw("doctor", "-o", "json").stdout), 30, f"{node.name} tells the cause")
         assert "firewall" not in c.vipctl_raw("doctor").stdout
         c.terminate()
-        wait_until(lambda: (row(cluster, "c", but=["c"]) or {}).get("status") in ("down", "fenced"), 30, "c not heard")
+        cluster.wait_fenced(c, a)
         a.vipctl("node", "set", "c", "--address", "10.77.0.77:7400")
         c.start()
         wait_until(lambda: (row(cluster, "c") or {}).get("status") == "up", 60, "c up at its new address")

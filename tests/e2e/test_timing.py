@@ -115,7 +115,7 @@ def test_the_cluster_chooses(cluster, tmp_path):
         def slower_after_a_stop():
             """A single one is a failure, and changes nothing."""
             late.stop()
-            wait_until(lambda: node.vipctl("node", "show", "b")["status"] in ("fenced", "down"), 10, "it is missed")
+            cluster.wait_fenced(late, node)
             late.cont()
             cluster.wait_formed()
             return slowed(node)

@@ -1,0 +1,29 @@
+/* Preloaded by stalls.py: every other write to the disk takes up to a fifth of a second, and then some are as fast as they are. */
+
+#include <stdint.h>
+#include <sys/random.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define SLOWEST_MS 200
+
+static int64_t now_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+int fdatasync(int fd)
+{
+    static _Thread_local int64_t due_ms;
+    uint16_t draw[3];
+
+    if (now_ms() >= due_ms && getrandom(draw, sizeof draw, 0) == sizeof draw && draw[0] % 2 == 0) {
+        usleep(draw[1] % SLOWEST_MS * 1000);
+        due_ms = now_ms() + draw[2] % (SLOWEST_MS / 4);
+    }
+    return (int)syscall(SYS_fdatasync, fd);
+}
