@@ -12,7 +12,6 @@
 /* The runner of a rolling maintenance: the process that runs COMMAND for one node after the other, when the cluster says that
  * it is that node's turn, and tells the cluster how it ended. runner.c has its states and failure modes. */
 
-
 #define RUNNER_PAUSE SIGUSR1 /* to the runner: ask for a pause, as soon as somebody answers */
 #define RUNNER_WORDS_MAX 512 /* of COMMAND; its bytes are limited by the cluster */
 
@@ -25,6 +24,9 @@ struct runner
     uint64_t command_ms; /* the longest time of a command; 0 = any */
     int out;             /* its output goes there, as "node | line"; -1 = nowhere */
 };
+
+/* As fork(), or -errno. The child gets the end to write to, the parent the other, which does not block. */
+pid_t fork_with_pipe(int *ret_fd);
 
 /* Until the maintenance is over, paused, or another one's. */
 void runner_go(const struct runner *runner);

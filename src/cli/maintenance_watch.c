@@ -24,37 +24,22 @@ static void on_signal(int number)
 }
 
 /* The runner, in a session of its own and without the terminal; its process id, or -errno. */
-static pid_t start_runner(const struct runner *runner, int *ret_output)
+static pid_t start_runner(struct runner *runner, int *ret_output)
 {
-    struct runner own = *runner;
-    int ends[2];
+    pid_t pid = fork_with_pipe(ret_output);
 
-    if (pipe2(ends, O_CLOEXEC) < 0) {
-        return -errno;
-    }
-    fflush(NULL);
-    pid_t pid = fork();
     if (pid == 0) {
         int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-        own.out = ends[1];
-        close(ends[0]);
         signal(SIGTERM, SIG_DFL);
         signal(SIGINT, SIG_DFL);
         signal(SIGHUP, SIG_IGN);
         if (setsid() < 0 || null < 0 || dup2(null, 0) < 0 || dup2(null, 1) < 0 || dup2(null, 2) < 0) {
             _exit(1);
         }
-        runner_go(&own);
+        runner->out = *ret_output;
+        runner_go(runner);
         _exit(0);
     }
-    int error = errno;
-    close(ends[1]);
-    if (pid < 0) {
-        close(ends[0]);
-        return -error;
-    }
-    (void)fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    *ret_output = ends[0];
     return pid;
 }
 

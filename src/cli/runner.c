@@ -191,26 +191,24 @@ __attribute__((noreturn)) static void become(const struct running *r, int out)
     _exit(errno == ENOENT ? 127 : 126);
 }
 
-/* Starts it; the process id, or -errno. */
-static pid_t start(const struct running *r, int *ret_fd)
+pid_t fork_with_pipe(int *ret_fd)
 {
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) < 0) {
         return -errno;
     }
+    (void)fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    fflush(NULL);
     pid_t pid = fork();
-    if (pid == 0) {
-        become(r, ends[1]);
-    }
     int error = errno;
-    close(ends[1]);
+
+    close(ends[pid != 0]);
     if (pid < 0) {
         close(ends[0]);
         return -error;
     }
-    (void)fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    *ret_fd = ends[0];
+    *ret_fd = ends[pid == 0];
     return pid;
 }
 
@@ -284,7 +282,10 @@ static void run_command(struct running *r)
     bool late = false;
 
     r->line_len = r->tail_len = 0;
-    pid_t pid = start(r, &fd);
+    pid_t pid = fork_with_pipe(&fd);
+    if (pid == 0) {
+        become(r, fd);
+    }
     if (pid < 0) {
         TEXT_PRINT(why, "the command could not be started: %s", strerror(-(int)pid));
         report(r, 126, why);
