@@ -1,7 +1,10 @@
-/* Preloaded by stalls.py: every other write to the disk takes up to a fifth of a second, and then some are as fast as they are. */
+/* Preloaded by stalls.py: every other write to the disk takes up to a fifth of a second, and then some are as fast as they are.
+ * A file system in memory is not slowed: a test has one where a write must be fast. */
 
+#include <linux/magic.h>
 #include <stdint.h>
 #include <sys/random.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -20,8 +23,10 @@ int fdatasync(int fd)
 {
     static _Thread_local int64_t due_ms;
     uint16_t draw[3];
+    struct statfs system;
+    int is_disk = fstatfs(fd, &system) == 0 && system.f_type != TMPFS_MAGIC;
 
-    if (now_ms() >= due_ms && getrandom(draw, sizeof draw, 0) == sizeof draw && draw[0] % 2 == 0) {
+    if (is_disk && now_ms() >= due_ms && getrandom(draw, sizeof draw, 0) == sizeof draw && draw[0] % 2 == 0) {
         usleep(draw[1] % SLOWEST_MS * 1000);
         due_ms = now_ms() + draw[2] % (SLOWEST_MS / 4);
     }
