@@ -21,6 +21,10 @@ def voters(cluster, but=()):
     return sorted(name for name, role in roles(cluster, but).items() if role == "voter")
 
 
+def events(cluster, kind):
+    return sum(r["kind"] == kind for r in cluster.any().rows("history"))
+
+
 def join(cluster, name, at=None):
     """Adds a node and starts it with join: alone in its file."""
     node = cluster[name]
@@ -62,8 +66,8 @@ def test_nodes_come_and_go_under_load(say):
             wait_until(lambda: len(voters(cluster)) == 5, 60, "five voters")
             cluster.any().vipctl("settings", "set", "voters.count=3", "voters.replace=3s")
             wait_until(lambda: len(voters(cluster)) == 3, 60, "three voters")
-            kinds = [r["kind"] for r in cluster.any().rows("history")]
-            assert kinds.count("voter") == 2 and kinds.count("no-voter") == 2 and kinds.count("node-add") == 2
+            wait_until(lambda: events(cluster, "no-voter") >= 2, 10, "the next entry has put it into the history")
+            assert [events(cluster, kind) for kind in ("voter", "no-voter", "node-add")] == [2, 2, 2]
             say("five voters, and three again")
 
             dead = cluster[next(v for v in voters(cluster) if v != "a")]

@@ -57,12 +57,12 @@ print(number, *sorted(open_numbers), flush=True)
 
 def test_a_planned_move_loses_no_packet(say):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        # The backend on c gets new clients from the next owner once c has written the move. It does first: it leads, and writes to memory.
-        cluster.small_disk(cluster["c"], DISK_KIB)
+        for node in cluster:  # in memory: a node knows of a move when it has written it, and until then it drops packets
+            cluster.small_disk(node, DISK_KIB)
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a,b", "--wait")
-        a.vipctl("leader", "transfer", "c")
+        a.vipctl("leader", "transfer", "c")  # its backend gets new clients from the next owner once it knows of the move: it does first
         for netns, address in [(node.netns, node.ip4) for node in cluster] + [(cluster.client, "10.77.0.250")]:
             stack.enter_context(program(netns, ECHO, address))
         nodes = ",".join(f"{node.ip4}:9000" for node in cluster)
