@@ -219,6 +219,39 @@ static void a_container_on_the_owner_reaches_backends_on_nodes(void **state)
     unmake_node();
 }
 
+/* HEIR stands for the last owner, which has passed a packet of the container back. Answers still go to where the container is. */
+static void what_is_passed_on_does_not_tell_where_a_container_is(void **state)
+{
+    static const char *const behind[] = {"10.8.0.2", "fd08::2"};
+    static const uint8_t mac[][MAC_SIZE] = {{2, 0, 0, 0, 0, HEIR + 1}};
+    char byte;
+    make_container();
+    const struct subnet subnets[] = {{.address = {address("10.8.0.1"), 24}, .ifindex = if_nametoindex("in0")},
+                                     {.address = {address("fd08::1"), 64}, .ifindex = if_nametoindex("in0")}};
+    assert_balanced(balance_subnets(balance, subnets, COUNT(subnets)));
+    assert_balanced(balance_nodes(balance, &(struct balance_node){.macs = mac, .n_macs = 1}, 1));
+    set();
+    bed_enter(bed_hosts[HEIR]);
+    assert_int_equal(bed_run("ip addr add 10.8.0.2/32 dev lo && ip addr add fd08::2/128 dev lo nodad &&"
+                             "ip neigh replace " VIP4 " lladdr 02:00:00:00:00:02 dev eth0 &&"
+                             "ip neigh replace " VIP6 " lladdr 02:00:00:00:00:02 dev eth0"), 0);
+    for (unsigned family = 0; family < 2; family++) {
+        const struct sockaddr_in6 vip = bed_address(VIPS[family], 443);
+        const int fds[] = {bed_socket(BEHIND, SOCK_DGRAM, behind[family], 21000), bed_socket(HEIR, SOCK_DGRAM, behind[family], 21000)};
+        struct bed_peer peer;
+        for (unsigned i = 0; i < COUNT(fds); i++) {
+            assert_int_equal(sendto(fds[i], "q", 1, 0, (const struct sockaddr *)&vip, sizeof vip), 1);
+            peer = bed_reached(true, PATIENCE_MS);
+            assert_true(peer.host >= 0);
+        }
+        assert_int_equal(sendto(peer.fd, "a", 1, 0, (const struct sockaddr *)&peer.client, sizeof peer.client), 1);
+        assert_true(bed_readable(fds[0], PATIENCE_MS));
+        assert_int_equal(recv(fds[0], &byte, 1, 0), 1);
+        (void)close(fds[0]);
+        (void)close(fds[1]);
+    }
+}
+
 /* ---------------------------------------------------------------- fragments */
 
 #define PART 1400 /* of a datagram, in each of its fragments */
@@ -586,6 +619,7 @@ int main(void)
         WIRE_TEST(a_direct_backend_sees_the_client),
         WIRE_TEST(a_container_on_the_owner_reaches_direct_backends),
         WIRE_TEST(a_container_on_the_owner_reaches_backends_on_nodes),
+        WIRE_TEST(what_is_passed_on_does_not_tell_where_a_container_is),
         WIRE_TEST(fragments_come_in_any_order),
         WIRE_TEST(direct_backends_get_fragments_in_any_order),
         WIRE_TEST(a_probe_finds_whether_a_backend_has_the_vip),

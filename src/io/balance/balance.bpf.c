@@ -107,22 +107,10 @@ static __always_inline int for_vip(struct __sk_buff *skb, struct work *work, con
     return drop(COUNT_UNKNOWN);
 }
 
-/* Of the frame's sender; first 0: its receiver. */
-static __always_inline __u64 read_mac(const struct work *work, int first)
-{
-    __u64 mac = 0;
-#pragma unroll
-    for (int i = 0; i < ETH_ALEN; i++) {
-        mac = mac << 8 | work->frame[first + i];
-    }
-    return mac;
-}
-
 /* The VIP is elsewhere, or on its way: what its owner sends on is for a backend here. NOT_TAKEN: it is not. */
 static __always_inline int for_backend(struct __sk_buff *skb, struct work *work, const struct place *place)
 {
-    work->forwarder = FORWARDER(read_mac(work, ETH_ALEN), 0);
-    if (!bpf_map_lookup_elem(&forwarders, &work->forwarder)) {
+    if (!is_from_node(work)) {
         return NOT_TAKEN;
     }
     if (is_icmp(work)) {

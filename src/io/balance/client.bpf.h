@@ -1,5 +1,17 @@
 /* Part of balance.bpf.c: from a client to a backend. */
 
+static __always_inline void fill_origin(struct work *work)
+{
+    work->origin.client[0] = work->packet.source[0];
+    work->origin.client[1] = work->packet.source[1];
+    work->origin.vip[0] = work->packet.target[0];
+    work->origin.vip[1] = work->packet.target[1];
+    work->origin.client_port = work->packet.source_port;
+    work->origin.vip_port = work->packet.target_port;
+    work->origin.ifindex = work->from;
+    work->origin.seen_s = work->now_s;
+}
+
 static __always_inline bool same_origin(const struct origin *a, const struct origin *b)
 {
     return a->client[0] == b->client[0] && a->client[1] == b->client[1] && a->vip[0] == b->vip[0] && a->vip[1] == b->vip[1] &&
@@ -176,14 +188,7 @@ static __always_inline int new_flow(struct work *work, const struct backend_valu
     work->flow.sequence = work->flow.acknowledged = work->flow.stamp = work->flow.echo = 0;
     work->flow.kind = choose_kind(work, backend);
     work->flow.port = work->packet.source_port;
-    work->origin.client[0] = work->packet.source[0];
-    work->origin.client[1] = work->packet.source[1];
-    work->origin.vip[0] = work->packet.target[0];
-    work->origin.vip[1] = work->packet.target[1];
-    work->origin.client_port = work->packet.source_port;
-    work->origin.vip_port = work->packet.target_port;
-    work->origin.ifindex = work->from;
-    work->origin.seen_s = work->now_s;
+    fill_origin(work);
     bool transit = work->flow.kind == FLOW_TRANSIT;
     work->reply.source[0] = transit ? work->packet.target[0] : backend->addr[0];
     work->reply.source[1] = transit ? work->packet.target[1] : backend->addr[1];
@@ -265,14 +270,7 @@ static __always_inline bool come_by(struct work *work)
     work->reply.target[1] = work->next.source[1];
     work->reply.source_port = work->next.target_port;
     work->reply.target_port = work->next.source_port;
-    work->origin.client[0] = work->packet.source[0];
-    work->origin.client[1] = work->packet.source[1];
-    work->origin.vip[0] = work->packet.target[0];
-    work->origin.vip[1] = work->packet.target[1];
-    work->origin.client_port = work->packet.source_port;
-    work->origin.vip_port = work->packet.target_port;
-    work->origin.ifindex = work->from;
-    work->origin.seen_s = work->now_s;
+    fill_origin(work);
     struct origin *origin = bpf_map_lookup_elem(&replies, &work->reply);
     if (!origin) {
         bpf_map_update_elem(&replies, &work->reply, &work->origin, BPF_NOEXIST);
@@ -335,10 +333,18 @@ static __always_inline bool is_arriving(struct work *work)
     return until && work->now_ns < *until;
 }
 
-/* This host has sent it, and the node that had the VIP before has passed it on. */
-static __always_inline bool is_own(struct work *work)
+static __always_inline bool is_from_node(struct work *work)
 {
-    return work->from != LOOPBACK && find_near(work, work->packet.source) == LOOPBACK;
+    work->forwarder = FORWARDER(read_mac(work, ETH_ALEN), 0);
+    return bpf_map_lookup_elem(&forwarders, &work->forwarder);
+}
+
+/* The node that had the VIP before passes on what this host has sent to it, or has routed for a container: the interface of such a client. 0: it is
+ * where its packet came from. */
+static __always_inline __u32 passed_back_from(struct work *work)
+{
+    __u32 way = work->from != LOOPBACK ? find_near(work, work->packet.source) : 0;
+    return way == LOOPBACK || (way && is_from_node(work)) ? way : 0;
 }
 
 /* Whether a known flow cannot go on. What resets it goes to its backend in any case. */
@@ -397,12 +403,11 @@ static __always_inline int to_backend(struct __sk_buff *skb, struct work *work, 
             if (work->tcp_flags & TCP_RST && work->from == LOOPBACK) { /* maybe the daemon's, for a client elsewhere */
                 work->from = flow->ifindex;
             }
-            if (flow->ifindex != work->from && is_own(work)) {
-                if (!has_socket(skb, work, true)) {
-                    return drop(COUNT_UNKNOWN); /* of a client behind this host */
-                }
-                work->from = LOOPBACK;
+            __u32 way = flow->ifindex != work->from ? passed_back_from(work) : 0;
+            if (way == LOOPBACK && !has_socket(skb, work, true)) {
+                return drop(COUNT_UNKNOWN); /* of a client behind this host */
             }
+            work->from = way ? way : work->from;
             work->comes_anew = flow->ifindex != work->from || flow->seen_s != work->now_s;
             note(flow, work);
             if (work->tcp_flags & TCP_ACK && (flow->kind == FLOW_LINK || work->comes_anew || !flow->acknowledged)) {
@@ -415,7 +420,7 @@ static __always_inline int to_backend(struct __sk_buff *skb, struct work *work, 
         if (!flow && !begins && is_from_backend(work) && bpf_map_lookup_elem(&replies, &work->packet)) {
             return NOT_TAKEN;
         }
-        if (!flow && !begins && work->packet.protocol == IPPROTO_TCP && (work->is_transit ? is_arriving(work) : is_own(work))) {
+        if (!flow && !begins && work->packet.protocol == IPPROTO_TCP && (work->is_transit ? is_arriving(work) : passed_back_from(work) == LOOPBACK)) {
             return drop(COUNT_UNKNOWN);
         }
         if (service->flags & SERVICE_GONE) {

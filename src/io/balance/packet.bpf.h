@@ -359,3 +359,14 @@ static __always_inline bool limit_segments(struct __sk_buff *skb, struct work *w
     return bpf_l4_csum_replace(skb, work->transport + 16, bpf_htons((__u16)size), bpf_htons((__u16)most), 2) == 0 &&
            bpf_skb_store_bytes(skb, work->transport + TCP_OPTIONS_OFFSET + 2, work->ports, 2, 0) == 0;
 }
+
+/* Of the frame's sender; first 0: its receiver. */
+static __always_inline __u64 read_mac(const struct work *work, int first)
+{
+    __u64 mac = 0;
+#pragma unroll
+    for (int i = 0; i < ETH_ALEN; i++) {
+        mac = mac << 8 | work->frame[first + i];
+    }
+    return mac;
+}
