@@ -152,6 +152,34 @@ static void the_next_owner_is_a_backend_until_it_has_the_vip(void **state)
     unmake_node();
 }
 
+/* The next owner routes the packets of its containers to the last one until it knows of the move. CLIENT stands for it. */
+static void a_node_does_not_take_the_connection_of_another_backend(void **state)
+{
+    static const uint8_t mac[][MAC_SIZE] = {{2, 0, 0, 0, 0, CLIENT + 1}};
+    static struct heard news;
+    make_first_a_node();
+    assert_balanced(balance_nodes(other, &(struct balance_node){.macs = mac, .n_macs = 1}, 1));
+    backends[0].takes = backends[2].takes = false;
+    set();
+    for (unsigned family = 0; family < 2; family++) {
+        int fd;
+        struct bed_peer peer = open_tcp(VIPS[family], 20000, &fd);
+        assert_int_equal(peer.host, SECOND);
+        news.n = 0;
+        assert_balanced(balance_news(balance, hear, &news, 1000000));
+        assert_balanced(balance_learn(other, news.flows, news.n));
+        bed_enter(bed_hosts[CLIENT]);
+        assert_int_equal(bed_run("ip neigh replace %s lladdr 02:00:00:00:00:03 dev eth0", VIPS[family]), 0);
+        assert_int_equal(send(fd, "x", 1, MSG_NOSIGNAL), 1);
+        assert_false(bed_readable(fd, SILENCE_MS)); /* no RST */
+        assert_int_equal(bed_run("ip neigh del %s dev eth0", VIPS[family]), 0);
+        assert_true(bed_readable(peer.fd, PATIENCE_MS));
+        (void)close(fd);
+        (void)close(peer.fd);
+    }
+    unmake_node();
+}
+
 static void a_backend_on_the_owner_sees_the_client(void **state)
 {
     bed_serve(NODE, 8080);
@@ -615,6 +643,7 @@ int main(void)
         WIRE_TEST(a_backend_on_another_node_sees_the_client),
         WIRE_TEST(a_node_serves_as_backend_for_the_owner_alone),
         WIRE_TEST(the_next_owner_is_a_backend_until_it_has_the_vip),
+        WIRE_TEST(a_node_does_not_take_the_connection_of_another_backend),
         WIRE_TEST(a_backend_on_the_owner_sees_the_client),
         WIRE_TEST(a_direct_backend_sees_the_client),
         WIRE_TEST(a_container_on_the_owner_reaches_direct_backends),

@@ -485,6 +485,9 @@ static __always_inline int from_owner(struct __sk_buff *skb, struct work *work, 
     if (flow) {
         work->flow = *flow;
         backend = bpf_map_lookup_elem(&backends, &work->flow.backend);
+        if (backend && !(backend->flags & BACKEND_LOCAL) && work->tcp_flags & TCP_ACK && flow_is_open(IPPROTO_TCP, flow, work->now_s)) {
+            return drop(COUNT_UNKNOWN); /* routed by the next owner, which does not know of the move yet: a backend here would reset it */
+        }
         if (backend && (!(backend->flags & BACKEND_LOCAL) || work->flow.kind != FLOW_LOCAL)) {
             backend = NULL;
         }
