@@ -129,8 +129,11 @@ void answers_watch(struct answers *answers, const struct route *route)
 
 static unsigned status_of(const struct asked *asked, const struct route *route)
 {
+    if (text_is(route->command, "health") && asked->code != 0) {
+        return MHD_HTTP_SERVICE_UNAVAILABLE;
+    }
     if (!asked->refused) {
-        return text_is(route->command, "health") && asked->code != 0 ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
+        return MHD_HTTP_OK;
     }
     switch (asked->code) {
     case VIPD_USAGE:
@@ -194,7 +197,7 @@ static void share(struct answers *answers, const struct answer *refusal, const s
                 MHD_destroy_response(answer->response);
             }
             answer->response = response;
-            answer->status = refusal->status;
+            answer->status = status_of(asked, &answer->route);
             answer->begun_us = 0;
             resume(answer, true);
         }

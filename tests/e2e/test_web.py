@@ -1,6 +1,8 @@
 """vipctl web: what it serves is what vipctl prints, whoever asks; and the page, clicked through in Chromium."""
 
 import base64
+import contextlib
+import http.client
 import json
 import pathlib
 import re
@@ -71,6 +73,16 @@ def test_it_says_what_vipctl_says(cluster, web):
     assert names.findall(web.get("/metrics")[2]) == names.findall(cluster["a"].vipctl_raw("metrics").stdout)
     assert web.get("/healthz")[::2] == (200, "ok\n")
     assert {row["path"] for row in json.loads(web.get("/api")[2])} >= {"/api/status", "/api/plan"}
+
+
+def test_a_daemon_that_hangs_is_unhealthy():
+    """Whoever waits gets the refusal of the first request, with the status of its own path."""
+    with Cluster(1) as alone, scenes.Web(VIPCTL, alone.start().wait_formed()["a"].control) as web:
+        alone["a"].stop()
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", web.port, timeout=60)) as first:
+            first.request("GET", "/api/status")
+            assert web.get("/healthz")[0] == 503
+            assert first.getresponse().status == 504
 
 
 def test_it_changes_nothing(web):
