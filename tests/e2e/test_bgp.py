@@ -317,13 +317,19 @@ def test_one_in_the_subnet_of_another_node_is_named(fabric):
 def test_no_router_no_vip(fabric):
     """Each node's router is gone: the VIP is held by nobody, and that is said."""
     fabric.end_bird(fabric.client)
-    wait_until(lambda: fabric.vip("web")["state"] == "unheld", 30, "nobody holds it")
-    assert "no router" in fabric.vip("web")["why"]
-    shown = fabric["a"].vipctl("bgp")
-    for command in ("status", "doctor"):
+
+    def all_have_told():
+        """The nodes lose their sessions one after the other, and the VIP follows those that have one."""
+        web, shown = fabric.vip("web"), fabric["a"].vipctl("bgp")
+        return web["state"] == "unheld" and "no router" in web["why"] and {row["state"] for row in shown["rows"]} == {"down"} and shown
+
+    def is_said(command):
         said = " ".join(fabric["a"].vipctl_raw(command).stdout.split())
-        assert "node b has no BGP session with router 10.77.0.250" in said and "vipctl bgp" in said, said
-    assert shown["as"] == AS and {row["state"] for row in shown["rows"]} == {"down"} and all(row["why"] for row in shown["rows"])
+        return "node b has no BGP session with router 10.77.0.250" in said and "vipctl bgp" in said
+
+    shown = wait_until(all_have_told, 30, "nobody holds it, for no router takes its route")
+    assert shown["as"] == AS and all(row["why"] for row in shown["rows"])
+    wait_until(lambda: is_said("status") and is_said("doctor"), 10, "status and doctor name the session")
     fabric.start_bird(fabric.client, fabric.folder / "router.conf", fabric.folder / "router.ctl")
     wait_until(lambda: fabric.answered(VIP), 60, "the client gets answers")
 
