@@ -72,7 +72,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
             core->agent.acked[i] = 0;
             memset(&core->lead.flaps[i], 0, sizeof core->lead.flaps[i]);
             core->voter.promised[i] = earlier;
-            core->voter.supported[i] = (struct supported){0, 0};
+            core->voter.supported[i] = (struct supported){0};
         }
         if (!core->caught_up && core->voter.promised[i] < earlier) {
             core->voter.promised[i] = earlier; /* the log has had a longer promise since */

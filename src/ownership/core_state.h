@@ -41,6 +41,7 @@ struct relayed
 struct supported
 {
     uint64_t run, seq; /* run 0: none since this voter's start */
+    time_ns before;    /* the end of what was promised before the first of these acks: to another run, or by an earlier one of this voter */
 };
 
 /* When voter v's promise to a fenced node runs out, by v's own report (V3) or, for this node as a voter, its record. */

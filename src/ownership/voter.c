@@ -106,13 +106,13 @@ static void take_back(struct core *core, int node, const struct heartbeat *heart
 {
     const struct supported *last = &core->voter.supported[node];
     const struct node *n = &core->table->nodes[node];
-    if (!core->voter.promised[node] || (RULE(V4_LAST) && (heartbeat->run != last->run || heartbeat->seq <= last->seq))) {
+    if (core->voter.promised[node] <= last->before || (RULE(V4_LAST) && (heartbeat->run != last->run || heartbeat->seq <= last->seq))) {
         return;
     }
-    core->voter.promised[node] = 0;
+    core->voter.promised[node] = last->before;
     if (n->status == NODE_FENCED) {
         struct runout *own = &core->runout[node][core->slot];
-        own->at = own->fence == n->fence ? 0 : own->at;
+        own->at = own->fence == n->fence ? last->before : own->at;
         core->settle_dirty = true;
         tell(core, core->waiters[node] | leader_of(core), now, actions);
     }
@@ -154,11 +154,13 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
     answer->run = heartbeat->run;
     answer->gen = heartbeat->gen;
     answer->seq = heartbeat->seq;
+    struct supported *last = &core->voter.supported[node];
+    time_ns before = last->run == heartbeat->run ? last->before : core->voter.promised[node];
     time_ns lease = heartbeat->returns ? 0 : voter_ack(core, node, heartbeat->gen, now);
     answer->acked = lease > 0;
     answer->lease_us = (uint32_t)(lease / 1000);
     if (answer->acked) {
-        core->voter.supported[node] = (struct supported){heartbeat->run, heartbeat->seq};
+        *last = (struct supported){heartbeat->run, heartbeat->seq, before};
     }
     core->voter.owed[node] = (struct ack){0};
     if (may_wait(core, node, heartbeat, lease)) {
