@@ -40,7 +40,7 @@ static void update_adoption(struct core *core, time_ns now, struct actions *acti
 
 static void update_gate(struct core *core, time_ns now, struct actions *actions)
 {
-    bool running = right_leased(core, now);
+    bool running = core_is_leased(core, now);
     if (running != core->agent.running) {
         core->agent.running = running;
         core->agent.dirty = core->agent.beat_now = core->lead.plan_dirty = true;
@@ -151,7 +151,7 @@ void agent_kernel(struct core *core, const struct event *event, struct actions *
         if (right_denied(core, (unsigned)vip)) {
             core_log(actions, LOG_INTRUDER, core->slot, vip, 0);
         }
-        if (right_leased(core, event->now) && right_allowed(core, (unsigned)vip, event->now)) {
+        if (core_is_leased(core, event->now) && right_allowed(core, (unsigned)vip, event->now)) {
             begin_hold(core, (unsigned)vip, event->now, actions);
         }
     } else {
@@ -169,7 +169,7 @@ void agent_kernel(struct core *core, const struct event *event, struct actions *
 static bool drop_forbidden(struct core *core, time_ns now, struct actions *actions)
 {
     unsigned n = 0, asked = 0;
-    bool keeping = right_leased(core, now) || adopting(core, now);
+    bool keeping = core_is_leased(core, now) || adopting(core, now);
     FOR_VIP_BITS(vip, core, core->agent.present[w]) {
         if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
             continue;
@@ -361,7 +361,7 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
         owns |= core->slot != SLOT_NONE && v->owner == core->slot;
     }
     bool led = core->lead.role == RAFT_ROLE_LEADER;
-    bool quorum = right_leased(core, now);
+    bool quorum = core_is_leased(core, now);
     if ((owns || led || core->agent.n_present > 0) && quorum && now < core->agent.shutdown_by) {
         core->agent.idle_since = now;
         core_deadline(actions, core->agent.shutdown_by);
@@ -379,7 +379,7 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
 static void hold_and_drop(struct core *core, time_ns now, struct actions *actions)
 {
     hook_look(core, now);
-    if ((drop_forbidden(core, now, actions) || !RULE(N3_ORDER)) && right_leased(core, now)) {
+    if ((drop_forbidden(core, now, actions) || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
         if (announce_kept(core, now, actions)) {
             add_permitted(core, now, actions);
         } else {

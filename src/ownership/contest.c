@@ -394,7 +394,7 @@ void contest_attached(struct core *core, const struct event *event)
 static void step_attached(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
     struct contest *c = &core->agent.contests[vip];
-    if (!right_leased(core, now) || !right_permitted(core, vip, now) || (c->attaches && now >= c->at)) {
+    if (!core_is_leased(core, now) || !right_permitted(core, vip, now) || (c->attaches && now >= c->at)) {
         stop_attaching(core, vip, actions);
     } else if (!c->attaches && now >= c->at && bit_get(core->agent.present, vip) && !bit_get(core->agent.silent, vip)) {
         attach(core, vip, now, actions);

@@ -80,7 +80,6 @@ bool right_admitted(const struct core *core); /* this node is, by its own table 
 bool right_denied(const struct core *core, unsigned vip); /* by the table alone; `released` is about that */
 bool right_permitted(const struct core *core, unsigned vip, time_ns now); /* N2 but for the lease */
 bool right_allowed(const struct core *core, unsigned vip, time_ns now); /* ... and no other host has it (N6): it may be in the kernel */
-bool right_leased(const struct core *core, time_ns now);
 
 /* agent.c */
 void agent_table_changed(struct core *core);

@@ -102,21 +102,16 @@ bool maintenance_refuses(struct core *core, const struct maintenance_command *be
     return false;
 }
 
-static uint64_t run_of(const struct core *core, int node)
-{
-    return node == core->slot ? core->run : core->hearing[node].last.run;
-}
-
 uint64_t core_node_run(const struct core *core, int node)
 {
-    return run_of(core, node);
+    return node == core->slot ? core->run : core->hearing[node].last.run;
 }
 
 static bool has_restarted(const struct core *core, int node)
 {
     uint64_t before = core->table->maintenance.node_run;
 
-    return before != 0 && run_of(core, node) != 0 && run_of(core, node) != before;
+    return before != 0 && core_node_run(core, node) != 0 && core_node_run(core, node) != before;
 }
 
 static bool lacks_check(const struct core *core, int node, char ret_why[192])

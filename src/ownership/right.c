@@ -33,14 +33,9 @@ bool right_allowed(const struct core *core, unsigned vip, time_ns now)
     return right_permitted(core, vip, now) && !contest_blocks(core, vip);
 }
 
-bool right_leased(const struct core *core, time_ns now)
-{
-    return (core->caught_up || !RULE(N2_CATCH)) && right_admitted(core) && now < core->agent.lease_end;
-}
-
 bool core_is_leased(const struct core *core, time_ns now)
 {
-    return right_leased(core, now);
+    return (core->caught_up || !RULE(N2_CATCH)) && right_admitted(core) && now < core->agent.lease_end;
 }
 
 const struct link *core_link_for(const struct core *core, int vip)
@@ -50,5 +45,5 @@ const struct link *core_link_for(const struct core *core, int vip)
 
 bool core_may_hold(const struct core *core, int vip, time_ns now)
 {
-    return vip >= 0 && right_leased(core, now) && now < core->agent.gate && right_allowed(core, (unsigned)vip, now);
+    return vip >= 0 && core_is_leased(core, now) && now < core->agent.gate && right_allowed(core, (unsigned)vip, now);
 }
