@@ -48,7 +48,8 @@ void hooks_ask(struct sim_node *node, const struct action *action)
     }
     /* What a process that was stopped since the step does is late, and nobody's fault: the lease may be over by then. */
     bool stopped = clock_own(node) > node->step_at + 2 * MS;
-    if (!stopped && (action->hook.point == HOOK_AFTER_TAKE || action->hook.point == HOOK_BEFORE_RELEASE)) {
+    bool expired = node->step_at < node->kernel.lease_end && node->kernel.lease_end <= clock_own(node); /* between the step and its action */
+    if (!stopped && !expired && (action->hook.point == HOOK_AFTER_TAKE || action->hook.point == HOOK_BEFORE_RELEASE)) {
         if (address < 0 || !kernel_holds(node, address)) {
             world_violated(VIOLATION_BUG, "%c runs %s of %s, which it does not hold", 'a' + node->slot,
                            hook_point_text(action->hook.point), vip->name);
