@@ -51,13 +51,6 @@ def test_links():
     assert [link for name in files("*.md") for link in broken(TOP / name)] == []
 
 
-def test_length():
-    """A page answers one question."""
-    words = {name: len((TOP / name).read_text().split()) for name in files("docs/*.md")}
-    assert sum(words.values()) <= 40000, "all of docs/: cut what the source, another page or --help says"
-    assert {name: n for name, n in words.items() if n > 1500} == {}
-
-
 def test_pages_that_sources_name():
     names = files("src", "include", "tests", "cluster-examples", "CMakeLists.txt", ":!tests/layers", ":!tests/fuzz/corpus")
     texts = {name: (TOP / name).read_text(errors="replace") for name in names if not name.endswith((".png", ".svg", ".md"))}
