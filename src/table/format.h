@@ -9,7 +9,8 @@
  *   2   vipd 0.2
  *   3   vipd 0.3
  *   4   vipd 0.4
- *   5   vipd 0.5 */
+ *   5   vipd 0.5
+ *   6   vipd 0.6 */
 
 /* A build that pretends to be of the next version; tests put it beside this one. */
 #ifndef VIPD_PRETEND_FORMAT
@@ -17,6 +18,6 @@
 #endif
 
 #define FORMAT_FIRST 1u /* what this version reads: never more than the last format of the version before it */
-#define FORMAT_LAST (5u + VIPD_PRETEND_FORMAT)
+#define FORMAT_LAST (6u + VIPD_PRETEND_FORMAT)
 
 #endif

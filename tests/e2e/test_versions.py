@@ -16,7 +16,7 @@ from compacted import column, compact, wait_snapshot
 
 BUILD_S = 280
 VERSION = run(VIPD, "--version").stdout.split()[1]
-LAST = 5  # the format of this version
+LAST = 6  # the format of this version
 OURS, THEIRS = f"1 to {LAST}", f"1 to {LAST + 1}"
 OF_THE_MACHINE = ("clock", "disk", "timing")  # its clock may be set just now, its disk be slow, and it be busy
 
