@@ -30,7 +30,7 @@ set(missing)
 find_package(PkgConfig QUIET)
 # NAME=MODULE,MODULE
 foreach(library UV=libuv RAFT=raft>=0.22.1 SQLITE=sqlite3 YAML=yaml-0.1 EXPAT=expat ZLIB=zlib SMARTCOLS=smartcols
-    SYSTEMD=libsystemd CAPNG=libcap-ng SECCOMP=libseccomp BPF=libbpf OPENSSL=openssl>=3.0)
+    SYSTEMD=libsystemd CAPNG=libcap-ng SECCOMP=libseccomp BPF=libbpf NL=libnl-3.0 OPENSSL=openssl>=3.0)
   string(REGEX MATCH "^([A-Z]+)=(.*)" library ${library})
   set(name ${CMAKE_MATCH_1})
   string(REPLACE "," ";" modules ${CMAKE_MATCH_2})
@@ -112,7 +112,7 @@ layer(import USES table PkgConfig::EXPAT)
 
 include(src/io/bpf.cmake)
 layer(io/process USES wire PkgConfig::UV PkgConfig::CAPNG PkgConfig::SECCOMP)
-layer(io/net USES io_process)
+layer(io/net USES io_process PkgConfig::NL)
 layer(io/raft USES wire PkgConfig::RAFT)
 layer(io/store USES io_raft io_process PkgConfig::SQLITE)
 layer(io/peers USES io_net PkgConfig::OPENSSL)

@@ -40,7 +40,7 @@ static int make_carrier(struct daemon *d, int slot, struct netlink_item *ret)
     uint8_t mac[MAC_SIZE];
 
     *ret = carrier_of(d, slot, link, mac);
-    return !link || !d->table->vips[slot].settings.vmac ? 0 : d->fence ? netlink_vmac_add(d->netlink, ret->dev, link->name, mac) : -EOPNOTSUPP;
+    return !link || !d->table->vips[slot].settings.vmac ? 0 : d->fence ? netlink_vmac_add(d->netlink, ret->dev, link->name, mac, &ret->reason) : -EOPNOTSUPP;
 }
 
 /* ---------------------------------------------------------------- announcements, for as long as this node may hold the VIP */
@@ -234,7 +234,7 @@ static void report_result(struct daemon *d, const struct netlink_item *item, boo
     }
     if (item->result && !event.kernel.late) {
         log_write(LOG_ADDR_FAILED, "what=%s address=%s dev=%s error=\"%s\"", wanted ? "add" : "remove", PREFIX_TEXT(&item->address), item->dev,
-                  item->result < 0 ? strerror(-item->result) : "no such interface");
+                  item->result < 0 ? kernel_reason_text(&item->reason, item->result) : "no such interface");
     }
     daemon_result(d, &event);
 }

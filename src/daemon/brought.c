@@ -43,7 +43,7 @@ struct path /* compared as bytes: it is made by path_of() */
 {
     struct addr vip;
     uint8_t origin;
-    bool is_rule, adds;
+    bool is_rule;
     struct vip_rule rule;
     struct gateway gateway;
 };
@@ -68,17 +68,40 @@ struct brought
 
 /* ---------------------------------------------------------------- the list */
 
-static int carry_out(void *arg)
+/* A request to the kernel about one route or rule, and the kernel's explanation if it refuses. */
+struct path_change
 {
-    const struct path *path = arg;
-    return path->is_rule ? gateway_set_rule(&path->rule, path->vip.family, path->adds) : gateway_set(&path->gateway, path->adds);
+    struct path path;
+    bool adds;
+    struct kernel_reason reason;
+};
+
+/* Runs in the requester's thread. */
+static int apply_path_change(void *arg)
+{
+    struct path_change *change = arg;
+
+    if (change->path.is_rule) {
+        return gateway_set_rule(&change->path.rule, change->path.vip.family, change->adds, &change->reason);
+    }
+    return gateway_set(&change->path.gateway, change->adds, &change->reason);
 }
 
-/* REQUESTER_LATE, REQUESTER_BUSY: tried again by kernel_requester_free(). */
-static int ask(struct daemon *d, struct path path, bool adds)
+/* Returns what gateway_set() returns. After REQUESTER_LATE or REQUESTER_BUSY, kernel_requester_free() starts another pass. */
+static int add_path(struct daemon *d, const struct path *path, struct kernel_reason *ret_reason)
 {
-    path.adds = adds;
-    return requester_ask(d->requester, carry_out, &path, sizeof path);
+    struct path_change change = {.path = *path, .adds = true};
+    int err = requester_ask(d->requester, apply_path_change, &change, sizeof change);
+
+    *ret_reason = change.reason;
+    return err;
+}
+
+static int remove_path(struct daemon *d, const struct path *path)
+{
+    struct path_change change = {.path = *path, .adds = false};
+
+    return requester_ask(d->requester, apply_path_change, &change, sizeof change);
 }
 
 /* NULL: there is no room. */
@@ -121,12 +144,13 @@ static void want(struct daemon *d, const struct path *path, const char *text)
         timer_within(d, &brought->timer, brought_repair, item->back_ms + pause_ms - now);
         return;
     }
-    int err = ask(d, *path, true);
+    struct kernel_reason reason;
+    int err = add_path(d, path, &reason);
     if (requester_is_unanswered(err)) {
         return;
     }
     if (err < 0 && err != item->error) {
-        log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", kind, of, text, strerror(-err));
+        log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", kind, of, text, kernel_reason_text(&reason, err));
     }
     if (err == 0 && item->there) { /* it was gone */
         rule.window_ms = FORGOTTEN * pause_ms;
@@ -366,7 +390,7 @@ void brought_follow(struct daemon *d)
         struct item *item = &brought->items[i];
         if (item->wanted) {
             item->until_ms = 0;
-        } else if (!stays(d, item) && ask(d, item->path, false) == 0) {
+        } else if (!stays(d, item) && remove_path(d, &item->path) == 0) {
             memmove(item, item + 1, (size_t)(--brought->n - i) * sizeof *item);
             brought->full = false;
         }
@@ -429,6 +453,6 @@ int brought_open(struct daemon *d)
 void brought_close(struct daemon *d, bool leave)
 {
     for (int i = 0; d->brought && !leave && i < d->brought->n; i++) {
-        (void)!ask(d, d->brought->items[i].path, false);
+        (void)!remove_path(d, &d->brought->items[i].path);
     }
 }

@@ -3,6 +3,7 @@
 #include "daemon/kernel.h"
 #include "io/net/device.h"
 #include "io/net/link_local.h"
+#include "io/net/nlsock.h"
 #include "io/process/priority.h"
 
 /* ---------------------------------------------------------------- its routes and rules */
@@ -113,8 +114,8 @@ static void set_source(void *ud)
     struct host *host = ((struct daemon *)ud)->host_has;
 
     host->source.result = link_local_set(host->source.wanted);
-    if ((host->source.result == 1) != host->source.listens) {
-        link_local_listen(host->source.fd, host->source.result == 1);
+    if ((host->source.result == LINK_LOCAL_ACTIVE) != host->source.listens) {
+        link_local_subscribe(host->source.monitor, host->source.result == LINK_LOCAL_ACTIVE);
     }
 }
 
@@ -127,7 +128,7 @@ static void on_source_set(void *ud)
         (void)log_error(LOG_NETLINK, "the host speaks as a VIP: it has no IPv6 address of its own, and its routes cannot say another", host->source.result);
     }
     host->source.told = host->source.result;
-    if ((host->source.result == 1) != host->source.listens) {
+    if ((host->source.result == LINK_LOCAL_ACTIVE) != host->source.listens) {
         host->source.listens = !host->source.listens;
         host_look_at_source(d); /* what happened until then */
     }
@@ -153,7 +154,7 @@ static void on_heard(uv_poll_t *poll, int status, int events)
 {
     struct daemon *d = poll->loop->data;
 
-    if (link_local_heard(d->host_has->source.fd)) {
+    if (link_local_routes_changed(d->host_has->source.monitor)) {
         host_look_at_source(d);
     }
 }
@@ -222,9 +223,15 @@ int host_open(struct daemon *d)
 
     read_routes(d);
     memcpy(&host->routes, &host->next, sizeof host->next);
-    host->source.fd = rtnl_listen(0);
-    int err = host->source.fd < 0 ? host->source.fd : uv_poll_init(&d->loop, &host->source.poll, host->source.fd);
-    return err ? err : uv_poll_start(&host->source.poll, UV_READABLE, on_heard);
+    int err = nlsock_open_monitor(&host->source.monitor);
+    if (err < 0) {
+        return err;
+    }
+    err = uv_poll_init(&d->loop, &host->source.poll, nl_socket_get_fd(host->source.monitor));
+    if (err < 0) {
+        return err;
+    }
+    return uv_poll_start(&host->source.poll, UV_READABLE, on_heard);
 }
 
 void host_close(struct daemon *d, bool leave)
@@ -245,5 +252,5 @@ void host_close(struct daemon *d, bool leave)
     if (uv_is_active((uv_handle_t *)&host->source.poll)) {
         uv_poll_stop(&host->source.poll);
     }
-    fd_close(&host->source.fd);
+    nlsock_close(&host->source.monitor);
 }

@@ -136,7 +136,7 @@ struct host
     {
         uv_poll_t poll;
         struct timer timer;
-        int fd;
+        struct nl_sock *monitor;
         bool listens, wanted;
         int result, told; /* of link_local_set(); not 0: there may be copies */
     } source;

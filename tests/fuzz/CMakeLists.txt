@@ -10,7 +10,7 @@ if(VIPD_LIBFUZZER)
     ${PROJECT_SOURCE_DIR}/src/base/*.c ${PROJECT_SOURCE_DIR}/src/document/*.c ${PROJECT_SOURCE_DIR}/src/import/*.c)
   list(FILTER fuzz_product EXCLUDE REGEX base/log.c) # the journal's library has no part in reading
   list(APPEND fuzz_product ${PROJECT_SOURCE_DIR}/src/notify/order.c ${PROJECT_SOURCE_DIR}/src/io/check/http_status.c ${PROJECT_SOURCE_DIR}/src/io/bgp/bird_session.c
-    ${PROJECT_SOURCE_DIR}/src/io/peers/seal.c ${PROJECT_SOURCE_DIR}/src/io/peers/tls.c ${PROJECT_SOURCE_DIR}/src/io/peers/tls_key.c)
+    ${PROJECT_SOURCE_DIR}/src/io/net/nlparse.c ${PROJECT_SOURCE_DIR}/src/io/peers/seal.c ${PROJECT_SOURCE_DIR}/src/io/peers/tls.c ${PROJECT_SOURCE_DIR}/src/io/peers/tls_key.c)
   foreach(noun access fingerprint route settings)
     list(APPEND fuzz_product ${PROJECT_SOURCE_DIR}/src/web/${noun}.c)
   endforeach()
@@ -20,7 +20,7 @@ if(VIPD_LIBFUZZER)
   target_compile_options(fuzz_product PUBLIC -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,${sanitizers}
     -fno-sanitize-recover=undefined)
   target_link_options(fuzz_product INTERFACE -fsanitize=fuzzer,${sanitizers})
-  target_link_libraries(fuzz_product PUBLIC crypt ${MSGPACK} PkgConfig::RAFT PkgConfig::YAML PkgConfig::EXPAT PkgConfig::ZLIB PkgConfig::OPENSSL)
+  target_link_libraries(fuzz_product PUBLIC crypt ${MSGPACK} PkgConfig::RAFT PkgConfig::YAML PkgConfig::EXPAT PkgConfig::ZLIB PkgConfig::OPENSSL PkgConfig::NL)
 endif()
 
 file(GLOB fuzz_targets CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/target_*.c)

@@ -10,7 +10,7 @@
 #include "netns.h"
 
 #include "io/net/link_local.h"
-#include "io/net/rtnetlink.h"
+#include "io/net/nlsock.h"
 
 #define SHOWN "ip -6 rule; ip -6 route show table all"
 
@@ -123,17 +123,16 @@ static void test_only_what_others_do_is_heard(void **state)
         skip();
     }
     prepare();
-    int fd = rtnl_listen(0);
-    assert_true(fd >= 0);
-    link_local_listen(fd, true);
+    AUTO_NLSOCK struct nl_sock *monitor = NULL;
+    assert_int_equal(nlsock_open_monitor(&monitor), 0);
+    link_local_subscribe(monitor, true);
     assert_int_equal(link_local_set(true), 1);
-    assert_false(link_local_heard(fd));
+    assert_false(link_local_routes_changed(monitor));
     sh("ip -6 route add default via fe80::1 dev v0");
-    assert_true(link_local_heard(fd));
-    link_local_listen(fd, false);
+    assert_true(link_local_routes_changed(monitor));
+    link_local_subscribe(monitor, false);
     sh("ip -6 route del default via fe80::1 dev v0 table main");
-    assert_false(link_local_heard(fd));
-    close(fd);
+    assert_false(link_local_routes_changed(monitor));
 }
 
 int main(void)

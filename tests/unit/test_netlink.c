@@ -18,7 +18,6 @@
 #include "io/net/gateway.h"
 #include "io/net/netlink.h"
 #include "io/net/netlink_private.h"
-#include "io/net/rtnetlink.h"
 #include "table/lookup.h"
 #include "io/process/worker.h"
 #include "netns.h"
@@ -636,10 +635,10 @@ static void test_path_removed(void **state)
     sh("ip route add 10.1.0.0/16 dev v0 proto 118 && ip -6 route add fd01::/64 dev v0 proto 118 && ip route add default via 10.0.0.9 table 9 proto 119 &&"
        " ip rule add from 10.1.0.50 table 9 protocol 119 && ip rule add from 10.1.0.51 table 9 && ip rule del from 10.1.0.51 && ip route add 10.2.0.0/16 dev v0 proto bgp && ip route del 10.2.0.0/16");
     int calls = fx->path_calls;
-    assert_int_equal(gateway_set(&own, true), 0);
-    assert_int_equal(gateway_set(&own, false), 0);
-    assert_int_equal(rtnl_flush(RTM_GETROUTE, 6, ROUTE_MARK), 0);
-    sh("ip -6 route add fd01::/64 dev v0 proto 118 && ip addr add 10.0.0.77/24 dev v0");
+    assert_int_equal(gateway_set(&own, true, NULL), 0);
+    assert_int_equal(gateway_set(&own, false, NULL), 0);
+    assert_int_equal(gateway_flush(ROUTE_MARK), 0);
+    sh("ip route add 10.1.0.0/16 dev v0 proto 118 && ip -6 route add fd01::/64 dev v0 proto 118 && ip addr add 10.0.0.77/24 dev v0");
     assert_true(run_until(seen_present, "10.0.0.77") >= 0);
     assert_int_equal(fx->path_calls, calls);
     for (size_t i = 0; i < sizeof(GONE) / sizeof(GONE[0]); i++) {
@@ -746,7 +745,7 @@ static void test_without_marks(void **state)
     assert_true(rtsock_open(&sock, false) >= 0);
     assert_int_equal(rtsock_keeps_marks(&sock), 0);
     assert_false(says("ip addr show dev lo", "127.118."));
-    close(sock.fd);
+    rtsock_close(&sock);
     sh("ip addr add 10.7.0.1/24 dev v0 && ip addr add 10.7.0.2/32 dev v0 && ip addr add 10.7.0.3/32 dev v0 valid_lft 100 preferred_lft 0 && "
        "ip addr add 2001:db8:7::1/128 dev v0 nodad && ip addr add 2001:db8:7::2/128 dev v0 valid_lft 100 preferred_lft 0");
     assert_int_equal(add("v0", "10.7.0.50/24"), 0);

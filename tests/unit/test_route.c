@@ -13,8 +13,6 @@
 
 #include "io/net/gateway.h"
 #include "io/net/route.h"
-#include "io/net/rtnetlink.h"
-#include "io/net/route.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -80,40 +78,19 @@ static struct gateway gateway_of(const char *text, uint8_t family)
     return gateway;
 }
 
-/* What a kernel with VRFs tells of an interface. */
-static struct rtnl_message told(const char *name, const char *kind, uint32_t table)
-{
-    struct rtnl_message message = rtnl_message(RTM_NEWLINK, 0);
-
-    rtnl_put(&message, IFLA_IFNAME, name, strlen(name) + 1);
-    struct rtattr *info = rtnl_begin(&message, IFLA_LINKINFO);
-    rtnl_put(&message, IFLA_INFO_KIND, kind, strlen(kind) + 1);
-    struct rtattr *data = rtnl_begin(&message, IFLA_INFO_DATA);
-    rtnl_put(&message, IFLA_VRF_TABLE, &table, sizeof table);
-    rtnl_end(&message, data);
-    rtnl_end(&message, info);
-    return message;
-}
-
 static void test_vrf(void **state)
 {
-    struct rtnl_message blue = told("blue", "vrf", 1010), bridge = told("blue", "bridge", 1);
     struct gateway gateway = gateway_of("192.0.2.0/24 via 10.0.0.1 vrf blue", 4);
     uint32_t table = 0;
 
     (void)state;
-    assert_true(vrf_read(&blue.header, "blue", &table));
-    assert_int_equal(table, 1010);
-    assert_false(vrf_read(&blue.header, "blu", &table));
-    assert_false(vrf_read(&bridge.header, "blue", &table));
-
     /* its routes are in no other table where it is not there */
     assert_string_equal(gateway.route.vrf, "blue");
     close(netns_new());
     sh("ip link add blue type veth peer name red");
     assert_int_equal(vrf_table("blue", &table), -ENODEV);
-    assert_int_equal(gateway_set(&gateway, true), -ENODEV);
-    assert_int_equal(gateway_set(&gateway, false), 0);
+    assert_int_equal(gateway_set(&gateway, true, NULL), -ENODEV);
+    assert_int_equal(gateway_set(&gateway, false, NULL), 0);
 }
 
 static struct vip_rule rule_of(const char *text)
@@ -192,12 +169,12 @@ static void test_in_the_kernel(void **state)
     for (size_t i = 0; i < COUNT(ROUTES); i++) {
         struct gateway gateway = gateway_of(ROUTES[i].text, ROUTES[i].family);
         for (int twice = 0; twice < 2; twice++) {
-            int err = gateway_set(&gateway, true);
+            int err = gateway_set(&gateway, true, NULL);
             if (err != (twice ? ROUTE_THERE : 0) || !says(SHOWN, ROUTES[i].shown)) {
                 fail_msg("%s: %d\n%s", ROUTES[i].text, err, output(SHOWN));
             }
         }
-        assert_int_equal(gateway_set(&gateway, false), 0);
+        assert_int_equal(gateway_set(&gateway, false, NULL), 0);
         char *after = output(SHOWN);
         assert_string_equal(after, before);
         free(after);
@@ -205,12 +182,12 @@ static void test_in_the_kernel(void **state)
     for (size_t i = 0; i < COUNT(RULES); i++) {
         struct vip_rule rule = rule_of(RULES[i].text);
         for (int twice = 0; twice < 2; twice++) {
-            int err = gateway_set_rule(&rule, RULES[i].family, true);
+            int err = gateway_set_rule(&rule, RULES[i].family, true, NULL);
             if (err != (twice ? ROUTE_THERE : 0) || !says(SHOWN, RULES[i].shown)) {
                 fail_msg("%s: %d\n%s", RULES[i].text, err, output(SHOWN));
             }
         }
-        assert_int_equal(gateway_set_rule(&rule, RULES[i].family, false), 0);
+        assert_int_equal(gateway_set_rule(&rule, RULES[i].family, false, NULL), 0);
         char *after = output(SHOWN);
         assert_string_equal(after, before);
         free(after);
@@ -254,14 +231,14 @@ static void test_flush(void **state)
 
     for (size_t i = 0; i < COUNT(ROUTES); i++) {
         struct gateway gateway = gateway_of(ROUTES[i].text, ROUTES[i].family);
-        assert_true(gateway_set(&gateway, true) >= 0); /* the host may have it */
+        assert_true(gateway_set(&gateway, true, NULL) >= 0); /* the host may have it */
     }
     for (size_t i = 0; i < COUNT(RULES); i++) {
         struct vip_rule rule = rule_of(RULES[i].text);
-        assert_int_equal(gateway_set_rule(&rule, RULES[i].family, true), 0);
+        assert_int_equal(gateway_set_rule(&rule, RULES[i].family, true, NULL), 0);
     }
     struct vip_rule same = rule_of("from 10.0.0.50 table 100");
-    assert_int_equal(gateway_set_rule(&same, 4, false), 0);
+    assert_int_equal(gateway_set_rule(&same, 4, false, NULL), 0);
     assert_true(says("ip rule", "32000:\tfrom 10.0.0.50 lookup 100\n"));
     assert_int_equal(gateway_flush(GATEWAY_MARK), 0);
     char *after = output(SHOWN);

@@ -85,7 +85,7 @@ static void take(uint8_t number, const char *address)
     struct prefix prefix;
 
     netlink_vmac_name(number, mac, name);
-    assert_int_equal(netlink_vmac_add(netlink, name, "v0", mac), 0);
+    assert_int_equal(netlink_vmac_add(netlink, name, "v0", mac, &(struct kernel_reason){0}), 0);
     assert_int_equal(prefix_parse(address, &prefix, NULL), 0);
     struct netlink_item item = {.address = prefix};
     TEXT_COPY(item.dev, name);

@@ -7,35 +7,50 @@
 #include <net/if_arp.h>
 #include <sys/ioctl.h>
 
-#include "io/net/rtnetlink.h"
+#include "io/net/nlparse.h"
+#include "io/net/nlsock.h"
 
-static struct rtnl_message about(const struct addr *to, uint16_t type, uint16_t flags)
+/* Builds a request about the host route to `to`. Returns NULL without memory. */
+static struct nl_msg *build_route_request(int type, int flags, struct rtmsg header, const struct addr *to)
 {
-    struct rtnl_message message = rtnl_message(type, flags);
-    message.route.rtm_family = socket_family(to->family);
-    message.route.rtm_dst_len = (unsigned char)addr_bits(to);
-    rtnl_put(&message, RTA_DST, RTNL_ADDR(*to));
-    return message;
+    header.rtm_family = socket_family(to->family);
+    header.rtm_dst_len = addr_bits(to);
+
+    struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
+    if (request != NULL && nlsock_put_addr(request, RTA_DST, to) < 0) {
+        nlsock_free_message(&request);
+    }
+    return request;
 }
 
-static bool take_route(void *ud, const struct nlmsghdr *message)
+static bool store_route(void *ud, const struct nlmsghdr *message)
 {
     struct route *route = ud;
-    (void)rtnl_read(rtnl_find(message, RTA_OIF), RTNL_VALUE(route->ifindex));
-    route->local = ((const struct rtmsg *)NLMSG_DATA(message))->rtm_type == RTN_LOCAL;
-    route->on_link = !rtnl_find(message, RTA_GATEWAY) && !rtnl_find(message, RTA_VIA);
+    struct parsed_route parsed;
+
+    if (nlparse_route(message, &parsed)) {
+        route->ifindex = (unsigned)parsed.hops[0].ifindex;
+        route->local = parsed.header.rtm_type == RTN_LOCAL;
+        route->on_link = !parsed.hops[0].has_gateway;
+    }
     return false;
 }
 
+/* The event loop may call this function, because the kernel looks up a single route without its rtnl lock. */
 int route_find(const struct addr *to, struct route *ret)
 {
-    struct rtnl_message question = about(to, RTM_GETROUTE, 0);
+    AUTO_NLMSG struct nl_msg *request = build_route_request(RTM_GETROUTE, 0, (struct rtmsg){0}, to);
+    AUTO_NLSOCK struct nl_sock *sock = NULL;
+
     *ret = (struct route){0};
-    AUTO_CLOSE int fd = rtnl_open(NETLINK_ROUTE);
-    if (fd < 0) {
-        return fence_if_failed(fd, "cannot ask for a route");
+    if (request == NULL) {
+        return fence_if_failed(-ENOMEM, "cannot ask for a route");
     }
-    (void)!rtnl_ask(fd, &question.header, take_route, ret); /* an error is the answer: there is no route */
+    int err = nlsock_open(NETLINK_ROUTE, &sock);
+    if (err < 0) {
+        return fence_if_failed(err, "cannot ask for a route");
+    }
+    (void)!nlsock_request(sock, request, store_route, ret); /* An error means that there is no route. */
     return 0;
 }
 
@@ -59,29 +74,33 @@ uint64_t route_mac(unsigned ifindex)
     return found ? big_endian_get((const uint8_t *)link.ifr_hwaddr.sa_data, MAC_SIZE) : 0;
 }
 
-static bool take_kind(void *ud, const struct nlmsghdr *message)
+static bool store_is_port(void *ud, const struct nlmsghdr *message)
 {
-    const struct rtattr *kind = rtnl_within(rtnl_find(message, IFLA_LINKINFO), IFLA_INFO_SLAVE_KIND);
-    *(bool *)ud = kind && !rtnl_is_text(kind, "vrf");
+    bool *is_port = ud;
+    struct parsed_link link;
+
+    *is_port = nlparse_link(message, &link) && nlparse_link_is_port(&link);
     return false;
 }
 
 bool route_is_port(unsigned ifindex)
 {
-    struct rtnl_message question = rtnl_message(RTM_GETLINK, 0);
-    bool port = false;
-    question.link.ifi_index = (int)ifindex;
-    return rtnl_get(NETLINK_ROUTE, &question.header, take_kind, &port) == 0 && port;
+    const struct ifinfomsg header = {.ifi_index = (int)ifindex};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETLINK, 0, &header, sizeof header);
+    bool is_port = false;
+
+    return nlsock_query(NETLINK_ROUTE, request, store_is_port, &is_port) == 0 && is_port;
 }
 
 static bool change_route(uint16_t type, uint16_t flags, const struct addr *to, unsigned ifindex)
 {
-    struct rtnl_message request = about(to, type, flags);
-    request.route.rtm_table = RT_TABLE_MAIN;
-    request.route.rtm_protocol = RTPROT_STATIC;
-    request.route.rtm_type = RTN_UNICAST;
-    rtnl_put(&request, RTA_OIF, &ifindex, sizeof ifindex);
-    return rtnl_send(&request) == 0;
+    const struct rtmsg header = {.rtm_table = RT_TABLE_MAIN, .rtm_protocol = RTPROT_STATIC, .rtm_type = RTN_UNICAST};
+    AUTO_NLMSG struct nl_msg *request = build_route_request(type, flags, header, to);
+
+    if (request == NULL || nla_put_u32(request, RTA_OIF, ifindex) < 0) {
+        return false;
+    }
+    return nlsock_change(request, NULL) == 0;
 }
 
 void route_renew(const struct addr *to, unsigned ifindex)

@@ -4,7 +4,8 @@
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>
 
-#include "io/net/rtnetlink.h"
+#include "io/net/nlparse.h"
+#include "io/net/nlsock.h"
 
 #define READINGS_MAX 8
 #define HANDLE_MASK (FENCE_HANDLES_MAX * 2u - 1u) /* number and mark */
@@ -20,23 +21,22 @@ struct search
 };
 
 /* Reads a list of the interface until nothing has changed meanwhile. 0, -errno, or -EAGAIN: it changed during every reading. */
-static int read_list(uint16_t type, uint32_t parent, rtnl_cb *visit, struct search *search)
+static int read_list(uint16_t type, uint32_t parent, nlsock_handler *visit, struct search *search)
 {
     const struct search begun = *search;
-    struct rtnl_message request = rtnl_message(type, NLM_F_DUMP);
-    request.tc = (struct tcmsg){.tcm_ifindex = begun.ifindex, .tcm_parent = parent};
-    AUTO_CLOSE int fd = rtnl_open(NETLINK_ROUTE);
-    int r = fd < 0 ? fd : RTNL_INTERRUPTED;
-    for (unsigned i = 0; i < READINGS_MAX && r == RTNL_INTERRUPTED; i++) {
+    const struct tcmsg header = {.tcm_ifindex = begun.ifindex, .tcm_parent = parent};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, NLM_F_DUMP, &header, sizeof header);
+    int r = NLSOCK_INTERRUPTED;
+    for (unsigned i = 0; i < READINGS_MAX && r == NLSOCK_INTERRUPTED; i++) {
         *search = begun;
-        r = rtnl_ask(fd, &request.header, visit, search);
+        r = nlsock_query(NETLINK_ROUTE, request, visit, search);
     }
-    return r == RTNL_INTERRUPTED ? -EAGAIN : r;
+    return r == NLSOCK_INTERRUPTED ? -EAGAIN : r;
 }
 
-static bool is_ours(const struct fence_hook_kind *kind, uint32_t handle, const struct rtattr *name)
+static bool is_ours(const struct fence_hook_kind *kind, uint32_t handle, const char *name)
 {
-    return (handle & ~HANDLE_MASK) == kind->handle_base && rtnl_begins(name, kind->prefix);
+    return (handle & ~HANDLE_MASK) == kind->handle_base && strncmp(name, kind->prefix, strlen(kind->prefix)) == 0;
 }
 
 static void note_place(const struct fence_hook_kind *kind, struct fence_hook *hook, const struct tcmsg *tc, uint32_t priority, bool bpf)
@@ -56,22 +56,22 @@ static bool visit_filter(void *ud, const struct nlmsghdr *message)
 {
     struct search *search = ud;
     struct fence_hook *hook = &search->hook;
-    const struct tcmsg *tc = NLMSG_DATA(message);
-    uint32_t priority = TC_H_MAJ(tc->tcm_info) >> 16, chain = 0, prog_id = 0;
-    if (message->nlmsg_type != RTM_NEWTFILTER) {
+    struct parsed_tc filter;
+    if (message->nlmsg_type != RTM_NEWTFILTER || !nlparse_tc(message, &filter)) {
         return true;
     }
-    const struct rtattr *options = rtnl_find(message, TCA_OPTIONS);
-    if (rtnl_read(rtnl_find(message, TCA_CHAIN), &chain, sizeof(chain)) && chain != 0) {
+    const struct tcmsg *tc = &filter.header;
+    uint32_t priority = TC_H_MAJ(tc->tcm_info) >> 16;
+    if (filter.chain != 0) {
         hook->n_others++;
         return true;
     }
-    bool bpf = rtnl_is_text(rtnl_find(message, TCA_KIND), "bpf");
+    bool bpf = text_is(filter.kind, "bpf");
     note_place(search->kind, hook, tc, priority, bpf);
     if (tc->tcm_handle == 0) {
         return true;
     }
-    if (!bpf || !is_ours(search->kind, tc->tcm_handle, rtnl_within(options, TCA_BPF_NAME))) {
+    if (!bpf || !is_ours(search->kind, tc->tcm_handle, filter.bpf_name)) {
         hook->n_others++;
         search->n_asked++;
         search->last = priority;
@@ -85,8 +85,7 @@ static bool visit_filter(void *ud, const struct nlmsghdr *message)
         hook->before = search->n_asked;
         hook->beside = !hook->first && search->last == priority;
     }
-    (void)rtnl_read(rtnl_within(options, TCA_BPF_ID), &prog_id, sizeof(prog_id));
-    hook->ours[hook->n_ours++] = (struct fence_filter){.handle = tc->tcm_handle, .priority = (uint16_t)priority, .prog_id = prog_id};
+    hook->ours[hook->n_ours++] = (struct fence_filter){.handle = tc->tcm_handle, .priority = (uint16_t)priority, .prog_id = filter.bpf_id};
     return true;
 }
 
@@ -109,9 +108,12 @@ int fence_hook_read_kind(int ifindex, enum fence_side side, const struct fence_h
 static bool visit_qdisc(void *ud, const struct nlmsghdr *message)
 {
     struct search *search = ud;
-    const struct tcmsg *tc = NLMSG_DATA(message);
-    if (message->nlmsg_type == RTM_NEWQDISC && tc->tcm_ifindex == search->ifindex && tc->tcm_parent == TC_H_CLSACT) {
-        search->qdisc = rtnl_is_text(rtnl_find(message, TCA_KIND), "clsact") ? FENCE_QDISC_CLSACT : FENCE_QDISC_INGRESS;
+    struct parsed_tc qdisc;
+    if (message->nlmsg_type != RTM_NEWQDISC || !nlparse_tc(message, &qdisc)) {
+        return true;
+    }
+    if (qdisc.header.tcm_ifindex == search->ifindex && qdisc.header.tcm_parent == TC_H_CLSACT) {
+        search->qdisc = text_is(qdisc.kind, "clsact") ? FENCE_QDISC_CLSACT : FENCE_QDISC_INGRESS;
     }
     return true;
 }

@@ -8,7 +8,8 @@
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 
-#include "io/net/rtnetlink.h"
+#include "io/net/nlparse.h"
+#include "io/net/nlsock.h"
 #include "io/process/priority.h"
 
 #define FILTERED_MAX 16    /* up to so many addresses the kernel looks for; else all sockets are looked at here */
@@ -54,7 +55,7 @@ static void build_filter(const struct addr *addrs, uint32_t n, struct filter *re
                                           .prefix_len = addr_bits(&addrs[i]), .port = -1};
         put(ret, &op, sizeof(op));
         put(ret, &cond, sizeof(cond));
-        put(ret, RTNL_ADDR(addrs[i]));
+        put(ret, addrs[i].bytes, addr_size(&addrs[i]));
         if (i + 1 < n) {
             struct inet_diag_bc_op jump = {.code = INET_DIAG_BC_JMP, .yes = sizeof(jump), .no = (uint16_t)(total - ret->len)};
             put(ret, &jump, sizeof(jump));
@@ -64,20 +65,15 @@ static void build_filter(const struct addr *addrs, uint32_t n, struct filter *re
 
 /* ------------------------------------------------------------------ requests */
 
-struct request
+/* Builds a request about the TCP socket `id`, or about all of a family if `id` is NULL. Returns NULL without memory. */
+static struct nl_msg *build_request(int type, int flags, uint8_t family, const struct inet_diag_sockid *id)
 {
-    struct nlmsghdr head;
-    struct inet_diag_req_v2 body;
-    struct nlattr attr;
-    struct filter filter;
-};
+    struct inet_diag_req_v2 header = {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = STATES};
 
-static struct request request_of(uint16_t type, uint16_t flags, uint8_t family)
-{
-    return (struct request){
-        .head = {.nlmsg_len = offsetof(struct request, attr), .nlmsg_type = type, .nlmsg_flags = (uint16_t)(NLM_F_REQUEST | flags)},
-        .body = {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = STATES},
-    };
+    if (id != NULL) {
+        header.id = *id;
+    }
+    return nlsock_new_message(type, flags, &header, sizeof header);
 }
 
 /* One socket, as the kernel names it. */
@@ -116,52 +112,62 @@ static int compare(const void *a, const void *b)
 
 static bool note(void *ud, const struct nlmsghdr *message)
 {
-    const struct inet_diag_msg *socket = NLMSG_DATA(message);
     struct sweep *sweep = ud;
-    struct addr own = own_address(socket);
+    struct inet_diag_msg socket;
+    if (!nlparse_socket(message, &socket)) {
+        return true;
+    }
+    struct addr own = own_address(&socket);
     if (!bsearch(&own, sweep->addrs, sweep->n_addrs, sizeof(*sweep->addrs), compare)) {
         return true;
     }
     if (sweep->n_found < CONNECTIONS_MAX && HEAP_GROW(sweep->found, sweep->n_found)) {
-        sweep->found[sweep->n_found++] = (struct found){.family = socket->idiag_family, .id = socket->id};
+        sweep->found[sweep->n_found++] = (struct found){.family = socket.idiag_family, .id = socket.id};
     } else {
         sweep->result->left++;
     }
     return true;
 }
 
-static int list(int fd, uint8_t family, struct sweep *sweep)
+static int list(struct nl_sock *sock, uint8_t family, struct sweep *sweep)
 {
-    struct request request = request_of(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
-    if (sweep->n_addrs <= FILTERED_MAX) {
-        build_filter(sweep->addrs, sweep->n_addrs, &request.filter);
-        request.attr = (struct nlattr){.nla_type = INET_DIAG_REQ_BYTECODE, .nla_len = (uint16_t)(sizeof(request.attr) + request.filter.len)};
-        request.head.nlmsg_len += request.attr.nla_len;
+    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family, NULL);
+    if (request == NULL) {
+        return -ENOMEM;
     }
-    int err = rtnl_ask(fd, &request.head, note, sweep);
+    if (sweep->n_addrs <= FILTERED_MAX) {
+        struct filter filter;
+        build_filter(sweep->addrs, sweep->n_addrs, &filter);
+        if (nla_put(request, INET_DIAG_REQ_BYTECODE, filter.len, filter.bytes) < 0) {
+            return -EMSGSIZE;
+        }
+    }
+    int err = nlsock_request(sock, request, note, sweep);
     return MIN(err, 0);
 }
 
-static int destroy(int fd, const struct found *found)
+static int destroy(struct nl_sock *sock, const struct found *found)
 {
-    struct request request = request_of(SOCK_DESTROY, NLM_F_ACK, found->family);
-    request.body.id = found->id;
-    int err = rtnl_ask(fd, &request.head, NULL, NULL);
+    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DESTROY, NLM_F_ACK, found->family, &found->id);
+    int err = nlsock_request(sock, request, NULL, NULL);
     return err == -ENOENT ? 0 : err; /* gone meanwhile */
 }
 
 void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret)
 {
     struct sweep sweep = {.n_addrs = n, .addrs = addrs, .result = ret};
-    AUTO_CLOSE int fd = rtnl_open(NETLINK_SOCK_DIAG);
-    *ret = (struct connections_result){0};
+    AUTO_NLSOCK struct nl_sock *sock = NULL;
+    *ret = (struct connections_result){.err = nlsock_open(NETLINK_SOCK_DIAG, &sock)};
+    if (ret->err < 0) {
+        return;
+    }
     qsort(addrs, n, sizeof(*addrs), compare);
     if (addrs[0].family == 4) { /* the families of addresses are in order: IPv4 first */
-        ret->err = list(fd, AF_INET, &sweep);
+        ret->err = list(sock, AF_INET, &sweep);
     }
-    ret->err = ret->err != 0 ? ret->err : list(fd, AF_INET6, &sweep);
+    ret->err = ret->err != 0 ? ret->err : list(sock, AF_INET6, &sweep);
     for (uint32_t i = 0; i < sweep.n_found; i++) {
-        bool failed = destroy(fd, &sweep.found[i]) != 0;
+        bool failed = destroy(sock, &sweep.found[i]) != 0;
         ret->failed += failed;
         ret->reset += !failed;
         priority_breathe();
@@ -177,9 +183,16 @@ static bool skip(void *ud, const struct nlmsghdr *message)
 /* A kernel without sock_diag for TCP has no such family (ENOENT); one that cannot destroy says so of a socket that is not there. */
 int connections_can_reset(void)
 {
-    const struct request question = request_of(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, AF_INET);
     const struct found nobody = {.family = AF_INET, .id.idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}};
-    AUTO_CLOSE int fd = rtnl_open(NETLINK_SOCK_DIAG);
-    int err = rtnl_ask(fd, &question.head, skip, NULL);
-    return err == -ENOENT ? -EOPNOTSUPP : err < 0 ? err : destroy(fd, &nobody);
+    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, AF_INET, NULL);
+    AUTO_NLSOCK struct nl_sock *sock = NULL;
+    int err = nlsock_open(NETLINK_SOCK_DIAG, &sock);
+    if (err < 0) {
+        return err;
+    }
+    err = nlsock_request(sock, request, skip, NULL);
+    if (err < 0) {
+        return err == -ENOENT ? -EOPNOTSUPP : err;
+    }
+    return destroy(sock, &nobody);
 }

@@ -1,181 +1,376 @@
 #include "io/net/gateway.h"
 
-#define METRIC_IPV6 1 /* before every route that somebody sets without one, or by DHCP and router advertisements */
+#include "io/net/nlparse.h"
+#include "io/net/nlsock.h"
 
-/* ------------------------------------------------------------------ writing */
+/* This metric puts an IPv6 route before all routes that have a default metric, also those of router advertisements. */
+#define IPV6_DEFAULT_METRIC 1
 
-static const uint8_t TYPES[] = {
-    [VIP_ROUTE_UNICAST] = RTN_UNICAST,         [VIP_ROUTE_BLACKHOLE] = RTN_BLACKHOLE, [VIP_ROUTE_UNREACHABLE] = RTN_UNREACHABLE,
-    [VIP_ROUTE_PROHIBIT] = RTN_PROHIBIT, [VIP_ROUTE_THROW] = RTN_THROW,
-};
+/* A dump can miss entries while others are deleted, so a flush repeats until it finds nothing. */
+#define FLUSH_ROUNDS_MAX 16
 
-static void put_metrics(struct rtnl_message *request, const struct vip_route *route)
+/* Converts the kernel's result into the result of gateway_set() and gateway_set_rule(). */
+static int result_of_change(int err, bool adds)
 {
-    static const uint8_t NUMBERS[VIP_ROUTE_METRICS_N] = {
+    if (adds) {
+        return err == -EEXIST ? ROUTE_THERE : err;
+    }
+    bool was_absent = err == -ESRCH || err == -ENODEV || err == -ENOENT;
+    return was_absent ? 0 : err;
+}
+
+/* The headers of routes and rules have only eight bits for the table. An attribute carries the full number. */
+static uint8_t table_for_header(uint32_t table)
+{
+    return table <= UINT8_MAX ? (uint8_t)table : RT_TABLE_UNSPEC;
+}
+
+/* ------------------------------------------------------------------ routes */
+
+static int put_metrics(struct nl_msg *request, const struct vip_route *route)
+{
+    static const uint8_t ATTRIBUTES[VIP_ROUTE_METRICS_N] = {
         [VIP_ROUTE_MTU] = RTAX_MTU,           [VIP_ROUTE_ADVMSS] = RTAX_ADVMSS,     [VIP_ROUTE_WINDOW] = RTAX_WINDOW,
         [VIP_ROUTE_HOPLIMIT] = RTAX_HOPLIMIT, [VIP_ROUTE_INITCWND] = RTAX_INITCWND, [VIP_ROUTE_INITRWND] = RTAX_INITRWND,
         [VIP_ROUTE_QUICKACK] = RTAX_QUICKACK,
     };
-    struct rtattr *nested = NULL;
+    struct nlattr *metrics = nla_nest_start(request, RTA_METRICS);
 
+    if (metrics == NULL) {
+        return -EMSGSIZE;
+    }
     for (int i = 0; i < VIP_ROUTE_METRICS_N; i++) {
-        if (route->metrics[i] != 0) {
-            nested = nested != NULL ? nested : rtnl_begin(request, RTA_METRICS);
-            rtnl_put(request, NUMBERS[i], RTNL_VALUE(route->metrics[i]));
+        if (route->metrics[i] != 0 && nla_put_u32(request, ATTRIBUTES[i], route->metrics[i]) < 0) {
+            return -EMSGSIZE;
         }
     }
-    if (nested != NULL) {
-        rtnl_end(request, nested);
-    }
+    nla_nest_end(request, metrics); /* libnl drops the attribute if it is empty. */
+    return 0;
 }
 
-static void put_hops(struct rtnl_message *request, const struct gateway *gateway)
+static int put_gateway(struct nl_msg *request, const struct addr *gateway)
+{
+    if (gateway->family != 0 && nlsock_put_addr(request, RTA_GATEWAY, gateway) < 0) {
+        return -EMSGSIZE;
+    }
+    return 0;
+}
+
+static int put_multipath(struct nl_msg *request, const struct gateway *gateway)
 {
     const struct vip_route *route = &gateway->route;
+    struct nlattr *multipath = nla_nest_start(request, RTA_MULTIPATH);
 
-    if (route->n_hops == 1) {
-        request->route.rtm_flags |= route->hops[0].onlink ? RTNH_F_ONLINK : 0;
-        if (gateway->ifindex[0] != 0) {
-            rtnl_put(request, RTA_OIF, RTNL_VALUE(gateway->ifindex[0]));
-        }
-        if (route->hops[0].via.family != 0) {
-            rtnl_put(request, RTA_GATEWAY, RTNL_ADDR(route->hops[0].via));
-        }
-        return;
+    if (multipath == NULL) {
+        return -EMSGSIZE;
     }
-    struct rtattr *list = rtnl_begin(request, RTA_MULTIPATH);
     for (int i = 0; i < route->n_hops; i++) {
-        uint32_t begin = request->header.nlmsg_len;
-        struct rtnexthop *hop = (void *)((uint8_t *)request + begin);
-
-        *hop = (struct rtnexthop){.rtnh_flags = route->hops[i].onlink ? RTNH_F_ONLINK : 0,
-                                  .rtnh_hops = (uint8_t)(route->hops[i].weight - 1),
-                                  .rtnh_ifindex = gateway->ifindex[i]};
-        request->header.nlmsg_len += (uint32_t)sizeof *hop;
-        if (route->hops[i].via.family != 0) {
-            rtnl_put(request, RTA_GATEWAY, RTNL_ADDR(route->hops[i].via));
+        struct rtnexthop *hop = nlmsg_reserve(request, sizeof *hop, NLMSG_ALIGNTO);
+        if (hop == NULL || put_gateway(request, &route->hops[i].via) < 0) {
+            return -EMSGSIZE;
         }
-        hop->rtnh_len = (uint16_t)(request->header.nlmsg_len - begin);
+        *hop = (struct rtnexthop){
+            .rtnh_len = (uint16_t)((char *)nlmsg_tail(nlmsg_hdr(request)) - (char *)hop),
+            .rtnh_flags = route->hops[i].onlink ? RTNH_F_ONLINK : 0,
+            .rtnh_hops = (uint8_t)(route->hops[i].weight - 1),
+            .rtnh_ifindex = gateway->ifindex[i],
+        };
     }
-    rtnl_end(request, list);
+    nla_nest_end(request, multipath);
+    return 0;
 }
 
-static uint8_t scope_of(const struct gateway *gateway)
+static int put_next_hops(struct nl_msg *request, const struct gateway *gateway)
+{
+    if (gateway->route.n_hops == 0) {
+        return 0;
+    }
+    if (gateway->route.n_hops > 1) {
+        return put_multipath(request, gateway);
+    }
+    if (gateway->ifindex[0] != 0 && nla_put_u32(request, RTA_OIF, (uint32_t)gateway->ifindex[0]) < 0) {
+        return -EMSGSIZE;
+    }
+    return put_gateway(request, &gateway->route.hops[0].via);
+}
+
+static int put_route_attributes(struct nl_msg *request, const struct gateway *gateway, uint32_t table)
+{
+    const struct vip_route *route = &gateway->route;
+    uint32_t metric = route->priority;
+
+    if (metric == 0 && gateway->family == 6) {
+        metric = IPV6_DEFAULT_METRIC;
+    }
+    NLA_PUT_U32(request, RTA_TABLE, table);
+    if (route->to.len > 0) {
+        NLA_PUT(request, RTA_DST, (int)addr_size(&route->to.addr), route->to.addr.bytes);
+    }
+    if (route->source.family != 0) {
+        NLA_PUT(request, RTA_PREFSRC, (int)addr_size(&route->source), route->source.bytes);
+    }
+    if (metric != 0) {
+        NLA_PUT_U32(request, RTA_PRIORITY, metric);
+    }
+    if (put_metrics(request, route) < 0) {
+        return -EMSGSIZE;
+    }
+    return put_next_hops(request, gateway);
+
+nla_put_failure:
+    return -EMSGSIZE;
+}
+
+static uint8_t scope_of_route(const struct gateway *gateway)
 {
     const struct vip_route *route = &gateway->route;
 
     if (route->scope != VIP_SCOPE_UNSAID) {
         return route->scope;
     }
-    return gateway->family == 4 && route->n_hops > 0 && route->hops[0].via.family == 0 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
+    bool is_on_link = gateway->family == 4 && route->n_hops > 0 && route->hops[0].via.family == 0;
+    return is_on_link ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
 }
 
-static int change(const struct gateway *gateway, uint16_t type, uint16_t flags)
+static int change_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
 {
-    const struct vip_route *route = &gateway->route;
-    struct rtnl_message request = rtnl_message(type, flags);
-    uint32_t table = route->table != 0 ? route->table : RT_TABLE_MAIN, metric = route->priority;
-
-    request.route = (struct rtmsg){.rtm_family = socket_family(gateway->family),
-                                   .rtm_dst_len = route->to.len,
-                                   .rtm_table = table < 256 ? (uint8_t)table : RT_TABLE_UNSPEC,
-                                   .rtm_tos = route->tos,
-                                   .rtm_protocol = gateway->mark != 0 ? gateway->mark : GATEWAY_MARK,
-                                   .rtm_scope = scope_of(gateway),
-                                   .rtm_type = TYPES[route->kind]};
-    metric = metric == 0 && gateway->family == 6 ? METRIC_IPV6 : metric;
-    const struct rtnl_attribute attributes[] = {
-        {RTA_TABLE, true, RTNL_VALUE(table)},
-        {RTA_DST, route->to.len > 0, RTNL_ADDR(route->to.addr)},
-        {RTA_PREFSRC, route->source.family != 0, RTNL_ADDR(route->source)},
-        {RTA_PRIORITY, metric != 0, RTNL_VALUE(metric)},
+    static const uint8_t TYPES[] = {
+        [VIP_ROUTE_UNICAST] = RTN_UNICAST,   [VIP_ROUTE_BLACKHOLE] = RTN_BLACKHOLE, [VIP_ROUTE_UNREACHABLE] = RTN_UNREACHABLE,
+        [VIP_ROUTE_PROHIBIT] = RTN_PROHIBIT, [VIP_ROUTE_THROW] = RTN_THROW,
     };
-    rtnl_put_all(&request, attributes, LENGTH(attributes));
-    put_metrics(&request, route);
-    if (route->n_hops > 0) {
-        put_hops(&request, gateway);
+    const struct vip_route *route = &gateway->route;
+    const uint32_t table = route->table != 0 ? route->table : RT_TABLE_MAIN;
+    const struct rtmsg header = {
+        .rtm_family = socket_family(gateway->family),
+        .rtm_dst_len = route->to.len,
+        .rtm_table = table_for_header(table),
+        .rtm_tos = route->tos,
+        .rtm_protocol = gateway->mark != 0 ? gateway->mark : GATEWAY_MARK,
+        .rtm_scope = scope_of_route(gateway),
+        .rtm_type = TYPES[route->kind],
+        .rtm_flags = route->n_hops == 1 && route->hops[0].onlink ? RTNH_F_ONLINK : 0,
+    };
+    /* Without NLM_F_APPEND, the kernel puts an IPv4 route before the others with the same destination and metric. */
+    const int add_flags = gateway->family == 6 ? NLM_F_CREATE | NLM_F_EXCL : NLM_F_CREATE;
+    AUTO_NLMSG struct nl_msg *request =
+        nlsock_new_message(adds ? RTM_NEWROUTE : RTM_DELROUTE, adds ? add_flags : 0, &header, sizeof header);
+
+    if (request == NULL) {
+        return -ENOMEM;
     }
-    return rtnl_send(&request);
+    int err = put_route_attributes(request, gateway, table);
+    if (err < 0) {
+        return err;
+    }
+    return nlsock_change(request, ret_reason);
 }
 
-static int change_anywhere(const struct gateway *gateway, uint16_t type, uint16_t flags)
+/* Clears the interface of each next hop for which the user named only a gateway. Returns whether there was one. */
+static bool clear_implied_interfaces(struct gateway *gateway)
 {
-    struct gateway found = *gateway;
-    bool differs = false;
-    int err = change(gateway, type, flags);
+    bool cleared = false;
 
-    for (int i = 0; i < found.route.n_hops; i++) { /* without the interfaces that only the VIP told, the kernel looks for the gateways */
-        if (found.route.hops[i].via.family != 0 && found.route.hops[i].dev[0] == '\0' && found.ifindex[i] != 0) {
-            found.ifindex[i] = 0;
-            differs = true;
+    for (int i = 0; i < gateway->route.n_hops; i++) {
+        bool is_implied = gateway->route.hops[i].via.family != 0 && gateway->route.hops[i].dev[0] == '\0';
+        if (is_implied && gateway->ifindex[i] != 0) {
+            gateway->ifindex[i] = 0;
+            cleared = true;
         }
     }
-    int other = err < 0 && err != -EEXIST && differs ? change(&found, type, flags) : err;
-    return type == RTM_DELROUTE || other == 0 || other == -EEXIST ? other : err;
+    return cleared;
 }
 
-static int outcome(int err, bool adds)
+/* Tries the VIP's interface first. If the kernel refuses that, it may find the gateways on another interface. */
+static int change_route_on_any_interface(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
 {
-    return adds ? (err == -EEXIST ? ROUTE_THERE : err) : err == -ESRCH || err == -ENODEV || err == -ENOENT ? 0 : err;
+    struct gateway anywhere = *gateway;
+    int err = change_route(gateway, adds, ret_reason);
+
+    if (err == 0 || err == -EEXIST || !clear_implied_interfaces(&anywhere)) {
+        return err;
+    }
+    int second_err = change_route(&anywhere, adds, NULL);
+    if (!adds || second_err == 0 || second_err == -EEXIST) {
+        return second_err;
+    }
+    return err;
 }
 
-int gateway_set(const struct gateway *gateway, bool adds)
+int gateway_set(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
 {
-    /* Without NLM_F_APPEND, and with no metric, an IPv4 route comes before others for the same destination. */
-    uint16_t flags = NLM_F_CREATE | (gateway->family == 6 ? NLM_F_EXCL : 0);
-    bool has_place = gateway->route.vrf[0] == '\0' || gateway->route.table != 0; /* a route of a VRF that is not there belongs nowhere else */
-
-    return outcome(has_place ? change_anywhere(gateway, adds ? RTM_NEWROUTE : RTM_DELROUTE, adds ? flags : 0) : -ENODEV, adds);
+    /* The route of a missing VRF must not end up in the main table. */
+    if (gateway->route.vrf[0] != '\0' && gateway->route.table == 0) {
+        return result_of_change(-ENODEV, adds);
+    }
+    return result_of_change(change_route_on_any_interface(gateway, adds, ret_reason), adds);
 }
 
 /* ------------------------------------------------------------------ rules */
 
-int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds)
+static int put_rule_selectors(struct nl_msg *request, const struct vip_rule *rule)
 {
-    static const uint8_t ACTS[] = {
+    const struct fib_rule_uid_range uids = {.start = rule->uid_first, .end = rule->uid_last};
+    const struct fib_rule_port_range source_ports = {.start = rule->sport.first, .end = rule->sport.last};
+    const struct fib_rule_port_range destination_ports = {.start = rule->dport.first, .end = rule->dport.last};
+
+    if (rule->from.len > 0) {
+        NLA_PUT(request, FRA_SRC, (int)addr_size(&rule->from.addr), rule->from.addr.bytes);
+    }
+    if (rule->to.len > 0) {
+        NLA_PUT(request, FRA_DST, (int)addr_size(&rule->to.addr), rule->to.addr.bytes);
+    }
+    if (rule->iif[0] != '\0') {
+        NLA_PUT_STRING(request, FRA_IIFNAME, rule->iif);
+    }
+    if (rule->oif[0] != '\0') {
+        NLA_PUT_STRING(request, FRA_OIFNAME, rule->oif);
+    }
+    if (rule->has_uids != 0) {
+        NLA_PUT(request, FRA_UID_RANGE, sizeof uids, &uids);
+    }
+    if (rule->mask != 0) {
+        NLA_PUT_U32(request, FRA_FWMARK, rule->mark);
+        NLA_PUT_U32(request, FRA_FWMASK, rule->mask);
+    }
+    if (rule->protocol != 0) {
+        NLA_PUT_U8(request, FRA_IP_PROTO, rule->protocol);
+    }
+    if (rule->sport.first != 0) {
+        NLA_PUT(request, FRA_SPORT_RANGE, sizeof source_ports, &source_ports);
+    }
+    if (rule->dport.first != 0) {
+        NLA_PUT(request, FRA_DPORT_RANGE, sizeof destination_ports, &destination_ports);
+    }
+    return 0;
+
+nla_put_failure:
+    return -EMSGSIZE;
+}
+
+static int put_rule_attributes(struct nl_msg *request, const struct vip_rule *rule)
+{
+    NLA_PUT_U32(request, FRA_PRIORITY, rule->priority != 0 ? rule->priority : VIP_RULE_PRIORITY);
+    NLA_PUT_U8(request, FRA_PROTOCOL, GATEWAY_MARK);
+    if (rule->act == VIP_RULE_GOTO) {
+        NLA_PUT_U32(request, FRA_GOTO, rule->target);
+    }
+    if (rule->l3mdev != 0) {
+        NLA_PUT_U8(request, FRA_L3MDEV, 1);
+    } else if (rule->act == VIP_RULE_LOOKUP) {
+        NLA_PUT_U32(request, FRA_TABLE, rule->table);
+    }
+    if (rule->suppress >= 0) {
+        NLA_PUT_U32(request, FRA_SUPPRESS_PREFIXLEN, (uint32_t)rule->suppress);
+    }
+    return put_rule_selectors(request, rule);
+
+nla_put_failure:
+    return -EMSGSIZE;
+}
+
+int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds, struct kernel_reason *ret_reason)
+{
+    static const uint8_t ACTIONS[] = {
         [VIP_RULE_LOOKUP] = FR_ACT_TO_TBL,           [VIP_RULE_BLACKHOLE] = FR_ACT_BLACKHOLE,
         [VIP_RULE_UNREACHABLE] = FR_ACT_UNREACHABLE, [VIP_RULE_PROHIBIT] = FR_ACT_PROHIBIT,
         [VIP_RULE_GOTO] = FR_ACT_GOTO,
     };
-    struct rtnl_message request = adds ? rtnl_message(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL) : rtnl_message(RTM_DELRULE, 0);
-    uint32_t priority = rule->priority != 0 ? rule->priority : VIP_RULE_PRIORITY;
-    const struct rtnl_attribute attributes[] = {
-        {FRA_PRIORITY, true, RTNL_VALUE(priority)},
-        {FRA_PROTOCOL, true, &(uint8_t){GATEWAY_MARK}, 1},
-        {FRA_SRC, rule->from.len > 0, RTNL_ADDR(rule->from.addr)},
-        {FRA_DST, rule->to.len > 0, RTNL_ADDR(rule->to.addr)},
-        {FRA_IIFNAME, rule->iif[0] != '\0', rule->iif, strlen(rule->iif) + 1},
-        {FRA_OIFNAME, rule->oif[0] != '\0', rule->oif, strlen(rule->oif) + 1},
-        {FRA_GOTO, rule->act == VIP_RULE_GOTO, RTNL_VALUE(rule->target)},
-        {FRA_UID_RANGE, rule->has_uids != 0, RTNL_VALUE(((struct fib_rule_uid_range){rule->uid_first, rule->uid_last}))},
-        {FRA_L3MDEV, rule->l3mdev != 0, &(uint8_t){1}, 1},
-        {FRA_TABLE, rule->act == VIP_RULE_LOOKUP && rule->l3mdev == 0, RTNL_VALUE(rule->table)},
-        {FRA_FWMARK, rule->mask != 0, RTNL_VALUE(rule->mark)},
-        {FRA_FWMASK, rule->mask != 0, RTNL_VALUE(rule->mask)},
-        {FRA_SUPPRESS_PREFIXLEN, rule->suppress >= 0, RTNL_VALUE(rule->suppress)},
-        {FRA_IP_PROTO, rule->protocol != 0, &rule->protocol, 1},
-        {FRA_SPORT_RANGE, rule->sport.first != 0, RTNL_VALUE(((struct fib_rule_port_range){rule->sport.first, rule->sport.last}))},
-        {FRA_DPORT_RANGE, rule->dport.first != 0, RTNL_VALUE(((struct fib_rule_port_range){rule->dport.first, rule->dport.last}))},
+    const struct fib_rule_hdr header = {
+        .family = socket_family(family),
+        .src_len = rule->from.len,
+        .dst_len = rule->to.len,
+        .tos = rule->tos,
+        .table = table_for_header(rule->table),
+        .action = ACTIONS[rule->act],
+        .flags = rule->inverted ? FIB_RULE_INVERT : 0,
     };
+    AUTO_NLMSG struct nl_msg *request =
+        nlsock_new_message(adds ? RTM_NEWRULE : RTM_DELRULE, adds ? NLM_F_CREATE | NLM_F_EXCL : 0, &header, sizeof header);
 
-    request.rule = (struct fib_rule_hdr){.family = socket_family(family),
-                                         .src_len = rule->from.len,
-                                         .dst_len = rule->to.len,
-                                         .tos = rule->tos,
-                                         .table = rule->table < 256 ? (uint8_t)rule->table : RT_TABLE_UNSPEC,
-                                         .action = ACTS[rule->act],
-                                         .flags = rule->inverted ? FIB_RULE_INVERT : 0};
-    rtnl_put_all(&request, attributes, LENGTH(attributes));
-    return outcome(rtnl_send(&request), adds);
+    if (request == NULL) {
+        return -ENOMEM;
+    }
+    int err = put_rule_attributes(request, rule);
+    if (err < 0) {
+        return err;
+    }
+    return result_of_change(nlsock_change(request, ret_reason), adds);
+}
+
+/* ------------------------------------------------------------------ flushing */
+
+struct flush
+{
+    uint8_t mark;
+    unsigned n_removed; /* in the current round */
+    int first_err;
+};
+
+static bool has_mark(const struct nlmsghdr *message, uint8_t mark)
+{
+    struct parsed_route route;
+    struct parsed_rule rule;
+
+    if (nlparse_route(message, &route)) {
+        return route.header.rtm_protocol == mark && (route.header.rtm_flags & RTM_F_CLONED) == 0;
+    }
+    return nlparse_rule(message, &rule) && rule.protocol == mark;
+}
+
+/* The kernel's own description of a route or rule selects exactly that one for deletion. */
+static bool remove_if_marked(void *ud, const struct nlmsghdr *message)
+{
+    struct flush *flush = ud;
+
+    if (!has_mark(message, flush->mark)) {
+        return true;
+    }
+    int type = message->nlmsg_type == RTM_NEWROUTE ? RTM_DELROUTE : RTM_DELRULE;
+    AUTO_NLMSG struct nl_msg *deletion = nlsock_new_message(type, 0, nlmsg_data(message), (size_t)nlmsg_datalen(message));
+    int err = nlsock_change(deletion, NULL);
+    if (err == 0) {
+        flush->n_removed++;
+    } else if (flush->first_err == 0 && err != -ESRCH && err != -ENOENT) {
+        flush->first_err = err;
+    }
+    return true;
+}
+
+/* Removes the marked routes (RTM_GETROUTE) or rules (RTM_GETRULE) of one address family. */
+static int flush_family(int dump_type, uint8_t family, uint8_t mark)
+{
+    /* A struct fib_rule_hdr has the same size, and also begins with the family. The kernel filters only routes. */
+    const struct rtmsg header = {.rtm_family = family, .rtm_protocol = dump_type == RTM_GETROUTE ? mark : 0};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(dump_type, 0, &header, sizeof header);
+    struct flush flush = {.mark = mark};
+
+    for (int round = 0; round < FLUSH_ROUNDS_MAX; round++) {
+        flush.n_removed = 0;
+        int err = nlsock_dump_family(request, 0, remove_if_marked, &flush);
+        if (err < 0) {
+            return err;
+        }
+        if (flush.n_removed == 0) {
+            break;
+        }
+    }
+    return flush.first_err;
 }
 
 int gateway_flush(uint8_t mark)
 {
-    int first = 0;
+    static const struct
+    {
+        int dump_type;
+        uint8_t family;
+    } LISTS[] = {{RTM_GETRULE, AF_INET}, {RTM_GETRULE, AF_INET6}, {RTM_GETROUTE, AF_INET}, {RTM_GETROUTE, AF_INET6}};
+    int first_err = 0;
 
-    for (int i = 0; i < 4; i++) {
-        int err = rtnl_flush(i < 2 ? RTM_GETRULE : RTM_GETROUTE, i % 2 == 0 ? 4 : 6, mark);
-        first = first ? first : err;
+    for (size_t i = 0; i < LENGTH(LISTS); i++) {
+        int err = flush_family(LISTS[i].dump_type, LISTS[i].family, mark);
+        if (first_err == 0) {
+            first_err = err;
+        }
     }
-    return first;
+    return first_err;
 }

@@ -1,238 +1,431 @@
 #include "io/net/link_local.h"
 
 #include "io/net/gateway.h"
+#include "io/net/nlparse.h"
+#include "io/net/nlsock.h"
 #include "io/net/rtsock.h"
 
 #define SOURCES_MAX 64
+#define METRICS_BYTES_MAX 256
+#define LINK_LOCAL_PREFIX_LEN 10 /* fe80::/10 */
 
-struct copy
+/* The addresses of the host that can take the place of a VIP as source. */
+struct own_sources
 {
-    struct prefix to;
-    uint32_t priority;
-    bool has_gateway;
-    struct rtnl_message request; /* that adds it; two of them are compared as bytes */
+    bool has_preferred_global; /* Linux prefers such an address to every VIP, so no copies are needed. */
+    int n;
+    struct mirror_address addresses[SOURCES_MAX]; /* link-local, or global and deprecated */
 };
 
-struct copies
+/* A route of LINK_LOCAL_TABLE. Copies are compared with memcmp(), so each begins as zeros. */
+struct route_copy
 {
-    uint32_t table; /* from which they are read */
-    int n;
-    bool full;
-    struct copy of[LINK_LOCAL_ROUTES_MAX];
+    struct prefix destination;
+    uint32_t priority;
+    uint8_t type;
+    bool onlink;
+    int ifindex;
+    struct addr gateway;
+    struct addr source;
+    bool has_preference;
+    uint8_t preference;
+    int metrics_len;
+    uint8_t metrics[METRICS_BYTES_MAX];
+};
 
-    bool has_other; /* the host has an address that Linux prefers to any VIP's */
-    int n_sources;
-    struct mirror_address sources[SOURCES_MAX]; /* link-local, or else deprecated, as when a router withdraws its prefix */
+struct route_copies
+{
+    uint32_t table; /* the table from which the routes are read */
+    const struct own_sources *sources;
+    bool overflowed;
+    int n;
+    struct route_copy routes[LINK_LOCAL_ROUTES_MAX];
 };
 
 /* ------------------------------------------------------------------ the host's addresses */
 
-static void take_source(void *ud, const struct rtsock_news *news)
+static void collect_source(void *ud, const struct rtsock_news *news)
 {
-    struct copies *copies = ud;
+    struct own_sources *sources = ud;
     const struct mirror_address *address = &news->address;
-    bool link_local = addr_is_link_local(&address->addr);
+    bool is_link_local = addr_is_link_local(&address->addr);
 
-    if (address->addr.family != 6 || address->marked || address->duplicate || address->tentative || !(link_local || addr_is_unicast(&address->addr))) {
+    if (address->addr.family != 6 || address->marked || address->duplicate || address->tentative) {
         return;
     }
-    copies->has_other |= !link_local && !address->deprecated;
-    if (link_local != address->deprecated && copies->n_sources < SOURCES_MAX) {
-        copies->sources[copies->n_sources++] = *address;
+    if (!is_link_local && !addr_is_unicast(&address->addr)) {
+        return;
+    }
+    if (!is_link_local && !address->deprecated) {
+        sources->has_preferred_global = true;
+        return;
+    }
+    if (is_link_local && address->deprecated) {
+        return;
+    }
+    if (sources->n < SOURCES_MAX) {
+        sources->addresses[sources->n++] = *address;
     }
 }
 
-/* The one that suits best for what leaves by a route, or NULL: Linux takes one of the destination's scope first, then one of the interface. */
-static const struct addr *source_for(const struct copies *copies, const struct prefix *to, int ifindex)
+static int read_own_sources(struct own_sources *sources)
 {
-    const struct addr *found = NULL;
-    bool to_link = to->len >= 10 && addr_is_link_local(&to->addr);
-    int best = 0;
+    /* This socket does not know whether the kernel keeps marks, so it recognizes VIPs by their attributes, too. */
+    struct rtsock sock = {.markless = true};
+    int err = rtsock_open(&sock, false);
 
-    FOR_FIRST(source, copies->sources, copies->n_sources) {
-        bool here = source->ifindex == ifindex;
-        int suits = addr_is_link_local(&source->addr) ? here * (to_link ? 4 : 1) : to_link ? 0 : 2 + here;
-        found = suits > best ? &source->addr : found;
-        best = MAX(suits, best);
+    if (err < 0) {
+        return err;
     }
-    return found;
+    err = rtsock_dump(&sock, RTM_GETADDR, collect_source, sources);
+    rtsock_close(&sock);
+    return MIN(err, 0);
 }
 
-/* ------------------------------------------------------------------ copies of routes */
-
-/* Two gateways for the same would become one route with both. */
-static bool is_taken(const struct copies *copies, const struct copy *copy)
+/* Ranks a source as Linux does: first by the destination's scope, then by the interface. 0 means unusable. */
+static int rank_source(const struct mirror_address *source, bool to_link_local, int ifindex)
 {
-    FOR_FIRST(at, copies->of, copy->has_gateway ? copies->n : 0) {
-        if (at->has_gateway && at->priority == copy->priority && memcmp(&at->to, &copy->to, sizeof at->to) == 0) {
+    bool is_on_interface = source->ifindex == ifindex;
+
+    if (addr_is_link_local(&source->addr)) {
+        if (!is_on_interface) {
+            return 0;
+        }
+        return to_link_local ? 4 : 1;
+    }
+    if (to_link_local) {
+        return 0;
+    }
+    return is_on_interface ? 3 : 2;
+}
+
+/* Returns the best source for a route, or an address of family 0 if none is usable. */
+static struct addr choose_source(const struct own_sources *sources, const struct prefix *destination, int ifindex)
+{
+    bool to_link_local = destination->len >= LINK_LOCAL_PREFIX_LEN && addr_is_link_local(&destination->addr);
+    struct addr best = {0};
+    int best_rank = 0;
+
+    for (int i = 0; i < sources->n; i++) {
+        int rank = rank_source(&sources->addresses[i], to_link_local, ifindex);
+        if (rank > best_rank) {
+            best = sources->addresses[i].addr;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+/* ------------------------------------------------------------------ reading routes */
+
+/* The kernel would merge two routes with gateways, the same destination and the same priority into one. */
+static bool would_merge(const struct route_copies *copies, const struct route_copy *copy)
+{
+    if (copy->gateway.family == 0) {
+        return false;
+    }
+    for (int i = 0; i < copies->n; i++) {
+        const struct route_copy *other = &copies->routes[i];
+        if (other->gateway.family != 0 && other->priority == copy->priority &&
+            memcmp(&other->destination, &copy->destination, sizeof copy->destination) == 0) {
             return true;
         }
     }
     return false;
 }
 
-static struct rtnl_message request_for(const struct copy *copy, uint8_t type)
+/* Fills a zeroed copy. Of several next hops, the copy has only the first. */
+static void fill_copy(const struct parsed_route *route, const struct own_sources *sources, struct route_copy *copy)
 {
-    const uint32_t table = LINK_LOCAL_TABLE;
-    struct rtnl_message request = rtnl_message(RTM_NEWROUTE, NLM_F_CREATE);
+    const struct parsed_hop *hop = &route->hops[0];
 
-    request.route = (struct rtmsg){.rtm_family = AF_INET6, .rtm_dst_len = copy->to.len, .rtm_protocol = GATEWAY_MARK, .rtm_type = type};
-    rtnl_put(&request, RTA_TABLE, RTNL_VALUE(table));
-    rtnl_put(&request, RTA_DST, RTNL_ADDR(copy->to.addr));
-    rtnl_put(&request, RTA_PRIORITY, RTNL_VALUE(copy->priority));
-    return request;
+    copy->destination = route->destination;
+    copy->destination.addr.family = 6;
+    copy->priority = route->priority;
+    copy->type = route->header.rtm_type;
+    copy->onlink = (hop->flags & RTNH_F_ONLINK) != 0;
+    copy->ifindex = copy->type == RTN_UNICAST ? hop->ifindex : 0; /* The kernel reports "lo" for a route that rejects. */
+    copy->gateway = hop->gateway;
+    copy->source = route->preferred_source;
+    if (copy->source.family == 0) {
+        copy->source = choose_source(sources, &copy->destination, copy->ifindex);
+    }
+    copy->has_preference = route->has_preference;
+    copy->preference = route->preference;
+    if (route->metrics != NULL && nla_len(route->metrics) <= METRICS_BYTES_MAX) {
+        copy->metrics_len = nla_memcpy(copy->metrics, route->metrics, METRICS_BYTES_MAX);
+    }
 }
 
-/* Of the routes that count for what has no source; of several gateways the first. */
-static bool take_route(void *ud, const struct nlmsghdr *header)
+/* Collects the routes that apply to packets without a source address. */
+static bool collect_route(void *ud, const struct nlmsghdr *message)
 {
-    struct copies *copies = ud;
-    const struct rtmsg *route = NLMSG_DATA(header);
-    const struct rtattr *hops = rtnl_find(header, RTA_MULTIPATH), *gateway = rtnl_find(header, RTA_GATEWAY), *given = rtnl_find(header, RTA_PREFSRC);
-    struct rtnexthop hop = {.rtnh_flags = (uint8_t)route->rtm_flags};
-    struct copy copy = {.to = {.addr.family = 6, .len = route->rtm_dst_len}};
-    uint32_t table = route->rtm_table;
+    struct route_copies *copies = ud;
+    struct parsed_route route;
 
-    (void)rtnl_read(rtnl_find(header, RTA_TABLE), RTNL_VALUE(table));
-    (void)rtnl_read(rtnl_find(header, RTA_PRIORITY), RTNL_VALUE(copy.priority));
-    (void)rtnl_read(rtnl_find(header, RTA_OIF), RTNL_VALUE(hop.rtnh_ifindex));
-    (void)rtnl_read_addr(rtnl_find(header, RTA_DST), &copy.to.addr);
-    const struct rtnexthop *first = hops ? RTA_DATA(hops) : NULL;
-    if (first && RTNH_OK(first, (int)RTA_PAYLOAD(hops))) {
-        hop = *first;
-        gateway = rtnl_among(first + 1, first->rtnh_len - sizeof *first, RTA_GATEWAY);
-    }
-    int ifindex = route->rtm_type == RTN_UNICAST ? hop.rtnh_ifindex : 0; /* of one that refuses the kernel says "lo" */
-    if (header->nlmsg_type != RTM_NEWROUTE || route->rtm_src_len != 0 || (route->rtm_flags & RTM_F_CLONED) || table != copies->table ||
-        (route->rtm_type == RTN_UNICAST && ifindex <= 0)) {
+    if (!nlparse_route(message, &route) || route.table != copies->table) {
         return true;
     }
-    if ((copies->full = copies->n == LINK_LOCAL_ROUTES_MAX)) {
+    if (route.header.rtm_src_len != 0 || (route.header.rtm_flags & RTM_F_CLONED) != 0) {
+        return true;
+    }
+    if (route.header.rtm_type == RTN_UNICAST && route.hops[0].ifindex <= 0) {
+        return true;
+    }
+    if (copies->n == LINK_LOCAL_ROUTES_MAX) {
+        copies->overflowed = true;
         return false;
     }
-    copy.has_gateway = gateway != NULL;
-    while (table == RT_TABLE_MAIN && is_taken(copies, &copy)) {
-        copy.priority++;
+    struct route_copy *copy = &copies->routes[copies->n];
+    fill_copy(&route, copies->sources, copy);
+    while (copies->table == RT_TABLE_MAIN && would_merge(copies, copy)) {
+        copy->priority++;
     }
-    const struct addr *source = given ? NULL : source_for(copies, &copy.to, ifindex);
-    const struct rtattr *as_they_are[] = {given, gateway, rtnl_find(header, RTA_PREF), rtnl_find(header, RTA_METRICS)};
-    copy.request = request_for(&copy, route->rtm_type);
-    copy.request.route.rtm_flags = hop.rtnh_flags & RTNH_F_ONLINK;
-    rtnl_put(&copy.request, RTA_OIF, RTNL_VALUE(ifindex));
-    if (source) {
-        rtnl_put(&copy.request, RTA_PREFSRC, RTNL_ADDR(*source));
-    }
-    FOR_ALL(at, as_they_are) {
-        if (*at && RTA_PAYLOAD(*at) < sizeof copy.request.attributes / 4) {
-            rtnl_put(&copy.request, (*at)->rta_type, RTA_DATA(*at), RTA_PAYLOAD(*at));
-        }
-    }
-    copies->of[copies->n++] = copy;
+    copies->n++;
     return true;
 }
 
-static int list(struct copies *copies, uint32_t table)
+static int read_routes(uint32_t table, const struct own_sources *sources, struct route_copies *copies)
 {
-    struct rtnl_message request = rtnl_message(RTM_GETROUTE, 0);
+    const struct rtmsg header = {.rtm_family = AF_INET6};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
 
+    if (request == NULL || nla_put_u32(request, RTA_TABLE, table) < 0) {
+        return -ENOMEM;
+    }
     copies->table = table;
-    rtnl_put(&request, RTA_TABLE, RTNL_VALUE(table));
-    int err = rtnl_list_of(6, &request, 0, take_route, copies);
-    return err == -ENOENT ? 0 : err; /* no such table yet */
+    copies->sources = sources;
+
+    int err = nlsock_dump_family(request, 0, collect_route, copies);
+    if (err < 0 && err != -ENOENT) { /* ENOENT means that the table does not exist yet. */
+        return err;
+    }
+    return copies->overflowed ? -E2BIG : 0;
 }
 
-static bool is_in(const struct copies *copies, const struct copy *copy)
+/* ------------------------------------------------------------------ changing routes and rules */
+
+static int put_copy(struct nl_msg *request, const struct route_copy *copy)
 {
-    FOR_FIRST(at, copies->of, copies->n) {
-        if (memcmp(&at->request, &copy->request, copy->request.header.nlmsg_len) == 0) {
+    NLA_PUT_U32(request, RTA_TABLE, LINK_LOCAL_TABLE);
+    NLA_PUT(request, RTA_DST, sizeof copy->destination.addr.bytes, copy->destination.addr.bytes);
+    NLA_PUT_U32(request, RTA_PRIORITY, copy->priority);
+    NLA_PUT_U32(request, RTA_OIF, (uint32_t)copy->ifindex);
+    if (copy->source.family != 0) {
+        NLA_PUT(request, RTA_PREFSRC, sizeof copy->source.bytes, copy->source.bytes);
+    }
+    if (copy->gateway.family != 0) {
+        NLA_PUT(request, RTA_GATEWAY, sizeof copy->gateway.bytes, copy->gateway.bytes);
+    }
+    if (copy->has_preference) {
+        NLA_PUT_U8(request, RTA_PREF, copy->preference);
+    }
+    if (copy->metrics_len > 0) {
+        NLA_PUT(request, RTA_METRICS, copy->metrics_len, copy->metrics);
+    }
+    return 0;
+
+nla_put_failure:
+    return -EMSGSIZE;
+}
+
+static int change_copy(const struct route_copy *copy, int type, int flags)
+{
+    const struct rtmsg header = {
+        .rtm_family = AF_INET6,
+        .rtm_dst_len = copy->destination.len,
+        .rtm_protocol = GATEWAY_MARK,
+        .rtm_type = copy->type,
+        .rtm_flags = copy->onlink ? RTNH_F_ONLINK : 0,
+    };
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
+
+    if (request == NULL) {
+        return -ENOMEM;
+    }
+    int err = put_copy(request, copy);
+    if (err < 0) {
+        return err;
+    }
+    return nlsock_change(request, NULL);
+}
+
+/* If the kernel refuses a copy, a `throw` route takes its place, so that the lookup continues in the main table. */
+static int add_copy(const struct route_copy *copy)
+{
+    const struct route_copy throw_route = {.destination = copy->destination, .priority = copy->priority, .type = RTN_THROW};
+    int err = change_copy(copy, RTM_NEWROUTE, NLM_F_CREATE);
+
+    if (err < 0 && err != -EEXIST) {
+        err = change_copy(&throw_route, RTM_NEWROUTE, NLM_F_CREATE);
+    }
+    return err == -EEXIST ? 0 : err;
+}
+
+static bool contains_copy(const struct route_copies *copies, const struct route_copy *copy)
+{
+    for (int i = 0; i < copies->n; i++) {
+        if (memcmp(&copies->routes[i], copy, sizeof *copy) == 0) {
             return true;
         }
     }
     return false;
 }
 
-/* What cannot be copied is looked for in the main table. */
-static int add(const struct copy *copy)
+/* Makes LINK_LOCAL_TABLE contain the desired routes. Continues after an error, and returns the first one. */
+static int sync_routes(const struct route_copies *installed, const struct route_copies *desired)
 {
-    struct rtnl_message request = copy->request, instead = request_for(copy, RTN_THROW);
-    int err = rtnl_send(&request);
+    int first_err = 0;
 
-    err = err && err != -EEXIST ? rtnl_send(&instead) : err;
-    return err == -EEXIST ? 0 : err;
+    for (int i = 0; i < installed->n; i++) {
+        if (contains_copy(desired, &installed->routes[i])) {
+            continue;
+        }
+        int err = change_copy(&installed->routes[i], RTM_DELROUTE, 0);
+        if (first_err == 0 && err != -ESRCH) {
+            first_err = err;
+        }
+    }
+    for (int i = 0; i < desired->n; i++) {
+        if (contains_copy(installed, &desired->routes[i])) {
+            continue;
+        }
+        int err = add_copy(&desired->routes[i]);
+        if (first_err == 0) {
+            first_err = err;
+        }
+    }
+    return first_err;
 }
 
-static int bring(const struct copies *there, const struct copies *wanted)
-{
-    int first = 0;
+/* A rule with a source prefix never matches a packet that has no source yet. So the first rule sends the sources
+ * in ::/1 to the main table, and the second, inverted one matches only packets without a source. */
+static const struct vip_rule SOURCE_TO_MAIN_RULE = {
+    .table = RT_TABLE_MAIN,
+    .priority = LINK_LOCAL_PRIORITY,
+    .suppress = -1,
+    .from = {.addr = {.family = 6}, .len = 1},
+};
+static const struct vip_rule NO_SOURCE_TO_COPIES_RULE = {
+    .table = LINK_LOCAL_TABLE,
+    .priority = LINK_LOCAL_PRIORITY,
+    .suppress = -1,
+    .inverted = 1,
+    .from = {.addr = {.family = 6, .bytes = {0x80}}, .len = 1},
+};
 
-    FOR_FIRST(copy, there->of, there->n) {
-        struct rtnl_message request = copy->request;
-        request.header.nlmsg_type = RTM_DELROUTE;
-        request.header.nlmsg_flags = NLM_F_REQUEST;
-        int err = is_in(wanted, copy) ? 0 : rtnl_send(&request);
-        first = first || err == -ESRCH ? first : err;
+static int add_rules(void)
+{
+    int err = gateway_set_rule(&SOURCE_TO_MAIN_RULE, 6, true, NULL);
+
+    if (err < 0) {
+        return err;
     }
-    FOR_FIRST(copy, wanted->of, wanted->n) {
-        int err = is_in(there, copy) ? 0 : add(copy);
-        first = first ? first : err;
-    }
-    return first;
+    err = gateway_set_rule(&NO_SOURCE_TO_COPIES_RULE, 6, true, NULL);
+    return MIN(err, 0);
 }
 
-static int set_rules(bool on)
+static int remove_rules(void)
 {
-    /* One with a source matches nothing that has none yet. */
-    const struct vip_rule rules[] = {
-        {.table = RT_TABLE_MAIN, .priority = LINK_LOCAL_PRIORITY, .suppress = -1, .from = {.addr = {.family = 6}, .len = 1}},
-        {.table = LINK_LOCAL_TABLE, .priority = LINK_LOCAL_PRIORITY, .suppress = -1, .inverted = 1, .from = {.addr = {.family = 6, .bytes = {0x80}}, .len = 1}},
-    };
-    int first = gateway_set_rule(&rules[!on], 6, on), second = gateway_set_rule(&rules[on], 6, on);
+    int first_err = gateway_set_rule(&NO_SOURCE_TO_COPIES_RULE, 6, false, NULL);
+    int second_err = gateway_set_rule(&SOURCE_TO_MAIN_RULE, 6, false, NULL);
+    int err = first_err < 0 ? first_err : second_err;
 
-    return first < 0 ? first : MIN(second, 0);
+    /* A kernel without IPv6 has no such rules. */
+    return err == -EAFNOSUPPORT || err == -EOPNOTSUPP ? 0 : err;
+}
+
+static int remove_rules_and_routes(const struct route_copies *installed, struct route_copies *desired)
+{
+    desired->n = 0;
+
+    int rules_err = remove_rules();
+    int routes_err = sync_routes(installed, desired);
+    return rules_err < 0 ? rules_err : routes_err;
+}
+
+/* Reads the installed copies and, if the host needs copies, the desired ones. Returns 0 or -errno. */
+static int read_copies(bool wanted, struct route_copies *installed, struct route_copies *desired, bool *ret_needed)
+{
+    struct own_sources sources = {0};
+    int sources_err = wanted ? read_own_sources(&sources) : 0;
+
+    /* The installed copies are read even after an error, so that the caller can remove them. */
+    int err = read_routes(LINK_LOCAL_TABLE, &(struct own_sources){0}, installed);
+    if (sources_err < 0) {
+        return sources_err;
+    }
+    if (err < 0) {
+        return err;
+    }
+    *ret_needed = sources.n > 0 && !sources.has_preferred_global;
+    if (!*ret_needed) {
+        return 0;
+    }
+    return read_routes(RT_TABLE_MAIN, &sources, desired);
 }
 
 int link_local_set(bool wanted)
 {
-    AUTO_FREE struct copies *there = HEAP_NEW(struct copies, 1), *wants = HEAP_NEW(struct copies, 1);
-    struct rtsock sock = {.markless = true}; /* a VIP is known by its looks, whatever the kernel keeps */
-    AUTO_CLOSE int fd = rtsock_open(&sock, false);
+    AUTO_FREE struct route_copies *installed = HEAP_NEW(struct route_copies, 1);
+    AUTO_FREE struct route_copies *desired = HEAP_NEW(struct route_copies, 1);
+    bool needed = false;
 
-    if (!there || !wants || fd < 0) {
-        return fd < 0 ? fd : -ENOMEM;
+    if (installed == NULL || desired == NULL) {
+        return -ENOMEM;
     }
-    int err = wanted ? rtsock_dump(&sock, RTM_GETADDR, take_source, wants) : 0;
-    bool on = wants->n_sources > 0 && !wants->has_other;
-    err = err < 0 ? err : list(there, LINK_LOCAL_TABLE);
-    err = err || !on ? err : list(wants, RT_TABLE_MAIN);
-    err = wants->full ? -E2BIG : err;
-    on = on && !err;
-    wants->n = on ? wants->n : 0;
-    int rules = on ? 0 : set_rules(false), routes = bring(there, wants);
-    rules = rules == -EAFNOSUPPORT || rules == -EOPNOTSUPP ? 0 : on && routes == 0 ? set_rules(true) : rules; /* a kernel without IPv6 has none */
-    return err ? err : rules ? rules : routes ? routes : on;
+    int read_err = read_copies(wanted, installed, desired, &needed);
+    if (read_err < 0 || !needed) {
+        /* The copies also go after an error, because stale copies would keep overriding the main table. */
+        int remove_err = remove_rules_and_routes(installed, desired);
+        return read_err < 0 ? read_err : remove_err;
+    }
+
+    /* The routes come first, so that the rules never point to an incomplete table. */
+    int err = sync_routes(installed, desired);
+    if (err < 0) {
+        return err;
+    }
+    err = add_rules();
+    if (err < 0) {
+        return err;
+    }
+    return LINK_LOCAL_ACTIVE;
 }
 
-/* ------------------------------------------------------------------ listening */
+/* ------------------------------------------------------------------ notifications */
 
-void link_local_listen(int fd, bool on)
+void link_local_subscribe(struct nl_sock *monitor, bool subscribes)
 {
-    (void)!socket_set(fd, SOL_NETLINK, on ? NETLINK_ADD_MEMBERSHIP : NETLINK_DROP_MEMBERSHIP, RTNLGRP_IPV6_ROUTE);
+    /* These calls fail only without memory. The copies then follow at the next change of an address. */
+    if (subscribes) {
+        (void)nl_socket_add_membership(monitor, RTNLGRP_IPV6_ROUTE);
+    } else {
+        (void)nl_socket_drop_membership(monitor, RTNLGRP_IPV6_ROUTE);
+    }
 }
 
-static bool hear(void *changed, const struct nlmsghdr *message)
+static bool note_route_change(void *ud, const struct nlmsghdr *message)
 {
-    const struct rtmsg *route = NLMSG_DATA(message);
+    bool *changed = ud;
+    struct parsed_route route;
 
-    *(bool *)changed |= route->rtm_protocol != GATEWAY_MARK || route->rtm_table != RT_TABLE_COMPAT;
+    if (!nlparse_route(message, &route) || route.table != LINK_LOCAL_TABLE || route.header.rtm_protocol != GATEWAY_MARK) {
+        *changed = true;
+    }
     return true;
 }
 
-bool link_local_heard(int fd)
+bool link_local_routes_changed(struct nl_sock *monitor)
 {
     bool changed = false;
 
-    for (int err; (err = rtnl_receive(fd, hear, &changed)) == 0 || err == -ENOBUFS;) {
-        changed |= err != 0;
+    for (;;) {
+        int err = nlsock_receive(monitor, note_route_change, &changed);
+        if (err == -ENOBUFS) {
+            changed = true;
+        } else if (err < 0) {
+            return changed;
+        }
     }
-    return changed;
 }

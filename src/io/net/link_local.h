@@ -1,24 +1,33 @@
 #ifndef VIPD_IO_LINK_LOCAL_H
 #define VIPD_IO_LINK_LOCAL_H
 
-/* IPv6 hosts that have only link-local addresses, or else deprecated ones. Linux prefers a source address of the destination's scope, also a
- * deprecated one (RFC 6724, rule 2), so such a host might use a VIP as source. Only a route can set another one. So the main table's routes are
- * copied into a separate table (LINK_LOCAL_TABLE), with the host's own address as source, and two rules send packets that have no source yet to
- * that table. Other packets, such as a VIP's answers, use the main table. */
+/* Keeps a host that has only link-local or deprecated IPv6 addresses from using a VIP as its source address.
+ *
+ * Linux prefers a source address of the destination's scope, even a deprecated one (RFC 6724, rule 2). Only a route
+ * can select another source. So this module copies the routes of the main table into LINK_LOCAL_TABLE, with the
+ * host's own address as preferred source. Two rules send packets that have no source yet to that table. Other
+ * packets, such as the replies of a VIP, use the main table. */
 
-#include "io/net/rtnetlink.h"
+#include "base/base.h"
 
 #define LINK_LOCAL_TABLE 0x76000000
-#define LINK_LOCAL_PRIORITY 32765 /* of both rules: behind all others, before the main table's */
-#define LINK_LOCAL_ROUTES_MAX 256 /* a host with more has an address of its own */
+#define LINK_LOCAL_PRIORITY 32765 /* Both rules come after all others, and before the rule of the main table. */
+#define LINK_LOCAL_ROUTES_MAX 256 /* A host with more routes has a global address of its own. */
 
-/* Brings that table up to date, or removes it where `wanted` is false or the host has another address. Waits for the kernel. 1: it is there, 0: it
- * is not, or -errno. -E2BIG: more than LINK_LOCAL_ROUTES_MAX. */
+#define LINK_LOCAL_ACTIVE 1 /* The copies and the rules are installed. */
+
+struct nl_sock;
+
+/* Updates the copies. Removes them if `wanted` is false or the host has a global address that is not deprecated.
+ *
+ * Returns LINK_LOCAL_ACTIVE, 0 if there are no copies, -E2BIG for more than LINK_LOCAL_ROUTES_MAX routes, or
+ * another -errno. The function waits for the kernel's rtnl lock, so the event loop must not call it. */
 NODISCARD int link_local_set(bool wanted);
 
-/* Whether a socket of rtnl_listen() hears of IPv6 routes. */
-void link_local_listen(int fd, bool on);
-/* Takes what it has heard; whether routes have changed, but for the copies. */
-bool link_local_heard(int fd);
+/* Subscribes a socket of nlsock_open_monitor() to changes of IPv6 routes, or ends the subscription. */
+void link_local_subscribe(struct nl_sock *monitor, bool subscribes);
+
+/* Reads all waiting notifications. Returns whether a route other than one of the copies may have changed. */
+bool link_local_routes_changed(struct nl_sock *monitor);
 
 #endif

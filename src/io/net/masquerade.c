@@ -1,83 +1,92 @@
-#include "base/file.h"
 #include "io/net/masquerade.h"
 
-#include <arpa/inet.h>
-#include <fcntl.h>
+#include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
-#include "io/net/rtnetlink.h"
+#include "base/file.h"
+#include "io/net/nlparse.h"
+#include "io/net/nlsock.h"
 
-#define FILTER_TARGET 2 /* in CTA_FILTER_ORIG_FLAGS: the address that the client sends to. The kernel's headers do not have its name */
-#define COUNT "/proc/sys/net/netfilter/nf_conntrack_count"
+/* The bit of CTA_FILTER_ORIG_FLAGS that selects by destination address. The kernel's headers do not export it. */
+#define FILTER_FLAG_DESTINATION 2
 
-struct search
+#define CONNTRACK_COUNT_FILE "/proc/sys/net/netfilter/nf_conntrack_count"
+
+struct masquerade_search
 {
     const struct addr *server;
     masquerade_fn *each;
     void *ud;
 };
 
-/* ------------------------------------------------------------------ what the kernel answers */
-
-/* One direction of a connection. False: without addresses or ports, like ICMP. */
-static bool read_tuple(const struct rtattr *tuple, struct endpoint *ret_from, struct endpoint *ret_to, uint8_t *ret_protocol)
+/* Reports a connection if netfilter translates its client, but not its server. */
+static bool report_if_masqueraded(void *ud, const struct nlmsghdr *message)
 {
-    const struct rtattr *ip = rtnl_within(tuple, CTA_TUPLE_IP), *proto = rtnl_within(tuple, CTA_TUPLE_PROTO);
-    bool v4 = rtnl_within(ip, CTA_IP_V4_SRC);
-    bool is_read = rtnl_read_addr(rtnl_within(ip, v4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC), &ret_from->addr) &&
-                   rtnl_read_addr(rtnl_within(ip, v4 ? CTA_IP_V4_DST : CTA_IP_V6_DST), &ret_to->addr) &&
-                   rtnl_read(rtnl_within(proto, CTA_PROTO_SRC_PORT), RTNL_VALUE(ret_from->port)) &&
-                   rtnl_read(rtnl_within(proto, CTA_PROTO_DST_PORT), RTNL_VALUE(ret_to->port));
+    const struct masquerade_search *search = ud;
+    struct parsed_tuple original;
+    struct parsed_tuple reply;
 
-    ret_from->port = ntohs(ret_from->port);
-    ret_to->port = ntohs(ret_to->port);
-    return is_read && rtnl_read(rtnl_within(proto, CTA_PROTO_NUM), ret_protocol, 1);
-}
-
-/* Those whose server is translated, too, are of no interest. */
-static bool on_connection(void *ud, const struct nlmsghdr *message)
-{
-    const struct search *search = ud;
-    struct masquerade one = {0};
-    struct endpoint answerer = {0};
-    uint8_t protocol;
-
-    if (read_tuple(rtnl_find(message, CTA_TUPLE_ORIG), &one.client, &one.server, &protocol) &&
-        read_tuple(rtnl_find(message, CTA_TUPLE_REPLY), &answerer, &one.seen, &protocol) && (protocol == IPPROTO_UDP || protocol == IPPROTO_TCP) &&
-        addr_equal(&one.server.addr, search->server) && endpoint_equal(&answerer, &one.server) && !endpoint_equal(&one.client, &one.seen)) {
-        one.udp = protocol == IPPROTO_UDP;
-        search->each(search->ud, &one);
+    if (!nlparse_conntrack(message, &original, &reply)) {
+        return true;
     }
+    if (original.protocol != IPPROTO_UDP && original.protocol != IPPROTO_TCP) {
+        return true;
+    }
+    if (!addr_equal(&original.destination.addr, search->server)) {
+        return true;
+    }
+    if (!endpoint_equal(&reply.source, &original.destination) || endpoint_equal(&original.source, &reply.destination)) {
+        return true;
+    }
+    const struct masquerade connection = {
+        .client = original.source,
+        .seen = reply.destination,
+        .server = original.destination,
+        .udp = original.protocol == IPPROTO_UDP,
+    };
+    search->each(search->ud, &connection);
     return true;
 }
 
-/* ------------------------------------------------------------------ the question */
-
-/* Of IPv4, the kernel looks for the address itself; before 5.8 it lists all connections. Its filter for IPv6 selects all other addresses. */
-static void put_filter(struct rtnl_message *question, const struct addr *server)
+/* Lets the kernel select the connections to an IPv4 address. Kernels before 5.8 ignore the filter. */
+static int put_destination_filter(struct nl_msg *request, const struct addr *server)
 {
-    const uint32_t target = FILTER_TARGET;
-    struct rtattr *tuple = rtnl_begin(question, CTA_TUPLE_ORIG | NLA_F_NESTED), *ip = rtnl_begin(question, CTA_TUPLE_IP | NLA_F_NESTED);
-    rtnl_put(question, CTA_IP_V4_DST, server->bytes, 4);
-    rtnl_end(question, ip);
-    rtnl_end(question, tuple);
-    struct rtattr *filter = rtnl_begin(question, CTA_FILTER | NLA_F_NESTED);
-    rtnl_put(question, CTA_FILTER_ORIG_FLAGS, &target, sizeof target);
-    rtnl_end(question, filter);
+    struct nlattr *tuple = nla_nest_start(request, CTA_TUPLE_ORIG);
+    struct nlattr *addresses = nla_nest_start(request, CTA_TUPLE_IP);
+
+    if (tuple == NULL || addresses == NULL || nlsock_put_addr(request, CTA_IP_V4_DST, server) < 0) {
+        return -EMSGSIZE;
+    }
+    nla_nest_end(request, addresses);
+    nla_nest_end(request, tuple);
+
+    struct nlattr *filter = nla_nest_start(request, CTA_FILTER);
+    if (filter == NULL || nla_put_u32(request, CTA_FILTER_ORIG_FLAGS, FILTER_FLAG_DESTINATION) < 0) {
+        return -EMSGSIZE;
+    }
+    nla_nest_end(request, filter);
+    return 0;
 }
 
 int masquerade_list(const struct addr *server, masquerade_fn *each, void *ud)
 {
-    struct rtnl_message question = rtnl_message(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET, NLM_F_DUMP);
-    char count;
+    const struct nfgenmsg header = {.nfgen_family = socket_family(server->family), .version = NFNETLINK_V0};
+    struct masquerade_search search = {.server = server, .each = each, .ud = ud};
+    char first_digit;
 
-    /* Else the question would load the kernel's modules, or make it walk through an empty table of many thousand rows. */
-    if (file_read(COUNT, &count, 1) != 1 || count == '0') {
+    /* Without this test, the request would load kernel modules, or walk an empty table with thousands of buckets. */
+    if (file_read(CONNTRACK_COUNT_FILE, &first_digit, 1) != 1 || first_digit == '0') {
         return 0;
     }
-    question.netfilter = (struct nfgenmsg){.nfgen_family = socket_family(server->family), .version = NFNETLINK_V0};
-    if (server->family == 4) {
-        put_filter(&question, server);
+    AUTO_NLMSG struct nl_msg *request =
+        nlsock_new_message(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET, NLM_F_DUMP, &header, sizeof header);
+    if (request == NULL) {
+        return -ENOMEM;
     }
-    return rtnl_get(NETLINK_NETFILTER, &question.header, on_connection, &(struct search){.server = server, .each = each, .ud = ud});
+    /* For IPv6 the kernel's filter is inverted: it selects all other addresses. */
+    if (server->family == 4 && put_destination_filter(request, server) < 0) {
+        return -EMSGSIZE;
+    }
+    int err = nlsock_query(NETLINK_NETFILTER, request, report_if_masqueraded, &search);
+    return MIN(err, 0);
 }

@@ -1,50 +1,60 @@
 #include "io/net/neighbours.h"
 
-#include "io/net/rtnetlink.h"
+#include "io/net/nlparse.h"
+#include "io/net/nlsock.h"
 
 #define KNOWN (NUD_REACHABLE | NUD_STALE | NUD_DELAY | NUD_PROBE)
 
-static struct rtnl_message ask_about(uint16_t type, unsigned ifindex, const struct addr *addr)
+/* Builds a request about one neighbour. Returns NULL without memory. */
+static struct nl_msg *build_request(int type, unsigned ifindex, const struct addr *addr)
 {
-    struct rtnl_message request = rtnl_message(type, 0);
+    const struct ndmsg header = {.ndm_family = socket_family(addr->family), .ndm_ifindex = (int)ifindex};
+    struct nl_msg *request = nlsock_new_message(type, 0, &header, sizeof header);
 
-    request.neighbour = (struct ndmsg){.ndm_family = socket_family(addr->family), .ndm_ifindex = (int)ifindex};
-    rtnl_put(&request, NDA_DST, RTNL_ADDR(*addr));
+    if (request != NULL && nlsock_put_addr(request, NDA_DST, addr) < 0) {
+        nlsock_free_message(&request);
+    }
     return request;
 }
 
 int neighbours_forget(unsigned ifindex, const struct addr *addr)
 {
-    struct rtnl_message deletion = ask_about(RTM_DELNEIGH, ifindex, addr);
-    int err = rtnl_send(&deletion);
+    AUTO_NLMSG struct nl_msg *deletion = build_request(RTM_DELNEIGH, ifindex, addr);
+    int err = nlsock_change(deletion, NULL);
 
     return err == -ENOENT ? 0 : err;
 }
 
-static bool read_neighbour(void *ret, const struct nlmsghdr *header)
+static bool read_neighbour(void *ret, const struct nlmsghdr *message)
 {
-    const struct ndmsg *message = NLMSG_DATA(header);
     struct neighbour *neighbour = ret;
-    struct nda_cacheinfo info;
+    struct parsed_neighbour parsed;
 
-    *neighbour = (struct neighbour){.ifindex = (unsigned)message->ndm_ifindex, .confirmed_ms = UINT32_MAX};
-    neighbour->is = message->ndm_state & (NUD_PERMANENT | NUD_NOARP)     ? NEIGHBOUR_FIXED
-                    : message->ndm_state & KNOWN                         ? NEIGHBOUR_KNOWN
-                    : message->ndm_state & (NUD_INCOMPLETE | NUD_FAILED) ? NEIGHBOUR_SOUGHT
-                                                                         : NEIGHBOUR_NONE;
-    (void)rtnl_read(rtnl_find(header, NDA_LLADDR), RTNL_VALUE(neighbour->mac));
-    if (neighbour->is == NEIGHBOUR_KNOWN && rtnl_read(rtnl_find(header, NDA_CACHEINFO), RTNL_VALUE(info))) {
-        neighbour->confirmed_ms = (uint32_t)MIN((uint64_t)info.ndm_confirmed * 1000 / (uint64_t)sysconf(_SC_CLK_TCK), UINT32_MAX);
+    if (!nlparse_neighbour(message, &parsed)) {
+        return false;
     }
-    return header->nlmsg_type == RTM_NEWNEIGH && !(message->ndm_state & NUD_NOARP) && rtnl_read_addr(rtnl_find(header, NDA_DST), &neighbour->addr);
+    uint16_t state = parsed.header.ndm_state;
+    *neighbour = (struct neighbour){.addr = parsed.addr, .ifindex = (unsigned)parsed.header.ndm_ifindex, .confirmed_ms = UINT32_MAX};
+    memcpy(neighbour->mac, parsed.mac, sizeof neighbour->mac);
+    if (state & (NUD_PERMANENT | NUD_NOARP)) {
+        neighbour->is = NEIGHBOUR_FIXED;
+    } else if (state & KNOWN) {
+        neighbour->is = NEIGHBOUR_KNOWN;
+    } else if (state & (NUD_INCOMPLETE | NUD_FAILED)) {
+        neighbour->is = NEIGHBOUR_SOUGHT;
+    }
+    if (neighbour->is == NEIGHBOUR_KNOWN && parsed.has_cache_info) {
+        neighbour->confirmed_ms = (uint32_t)MIN((uint64_t)parsed.confirmed_ticks * 1000 / (uint64_t)sysconf(_SC_CLK_TCK), UINT32_MAX);
+    }
+    return !(state & NUD_NOARP);
 }
 
 int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *ret)
 {
-    struct rtnl_message request = ask_about(RTM_GETNEIGH, ifindex, addr);
+    AUTO_NLMSG struct nl_msg *request = build_request(RTM_GETNEIGH, ifindex, addr);
 
     ret->is = NEIGHBOUR_NONE;
-    int err = rtnl_get(NETLINK_ROUTE, &request.header, read_neighbour, ret);
+    int err = nlsock_query(NETLINK_ROUTE, request, read_neighbour, ret);
     return err == -ENOENT ? 0 : err;
 }
 
@@ -83,10 +93,12 @@ static bool look_at(void *ud, const struct nlmsghdr *header)
 
 static int find_all(struct search *search)
 {
-    struct rtnl_message request = rtnl_message(RTM_GETNEIGH, 0);
+    const struct ndmsg header = {.ndm_family = AF_UNSPEC};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETNEIGH, NLM_F_DUMP, &header, sizeof header);
 
     search->found->n = 0;
-    return rtnl_list(&request, 0, look_at, search);
+    int err = nlsock_query(NETLINK_ROUTE, request, look_at, search);
+    return MIN(err, 0);
 }
 
 int neighbours_look(const unsigned *ifindex, unsigned n, struct neighbours *ret)

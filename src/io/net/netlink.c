@@ -127,14 +127,14 @@ static void keep(void *ud, const struct rtsock_news *news)
 static int read_all(void *arg)
 {
     struct dump *dump = arg;
-    int err = RTNL_INTERRUPTED;
+    int err = NLSOCK_INTERRUPTED;
 
-    for (int i = 0; i < DUMPS_MAX && err == RTNL_INTERRUPTED; i++) {
+    for (int i = 0; i < DUMPS_MAX && err == NLSOCK_INTERRUPTED; i++) {
         dump->n = 0;
         err = rtsock_dump(dump->sock, RTM_GETLINK, keep, dump);
         err = err ? err : rtsock_dump(dump->sock, RTM_GETADDR, keep, dump);
     }
-    return dump->full ? -ENOMEM : err == RTNL_INTERRUPTED ? -EAGAIN : err;
+    return dump->full ? -ENOMEM : err == NLSOCK_INTERRUPTED ? -EAGAIN : err;
 }
 
 static int take_dump(struct netlink *nl, const struct dump *dump, int err)
@@ -350,9 +350,33 @@ static void release(void *self)
 {
     struct netlink *nl = self;
 
-    fd_close(&nl->requests.fd);
-    fd_close(&nl->renewal.sock.fd);
+    rtsock_close(&nl->monitor);
+    rtsock_close(&nl->requests);
+    rtsock_close(&nl->renewal.sock);
     free(nl->changes);
+}
+
+static int open_sockets(struct netlink *nl)
+{
+    int err = rtsock_open(&nl->requests, false);
+    if (err < 0) {
+        return err;
+    }
+    err = rtsock_open(&nl->renewal.sock, false);
+    if (err < 0) {
+        return err;
+    }
+    err = rtsock_open(&nl->monitor, true);
+    if (err < 0) {
+        return err;
+    }
+    /* libnl owns the descriptor, so handles_poll() must not take it over. */
+    err = uv_poll_init(nl->handles.loop, &nl->poll, nl_socket_get_fd(nl->monitor.sock));
+    if (err < 0) {
+        return err;
+    }
+    handles_add(nl, &nl->poll);
+    return uv_poll_start(&nl->poll, UV_READABLE, on_readable);
 }
 
 int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_config *config, const struct netlink_ops *ops, void *ud)
@@ -370,8 +394,7 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
         TEXT_COPY(nl->interfaces[i], config->interfaces[i]);
     }
     handles_timer(nl, &nl->timer);
-    int requests = rtsock_open(&nl->requests, false), renewals = rtsock_open(&nl->renewal.sock, false);
-    int err = handles_poll(nl, &nl->poll, requests < 0 ? requests : renewals < 0 ? renewals : rtsock_open(&nl->monitor, true), on_readable);
+    int err = open_sockets(nl);
     /* Kernels before 5.18 keep no mark, unless their distribution has taken that over; a version does not tell. */
     if (!err && rtsock_keeps_marks(&nl->requests) == RTSOCK_NONE) {
         nl->monitor.markless = nl->requests.markless = true;

@@ -4,6 +4,7 @@
 /* Interfaces and addresses of this host. Translates between the kernel and the daemon and decides nothing; why
  * addresses look as they do is in docs/design/addresses.md. */
 
+#include "io/net/kernel_reason.h"
 #include "io/net/mirror.h"
 #include "io/net/requester.h"
 #include "io/net/route.h"
@@ -50,6 +51,7 @@ struct netlink_item
     char dev[DEV_SIZE];    /* of an addition */
     struct prefix address; /* a deletion looks at address.addr alone */
     int result;
+    struct kernel_reason reason; /* the kernel's explanation of a negative result */
 };
 
 /* Reads links and addresses before it returns. -EINVAL: more
@@ -123,8 +125,8 @@ bool netlink_expires(const struct netlink *netlink, const struct addr *addr);
 
 /* Interfaces for virtual MAC addresses, each with one VIP: the one of a slot of the table. They are none of netlink_links(). */
 void netlink_vmac_name(unsigned slot, const uint8_t mac[6], char ret[DEV_SIZE]);
-/* Makes the one of that name on `parent`, if it is not there. 0, -ENODEV: there is no such parent, -ESHUTDOWN, or the kernel's -errno. */
-NODISCARD int netlink_vmac_add(struct netlink *netlink, const char *name, const char *parent, const uint8_t mac[6]);
+/* Makes the one of that name on `parent`, if it is not there. 0, -ENODEV: there is no such parent, -ESHUTDOWN, or the kernel's -errno with its explanation. */
+NODISCARD int netlink_vmac_add(struct netlink *netlink, const char *name, const char *parent, const uint8_t mac[6], struct kernel_reason *ret_reason);
 /* Removes those without a VIP's address, whichever run made them; so does whatever removes addresses. 0, or the first -errno. */
 NODISCARD int netlink_vmac_tidy(struct netlink *netlink);
 

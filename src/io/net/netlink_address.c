@@ -157,7 +157,11 @@ static void add_slice(struct netlink *nl, struct netlink_item *items, int n, uin
         (void)submit(nl);
     }
     FOR_FIRST(item, items, n) {
-        item->result = item->result ? item->result : (request++)->result;
+        if (item->result == 0) {
+            item->result = request->result;
+            item->reason = request->reason;
+            request++;
+        }
         item->result = item->result == -ENODEV ? NETLINK_NO_LINK : item->result;
     }
 }
@@ -293,8 +297,14 @@ static int delete_round(struct netlink *nl, struct netlink_item *items, int n)
     int sent = nl->submission.n;
     err = submit(nl);
     FOR_FIRST(request, nl->submission.requests, sent) {
-        FOR_FIRST(item, items, is_absent(request->result) ? 0 : n) {
-            item->result = addr_equal(&request->address.addr, &item->address.addr) ? request->result : item->result;
+        if (is_absent(request->result)) {
+            continue;
+        }
+        FOR_FIRST(item, items, n) {
+            if (addr_equal(&request->address.addr, &item->address.addr)) {
+                item->result = request->result;
+                item->reason = request->reason;
+            }
         }
     }
     return err ? err : found + sent;

@@ -8,7 +8,9 @@
 #include <linux/ip.h>
 
 #include "io/net/device.h"
+#include "io/net/link_config.h"
 #include "io/net/netlink_private.h"
+#include "io/net/nlsock.h"
 
 #define ANNOUNCE "arp_announce"
 #define ANNOUNCE_BEST '2'
@@ -26,83 +28,102 @@ struct vmac_change
     int kept;          /* arp_announce of the new one */
     char on[DEV_SIZE]; /* "": nothing is written there */
     int announce;
+    struct kernel_reason reason; /* the kernel's explanation if it refuses the change */
 };
 
-static int create(const struct vmac_change *change)
+static int put_macvlan(struct nl_msg *request, const struct vmac_change *change)
 {
-    const uint32_t mode = MACVLAN_MODE_BRIDGE;
-    struct rtnl_message request = rtnl_message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
+    NLA_PUT_U32(request, IFLA_LINK, (uint32_t)change->below);
+    NLA_PUT_STRING(request, IFLA_IFNAME, change->name);
+    NLA_PUT(request, IFLA_ADDRESS, sizeof change->mac, change->mac);
 
-    rtnl_put(&request, IFLA_LINK, RTNL_VALUE(change->below));
-    rtnl_put(&request, IFLA_IFNAME, change->name, strlen(change->name) + 1);
-    rtnl_put(&request, IFLA_ADDRESS, RTNL_VALUE(change->mac));
-    struct rtattr *info = rtnl_begin(&request, IFLA_LINKINFO);
-    rtnl_put(&request, IFLA_INFO_KIND, "macvlan", sizeof "macvlan");
-    struct rtattr *data = rtnl_begin(&request, IFLA_INFO_DATA);
-    rtnl_put(&request, IFLA_MACVLAN_MODE, RTNL_VALUE(mode));
-    rtnl_end(&request, data);
-    rtnl_end(&request, info);
-    return rtnl_send(&request);
-}
-
-/* Before it is up: without these it would answer for the host's other addresses, too, and have an IPv6 address of its own. It takes packets whose
- * answers leave by the interface below. */
-static int configure(int ifindex, uint32_t arp_announce, bool has_ipv6)
-{
-    const uint32_t own_addresses = 1, loose = RP_FILTER_LOOSE;
-    const uint8_t none = IN6_ADDR_GEN_MODE_NONE;
-    struct rtnl_message request = rtnl_message(RTM_SETLINK, 0);
-    struct rtattr *families = rtnl_begin(&request, IFLA_AF_SPEC), *ipv4 = rtnl_begin(&request, AF_INET), *conf = rtnl_begin(&request, IFLA_INET_CONF);
-
-    request.link.ifi_index = ifindex;
-    rtnl_put(&request, IPV4_DEVCONF_ARP_IGNORE, RTNL_VALUE(own_addresses));
-    rtnl_put(&request, IPV4_DEVCONF_ARP_ANNOUNCE, RTNL_VALUE(arp_announce));
-    rtnl_put(&request, IPV4_DEVCONF_RP_FILTER, RTNL_VALUE(loose));
-    rtnl_end(&request, conf);
-    rtnl_end(&request, ipv4);
-    if (has_ipv6) {
-        struct rtattr *ipv6 = rtnl_begin(&request, AF_INET6);
-        rtnl_put(&request, IFLA_INET6_ADDR_GEN_MODE, RTNL_VALUE(none));
-        rtnl_end(&request, ipv6);
+    struct nlattr *info = nla_nest_start(request, IFLA_LINKINFO);
+    NLA_PUT_STRING(request, IFLA_INFO_KIND, "macvlan");
+    struct nlattr *data = nla_nest_start(request, IFLA_INFO_DATA);
+    NLA_PUT_U32(request, IFLA_MACVLAN_MODE, MACVLAN_MODE_BRIDGE);
+    if (info == NULL || data == NULL) {
+        return -EMSGSIZE;
     }
-    rtnl_end(&request, families);
-    int err = rtnl_send(&request);
-    return has_ipv6 && (err == -EAFNOSUPPORT || err == -EOPNOTSUPP) ? configure(ifindex, arp_announce, false) : err;
+    nla_nest_end(request, data);
+    nla_nest_end(request, info);
+    return 0;
+
+nla_put_failure:
+    return -EMSGSIZE;
 }
 
-/* RTM_SETLINK sets it up; RTM_DELLINK removes it. */
-static int tell_link(uint16_t type, int ifindex)
+static int create_macvlan(struct vmac_change *change)
 {
-    struct rtnl_message request = rtnl_message(type, 0);
+    const struct ifinfomsg header = {.ifi_family = AF_UNSPEC};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, &header, sizeof header);
 
-    request.link.ifi_index = ifindex;
-    request.link.ifi_flags = request.link.ifi_change = type == RTM_SETLINK ? IFF_UP : 0;
-    int err = rtnl_send(&request);
-    return err == -ENODEV && type == RTM_DELLINK ? 0 : err;
-}
-
-static int carry_out(void *arg)
-{
-    const struct vmac_change *change = arg;
-    int err = change->ifindex ? tell_link(RTM_DELLINK, change->ifindex) : create(change);
-
-    if (!err && !change->ifindex) {
-        int ifindex = (int)if_nametoindex(change->name);
-        err = ifindex ? configure(ifindex, (uint32_t)(change->kept - '0'), true) : -ENODEV;
-        err = err ? err : tell_link(RTM_SETLINK, ifindex);
-        if (err && ifindex) {
-            (void)tell_link(RTM_DELLINK, ifindex);
-        }
+    if (request == NULL || put_macvlan(request, change) < 0) {
+        return -ENOMEM;
     }
-    if (!err && change->on[0]) {
-        (void)!device_set_switch(4, change->on, ANNOUNCE, change->announce);
+    return nlsock_change(request, &change->reason);
+}
+
+/* Configures a new macvlan, and sets it up.
+ *
+ * With its default settings the macvlan would answer ARP for the host's other addresses, and would get an IPv6
+ * address of its own. Its rp_filter is loose because the replies leave by the lower interface. */
+static int configure_macvlan(int ifindex, struct vmac_change *change)
+{
+    const struct link_ipv4_setting settings[] = {
+        {IPV4_DEVCONF_ARP_IGNORE, OWN_ADDRESSES - '0'},
+        {IPV4_DEVCONF_ARP_ANNOUNCE, (uint32_t)(change->kept - '0')},
+        {IPV4_DEVCONF_RP_FILTER, RP_FILTER_LOOSE},
+    };
+    int err = link_config_set_ipv4(ifindex, settings, LENGTH(settings), &change->reason);
+
+    if (err < 0) {
+        return err;
+    }
+    err = link_config_disable_ipv6_autoconf(ifindex, &change->reason);
+    if (err < 0) {
+        return err;
+    }
+    return link_config_set_up(ifindex, &change->reason);
+}
+
+static int add_macvlan(struct vmac_change *change)
+{
+    int err = create_macvlan(change);
+
+    if (err < 0) {
+        return err;
+    }
+    int ifindex = (int)if_nametoindex(change->name);
+    if (ifindex == 0) {
+        return -ENODEV;
+    }
+    err = configure_macvlan(ifindex, change);
+    if (err < 0) {
+        (void)!link_config_delete(ifindex, NULL); /* netlink_vmac_tidy() tries again. */
+    }
+    return err;
+}
+
+/* Runs in the requester's thread. */
+static int apply_vmac_change(void *arg)
+{
+    struct vmac_change *change = arg;
+    int err;
+
+    if (change->ifindex != 0) {
+        err = link_config_delete(change->ifindex, &change->reason);
+    } else {
+        err = add_macvlan(change);
+    }
+    if (err == 0 && change->on[0] != '\0') {
+        (void)!device_set_switch(4, change->on, ANNOUNCE, change->announce); /* Containers have a read-only /proc/sys. */
     }
     return err;
 }
 
 static int ask(struct netlink *nl, struct vmac_change *change)
 {
-    int err = requester_ask(nl->config.requester, carry_out, change, sizeof *change), synced = netlink_sync(nl);
+    int err = requester_ask(nl->config.requester, apply_vmac_change, change, sizeof *change), synced = netlink_sync(nl);
     return err ? err : synced;
 }
 
@@ -146,7 +167,7 @@ static int delete(struct netlink *nl, const struct mirror_link *link)
     return ask(nl, &change);
 }
 
-int netlink_vmac_add(struct netlink *nl, const char *name, const char *parent, const uint8_t mac[6])
+int netlink_vmac_add(struct netlink *nl, const char *name, const char *parent, const uint8_t mac[6], struct kernel_reason *ret_reason)
 {
     const struct mirror_link *link = netlink_link(nl, name), *on = netlink_link(nl, parent);
 
@@ -165,7 +186,9 @@ int netlink_vmac_add(struct netlink *nl, const char *name, const char *parent, c
     memcpy(change.mac, mac, sizeof change.mac);
     TEXT_COPY(change.name, name);
     TEXT_COPY(change.on, before != ANNOUNCE_BEST ? on->name : ""); /* `parent` can be another name of it */
-    return ask(nl, &change);
+    err = ask(nl, &change);
+    *ret_reason = change.reason;
+    return err;
 }
 
 static bool has_address(const struct mirror *mirror, int ifindex)

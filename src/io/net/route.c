@@ -1,58 +1,56 @@
 #include "io/net/route.h"
 
 #include "io/net/gateway.h"
+#include "io/net/nlparse.h"
+#include "io/net/nlsock.h"
 
 /* ------------------------------------------------------------------ a table */
 
-struct reader
+struct route_reader
 {
     uint32_t table;
     route_cb *cb;
     void *ud;
 };
 
-static bool tell_hop(const struct reader *reader, struct route *route, const struct rtattr *gateway, bool of_other_family)
+/* Passes each next hop of a unicast route to the reader's callback. */
+static bool report_next_hops(void *ud, const struct nlmsghdr *message)
 {
-    route->via = (struct addr){0};
-    route->direct = !rtnl_read_addr(gateway, &route->via) && !of_other_family;
-    return reader->cb(reader->ud, route);
-}
+    const struct route_reader *reader = ud;
+    struct parsed_route parsed;
 
-static bool read_route(void *ud, const struct nlmsghdr *header)
-{
-    const struct reader *reader = ud;
-    const struct rtmsg *message = NLMSG_DATA(header);
-    const struct rtattr *hops = rtnl_find(header, RTA_MULTIPATH);
-    struct route route = {.protocol = message->rtm_protocol, .subnet.len = message->rtm_dst_len};
-    uint32_t table = message->rtm_table;
-
-    (void)rtnl_read(rtnl_find(header, RTA_TABLE), RTNL_VALUE(table));
-    if (header->nlmsg_type != RTM_NEWROUTE || message->rtm_type != RTN_UNICAST || (message->rtm_flags & RTM_F_CLONED) != 0 || table != reader->table) {
+    if (!nlparse_route(message, &parsed) || parsed.table != reader->table) {
         return true;
     }
-    (void)rtnl_read_addr(rtnl_find(header, RTA_DST), &route.subnet.addr);
-    if (!hops) {
-        (void)rtnl_read(rtnl_find(header, RTA_OIF), RTNL_VALUE(route.ifindex));
-        return tell_hop(reader, &route, rtnl_find(header, RTA_GATEWAY), rtnl_find(header, RTA_VIA));
+    if (parsed.header.rtm_type != RTN_UNICAST || (parsed.header.rtm_flags & RTM_F_CLONED) != 0) {
+        return true;
     }
-    const struct rtnexthop *next = RTA_DATA(hops);
-    bool more = true;
-    for (int rest = (int)RTA_PAYLOAD(hops); more && RTNH_OK(next, rest); rest -= RTNH_ALIGN(next->rtnh_len), next = RTNH_NEXT(next)) {
-        size_t size = next->rtnh_len - sizeof *next;
-        route.ifindex = next->rtnh_ifindex;
-        route.hop++;
-        more = tell_hop(reader, &route, rtnl_among(next + 1, size, RTA_GATEWAY), rtnl_among(next + 1, size, RTA_VIA));
+    for (int i = 0; i < parsed.n_hops; i++) {
+        const struct route route = {
+            .subnet = parsed.destination,
+            .protocol = parsed.header.rtm_protocol,
+            .hop = parsed.is_multipath ? i + 1 : 0,
+            .ifindex = parsed.hops[i].ifindex,
+            .direct = !parsed.hops[i].has_gateway,
+            .via = parsed.hops[i].gateway,
+        };
+        if (!reader->cb(reader->ud, &route)) {
+            return false;
+        }
     }
-    return more;
+    return true;
 }
 
 int route_each(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud)
 {
-    struct rtnl_message request = rtnl_message(RTM_GETROUTE, 0);
+    const struct rtmsg header = {.rtm_family = socket_family(family), .rtm_protocol = mark};
+    struct route_reader reader = {.table = table, .cb = cb, .ud = ud};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
 
-    request.route.rtm_protocol = mark;
-    rtnl_put(&request, RTA_TABLE, RTNL_VALUE(table));
-    return rtnl_list_of(family, &request, mark ? 0 : ROUTES_READ_MAX, read_route, &(struct reader){.table = table, .cb = cb, .ud = ud});
+    if (request == NULL || nla_put_u32(request, RTA_TABLE, table) < 0) {
+        return -ENOMEM;
+    }
+    return nlsock_dump_family(request, mark != 0 ? 0 : ROUTES_READ_MAX, report_next_hops, &reader);
 }
 
 /* Of the host: what comes and goes with a VIP does not count. */
@@ -133,67 +131,90 @@ int route_gateways(void *gateways)
 
 /* ------------------------------------------------------------------ one packet's way */
 
-static bool take_hop(void *ud, const struct nlmsghdr *message)
+static bool store_next_hop(void *ud, const struct nlmsghdr *message)
 {
     struct next_hop *hop = ud;
+    struct parsed_route route;
 
-    (void)rtnl_read(rtnl_find(message, RTA_OIF), RTNL_VALUE(hop->ifindex));
-    (void)rtnl_read_addr(rtnl_find(message, RTA_GATEWAY), &hop->via);
+    if (nlparse_route(message, &route)) {
+        hop->ifindex = route.hops[0].ifindex;
+        hop->via = route.hops[0].gateway;
+    }
     return false;
 }
 
-int route_follow(void *packet)
+static int put_packet(struct nl_msg *request, const struct route_packet *packet)
 {
-    struct route_packet *asked = packet;
-    struct rtnl_message request = rtnl_message(RTM_GETROUTE, 0);
-
-    asked->hop = (struct next_hop){0};
-    request.route = (struct rtmsg){.rtm_family = socket_family(asked->to.family), .rtm_dst_len = addr_bits(&asked->to), .rtm_src_len = addr_bits(&asked->to)};
-    rtnl_put(&request, RTA_DST, RTNL_ADDR(asked->to));
-    rtnl_put(&request, RTA_SRC, RTNL_ADDR(asked->from));
-    if (asked->comes_by) {
-        rtnl_put(&request, RTA_IIF, RTNL_VALUE(asked->comes_by));
+    if (nlsock_put_addr(request, RTA_DST, &packet->to) < 0 || nlsock_put_addr(request, RTA_SRC, &packet->from) < 0) {
+        return -EMSGSIZE;
     }
-    return rtnl_get(NETLINK_ROUTE, &request.header, take_hop, &asked->hop);
+    if (packet->comes_by != 0 && nla_put_u32(request, RTA_IIF, (uint32_t)packet->comes_by) < 0) {
+        return -EMSGSIZE;
+    }
+    return 0;
+}
+
+int route_follow(void *arg)
+{
+    struct route_packet *packet = arg;
+    const struct rtmsg header = {
+        .rtm_family = socket_family(packet->to.family),
+        .rtm_dst_len = addr_bits(&packet->to),
+        .rtm_src_len = addr_bits(&packet->to),
+    };
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
+
+    packet->hop = (struct next_hop){0};
+    if (request == NULL || put_packet(request, packet) < 0) {
+        return -ENOMEM;
+    }
+    return nlsock_query(NETLINK_ROUTE, request, store_next_hop, &packet->hop);
 }
 
 /* ------------------------------------------------------------------ the table of a VRF */
 
-static const char VRF[] = "vrf";
-
-bool vrf_read(const struct nlmsghdr *message, const char *name, uint32_t *ret_table)
-{
-    const struct rtattr *info = rtnl_find(message, IFLA_LINKINFO);
-
-    return message->nlmsg_type == RTM_NEWLINK && rtnl_is_text(rtnl_find(message, IFLA_IFNAME), name) && rtnl_is_text(rtnl_within(info, IFLA_INFO_KIND), VRF) &&
-           rtnl_read(rtnl_within(rtnl_within(info, IFLA_INFO_DATA), IFLA_VRF_TABLE), RTNL_VALUE(*ret_table));
-}
-
-struct vrf
+struct vrf_search
 {
     const char *name;
-    uint32_t *table;
-    bool found;
+    uint32_t table; /* 0 until the VRF is found */
 };
 
-static bool look_for_vrf(void *ud, const struct nlmsghdr *message)
+static bool find_vrf(void *ud, const struct nlmsghdr *message)
 {
-    struct vrf *vrf = ud;
+    struct vrf_search *search = ud;
+    struct parsed_link link;
 
-    vrf->found = vrf_read(message, vrf->name, vrf->table);
-    return !vrf->found;
+    if (nlparse_link(message, &link) && text_is(link.name, search->name)) {
+        search->table = link.vrf_table;
+    }
+    return search->table == 0;
 }
 
 int vrf_table(const char *name, uint32_t *ret)
 {
-    struct rtnl_message request = rtnl_message(RTM_GETLINK, 0);
-    struct vrf vrf = {.name = name, .table = ret};
-    struct rtattr *info = rtnl_begin(&request, IFLA_LINKINFO); /* of this kind alone */
+    const struct ifinfomsg header = {.ifi_family = AF_UNSPEC};
+    struct vrf_search search = {.name = name};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETLINK, NLM_F_DUMP, &header, sizeof header);
 
-    rtnl_put(&request, IFLA_INFO_KIND, RTNL_VALUE(VRF));
-    rtnl_end(&request, info);
-    int err = rtnl_list(&request, 0, look_for_vrf, &vrf);
-    return err || vrf.found ? err : -ENODEV;
+    if (request == NULL) {
+        return -ENOMEM;
+    }
+    /* The kernel dumps only the interfaces of this kind. */
+    struct nlattr *info = nla_nest_start(request, IFLA_LINKINFO);
+    if (info == NULL || nla_put_string(request, IFLA_INFO_KIND, "vrf") < 0) {
+        return -EMSGSIZE;
+    }
+    nla_nest_end(request, info);
+
+    int err = nlsock_query(NETLINK_ROUTE, request, find_vrf, &search);
+    if (err < 0) {
+        return err;
+    }
+    if (search.table == 0) {
+        return -ENODEV;
+    }
+    *ret = search.table;
+    return 0;
 }
 
 /* ------------------------------------------------------------------ the host's rules */
@@ -211,46 +232,72 @@ static bool take_any_gateway(void *ifindex, const struct route *route)
     return *(int32_t *)ifindex == 0;
 }
 
-/* Those from one address to a table. */
-static bool take_rule(void *ud, const struct nlmsghdr *header)
+/* Returns whether the rule is the host's own, and sends the packets from a single address to a separate table. */
+static bool selects_table_by_source(const struct parsed_rule *rule)
 {
-    static const uint8_t MORE[] = {FRA_IIFNAME, FRA_OIFNAME, FRA_FWMARK, FRA_IP_PROTO, FRA_SPORT_RANGE, FRA_DPORT_RANGE, FRA_UID_RANGE, FRA_TUN_ID};
-    const struct fib_rule_hdr *message = NLMSG_DATA(header);
-    struct host_rules *rules = ud;
-    struct vip_rule rule;
-    uint8_t protocol = 0;
-    bool asks_more = message->dst_len != 0 || message->tos != 0;
-
-    FOR_ALL(type, MORE) {
-        asks_more = asks_more || rtnl_find(header, *type);
+    if (rule->header.action != FR_ACT_TO_TBL || (rule->header.flags & FIB_RULE_INVERT) != 0) {
+        return false;
     }
-    memset(&rule, 0, sizeof rule);
-    rule.table = message->table;
-    rule.suppress = -1;
-    rule.from.len = message->src_len;
-    (void)rtnl_read(rtnl_find(header, FRA_PROTOCOL), RTNL_VALUE(protocol));
-    (void)rtnl_read(rtnl_find(header, FRA_TABLE), RTNL_VALUE(rule.table));
-    (void)rtnl_read(rtnl_find(header, FRA_PRIORITY), RTNL_VALUE(rule.priority));
-    (void)rtnl_read(rtnl_find(header, FRA_SUPPRESS_PREFIXLEN), RTNL_VALUE(rule.suppress));
-    if (header->nlmsg_type != RTM_NEWRULE || message->action != FR_ACT_TO_TBL || (message->flags & FIB_RULE_INVERT) || protocol == GATEWAY_MARK ||
-        !rtnl_read_addr(rtnl_find(header, FRA_SRC), &rule.from.addr) || prefix_is_subnet(&rule.from) || rule.table == 0 || rule.table == RT_TABLE_MAIN ||
-        rule.table == RT_TABLE_LOCAL || rule.priority <= 1) {
+    if (rule->protocol == GATEWAY_MARK || rule->priority <= 1) {
+        return false;
+    }
+    if (rule->source.addr.family == 0 || prefix_is_subnet(&rule->source)) {
+        return false;
+    }
+    return rule->table != 0 && rule->table != RT_TABLE_MAIN && rule->table != RT_TABLE_LOCAL;
+}
+
+/* Returns a free entry in the list of rules that VIPs follow, or else in the list of the others, or NULL. */
+static struct host_rule *allocate_host_rule(struct host_rules *rules, bool can_be_followed)
+{
+    if (can_be_followed && rules->n < HOST_RULES_MAX) {
+        return &rules->of[rules->n++];
+    }
+    if (rules->n_left < HOST_RULES_LEFT_MAX) {
+        return &rules->left[rules->n_left++];
+    }
+    return NULL;
+}
+
+static bool collect_host_rule(void *ud, const struct nlmsghdr *message)
+{
+    struct host_rules *rules = ud;
+    struct parsed_rule parsed;
+
+    if (!nlparse_rule(message, &parsed) || !selects_table_by_source(&parsed)) {
         return true;
     }
-    struct host_rule *to = !asks_more && rules->n < HOST_RULES_MAX ? &rules->of[rules->n++] : rules->n_left < HOST_RULES_LEFT_MAX ? &rules->left[rules->n_left++] : NULL;
-    if (to) { /* an error, as where there is no such table: it leads nowhere */
-        memcpy(&to->rule, &rule, sizeof rule);
-        (void)!route_each(rule.from.addr.family, RT_TABLE_MAIN, 0, take_default, &rules->main[rule.from.addr.family == 6]);
-        (void)!route_each(rule.from.addr.family, rule.table, 0, take_any_gateway, &to->ifindex);
+    struct host_rule *entry = allocate_host_rule(rules, !parsed.has_other_selectors);
+    if (entry == NULL) {
+        return true;
     }
+    entry->rule.from = parsed.source;
+    entry->rule.table = parsed.table;
+    entry->rule.priority = parsed.priority;
+    entry->rule.suppress = parsed.suppress_prefixlen;
+
+    /* After an error, as for a table that does not exist, the interface stays 0: the rule leads nowhere. */
+    uint8_t family = parsed.source.addr.family;
+    (void)!route_each(family, RT_TABLE_MAIN, 0, take_default, &rules->main[family == 6]);
+    (void)!route_each(family, parsed.table, 0, take_any_gateway, &entry->ifindex);
     return true;
+}
+
+static int read_rules_of_family(uint8_t family, struct host_rules *rules)
+{
+    const struct fib_rule_hdr header = {.family = family};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETRULE, 0, &header, sizeof header);
+
+    return nlsock_dump_family(request, ROUTES_READ_MAX, collect_host_rule, rules);
 }
 
 int host_rules_read(struct host_rules *ret)
 {
-    struct rtnl_message request = rtnl_message(RTM_GETRULE, 0);
-
     memset(ret, 0, sizeof *ret);
-    int err = rtnl_list_of(4, &request, ROUTES_READ_MAX, take_rule, ret);
-    return err ? err : rtnl_list_of(6, &request, ROUTES_READ_MAX, take_rule, ret);
+
+    int err = read_rules_of_family(AF_INET, ret);
+    if (err < 0) {
+        return err;
+    }
+    return read_rules_of_family(AF_INET6, ret);
 }

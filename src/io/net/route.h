@@ -3,7 +3,7 @@
 
 /* Reading the kernel's routes and rules. Each call has a socket of its own and waits for the kernel. */
 
-#include "io/net/rtnetlink.h"
+#include "io/net/sockaddr.h"
 #include "table/route.h"
 
 #define ROUTE_MARK 0x76        /* `proto 118` of those that VIPs brought */
@@ -77,8 +77,6 @@ NODISCARD int route_follow(void *packet);
 
 /* The table of a VRF: 0, -ENODEV where there is no VRF of that name, or another -errno. */
 NODISCARD int vrf_table(const char *name, uint32_t *ret);
-/* Whether what the kernel tells of an interface (RTM_NEWLINK) is the VRF of that name. */
-bool vrf_read(const struct nlmsghdr *message, const char *name, uint32_t *ret_table);
 
 /* ------------------------------------------------------------------
  * The host's rules of policy routing for its own addresses (`ip rule add from ADDRESS table TABLE`), as on hosts with two uplinks. A VIP in

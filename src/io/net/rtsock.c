@@ -5,11 +5,11 @@
 #include <linux/if_link.h>
 
 #include "io/net/gateway.h"
+#include "io/net/nlparse.h"
 
 #define REQUEST_RCVBUF (4 * 1024 * 1024) /* RTSOCK_BATCH answers of about 1 KiB each, with room */
 #define MONITOR_RCVBUF (8 * 1024 * 1024) /* what happens between two reads of a busy loop */
-#define REQUEST_SIZE 128             /* of one about an address */
-#define ATTR_PROTO 11                /* IFA_PROTO, since Linux 5.18 */
+#define ADDRESS_REQUEST_BYTES 128    /* enough for a request about one address */
 #define OPER_UP 6                    /* RFC 2863, linux/if.h (which clashes with net/if.h) */
 #define OPER_UNKNOWN 0
 
@@ -34,54 +34,79 @@ static int pass_over_routes(int fd)
     return socket_filter(fd, filter, LENGTH(filter));
 }
 
+static int open_monitor(struct nl_sock **ret)
+{
+    int err = nlsock_open_monitor(ret);
+    if (err < 0) {
+        return err;
+    }
+    socket_room(nl_socket_get_fd(*ret), SO_RCVBUF, MONITOR_RCVBUF);
+    if (nl_socket_add_memberships(*ret, RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_IPV6_IFINFO, RTNLGRP_TC,
+                                  RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV4_RULE, RTNLGRP_IPV6_RULE, 0) < 0) {
+        return -errno;
+    }
+    return pass_over_routes(nl_socket_get_fd(*ret));
+}
+
 int rtsock_open(struct rtsock *rt, bool monitor)
 {
-    AUTO_CLOSE int fd = !monitor ? rtnl_open(NETLINK_ROUTE)
-                                 : rtnl_listen(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV6_IFINFO | RTMGRP_TC | RTMGRP_IPV4_ROUTE |
-                                               RTMGRP_IPV6_ROUTE | RTMGRP_IPV4_RULE | 1u << (RTNLGRP_IPV6_RULE - 1));
-    int err = fd >= 0 && monitor ? pass_over_routes(fd) : 0;
+    if (monitor) {
+        return open_monitor(&rt->sock);
+    }
+    int err = nlsock_open(NETLINK_ROUTE, &rt->sock);
+    if (err < 0) {
+        return err;
+    }
+    socket_room(nl_socket_get_fd(rt->sock), SO_RCVBUF, REQUEST_RCVBUF);
+    return 0;
+}
 
-    socket_room(fd, SO_RCVBUF, monitor ? MONITOR_RCVBUF : REQUEST_RCVBUF);
-    return rt->fd = err ? err : fd_take(&fd);
+void rtsock_close(struct rtsock *rt)
+{
+    nlsock_close(&rt->sock);
 }
 
 /* ------------------------------------------------------------------ what the kernel tells */
 
 /* Longer ones are nobody's: a VIP's interface is named with fifteen bytes. */
-static void take_altnames(const struct rtattr *list, struct mirror_link *link)
+static void take_altnames(const struct parsed_link *parsed, struct mirror_link *link)
 {
-    unsigned left = list == NULL ? 0 : (unsigned)RTA_PAYLOAD(list);
     int n = 0;
-    for (const struct rtattr *at = list == NULL ? NULL : RTA_DATA(list); RTA_OK(at, left); at = RTA_NEXT(at, left)) {
-        if (at->rta_type == IFLA_ALT_IFNAME && RTA_PAYLOAD(at) > 1 && RTA_PAYLOAD(at) <= IFNAMSIZ && n < MIRROR_ALTNAMES_MAX) {
-            memcpy(link->altnames[n++], RTA_DATA(at), RTA_PAYLOAD(at) - 1);
+    for (int i = 0; i < parsed->n_altnames && n < MIRROR_ALTNAMES_MAX; i++) {
+        if (parsed->altnames[i][0] != '\0' && strlen(parsed->altnames[i]) < IFNAMSIZ) {
+            TEXT_COPY(link->altnames[n], parsed->altnames[i]);
+            n++;
         }
     }
 }
 
-static bool read_link(const struct nlmsghdr *message, struct mirror_link *ret)
+static bool read_link(const struct nlmsghdr *message, struct rtsock_news *ret)
 {
-    const struct ifinfomsg *info = NLMSG_DATA(message);
-    const struct rtattr *name = rtnl_find(message, IFLA_IFNAME), *master = rtnl_within(rtnl_find(message, IFLA_LINKINFO), IFLA_INFO_SLAVE_KIND);
-    uint8_t oper = OPER_UNKNOWN;
+    struct parsed_link parsed;
+    if (!nlparse_link(message, &parsed)) {
+        return false;
+    }
+    const struct ifinfomsg *info = &parsed.header;
+    if (info->ifi_family == AF_INET6) {
+        ret->what = RTSOCK_IPV6;
+        return true;
+    }
     if (info->ifi_family != AF_UNSPEC) {
         return false; /* a bridge tells about its ports in messages of the same type: their DELLINK means "left the bridge" */
     }
-    (void)rtnl_read(rtnl_find(message, IFLA_OPERSTATE), RTNL_VALUE(oper));
-    *ret = (struct mirror_link){
+    ret->what = RTSOCK_LINK;
+    ret->link = (struct mirror_link){
         .ifindex = info->ifi_index,
         .up = (info->ifi_flags & IFF_UP) != 0 && (info->ifi_flags & 0x10000u /* IFF_LOWER_UP */) != 0 &&
-              (oper == OPER_UP || oper == OPER_UNKNOWN),
+              (parsed.operstate == OPER_UP || parsed.operstate == OPER_UNKNOWN),
         .loopback = (info->ifi_flags & IFF_LOOPBACK) != 0,
         .no_arp = (info->ifi_flags & IFF_NOARP) != 0,
-        .port = master != NULL && !rtnl_is_text(master, "vrf"), /* which leaves what comes to the interface */
+        .port = nlparse_link_is_port(&parsed),
+        .parent = parsed.parent_ifindex,
     };
-    if (name != NULL && RTA_PAYLOAD(name) <= sizeof(ret->name)) {
-        memcpy(ret->name, RTA_DATA(name), RTA_PAYLOAD(name));
-    }
-    take_altnames(rtnl_find(message, IFLA_PROP_LIST), ret);
-    (void)rtnl_read(rtnl_find(message, IFLA_LINK), RTNL_VALUE(ret->parent));
-    (void)rtnl_read(rtnl_find(message, IFLA_ADDRESS), RTNL_VALUE(ret->mac));
+    TEXT_COPY(ret->link.name, parsed.name);
+    memcpy(ret->link.mac, parsed.mac, sizeof ret->link.mac);
+    take_altnames(&parsed, &ret->link);
     return true;
 }
 
@@ -95,29 +120,56 @@ static bool looks_like_ours(const struct ifaddrmsg *info, uint32_t flags)
 /* False when it is none of IP. */
 static bool read_address(struct rtsock *rt, const struct nlmsghdr *message, struct mirror_address *ret)
 {
-    const struct ifaddrmsg *info = NLMSG_DATA(message);
+    struct parsed_address parsed;
+    if (!nlparse_address(message, &parsed)) {
+        return false;
+    }
+    const struct ifaddrmsg *info = &parsed.header;
     bool v6 = info->ifa_family == AF_INET6;
-    uint32_t flags = info->ifa_flags;
-    uint8_t mark = 0;
-    struct ifa_cacheinfo age = {0};
-    (void)rtnl_read(rtnl_find(message, IFA_FLAGS), RTNL_VALUE(flags));
-    (void)rtnl_read(rtnl_find(message, IFA_CACHEINFO), RTNL_VALUE(age));
-    rt->keeps_marks |= rtnl_read(rtnl_find(message, ATTR_PROTO), RTNL_VALUE(mark));
+    uint32_t flags = parsed.flags;
+    rt->keeps_marks |= parsed.has_protocol;
     *ret = (struct mirror_address){
+        .addr = parsed.local,
+        .peer = parsed.peer,
         .ifindex = (int)info->ifa_index,
         .len = info->ifa_prefixlen,
-        .born = age.cstamp,
-        .marked = rt->markless ? looks_like_ours(info, flags) : mark == RTSOCK_MARK,
+        .born = parsed.created_cs,
+        .marked = rt->markless ? looks_like_ours(info, flags) : parsed.protocol == RTSOCK_MARK,
         .secondary = !v6 && (flags & IFA_F_SECONDARY) != 0,
         .temporary = v6 && (flags & IFA_F_TEMPORARY) != 0,
         .deprecated = v6 && (flags & IFA_F_DEPRECATED) != 0,
         .duplicate = v6 && (flags & IFA_F_DADFAILED) != 0,
         .tentative = v6 && (flags & (IFA_F_TENTATIVE | IFA_F_OPTIMISTIC)) == IFA_F_TENTATIVE,
     };
-    bool local = rtnl_read_addr(rtnl_find(message, IFA_LOCAL), &ret->addr), peer = rtnl_read_addr(rtnl_find(message, IFA_ADDRESS), &ret->peer);
-    ret->addr = local ? ret->addr : ret->peer;
-    ret->peer = peer ? ret->peer : ret->addr;
-    return (v6 || info->ifa_family == AF_INET) && (local || peer);
+    return true;
+}
+
+/* Returns whether another program deleted a route or rule that carries one of vipd's marks. */
+static bool is_foreign_deletion(const struct nlmsghdr *message, uint8_t protocol)
+{
+    return (protocol == ROUTE_MARK || protocol == GATEWAY_MARK) && message->nlmsg_seq != NLSOCK_OWN_SEQUENCE;
+}
+
+static bool read_deleted_route(const struct nlmsghdr *message, struct rtsock_news *ret)
+{
+    struct parsed_route route;
+    if (!nlparse_route(message, &route) || (route.header.rtm_flags & RTM_F_CLONED) != 0) {
+        return false;
+    }
+    if (is_foreign_deletion(message, route.header.rtm_protocol)) {
+        ret->what = RTSOCK_PATH_GONE;
+        return true;
+    }
+    ret->what = RTSOCK_LOCAL_GONE;
+    ret->address.addr = route.destination.addr;
+    return route.header.rtm_type == RTN_LOCAL && route.destination.addr.family != 0;
+}
+
+static bool read_deleted_rule(const struct nlmsghdr *message, struct rtsock_news *ret)
+{
+    struct parsed_rule rule;
+    ret->what = RTSOCK_PATH_GONE;
+    return nlparse_rule(message, &rule) && is_foreign_deletion(message, rule.protocol);
 }
 
 /* False: it is of no interest. */
@@ -127,8 +179,7 @@ static bool read_news(struct rtsock *rt, const struct nlmsghdr *message, struct 
     case RTM_NEWLINK:
     case RTM_DELLINK:
         ret->gone = message->nlmsg_type == RTM_DELLINK;
-        ret->what = ((const struct ifinfomsg *)NLMSG_DATA(message))->ifi_family == AF_INET6 ? RTSOCK_IPV6 : RTSOCK_LINK;
-        return ret->what == RTSOCK_IPV6 || read_link(message, &ret->link);
+        return read_link(message, ret);
     case RTM_NEWADDR:
     case RTM_DELADDR:
         ret->gone = message->nlmsg_type == RTM_DELADDR;
@@ -139,10 +190,9 @@ static bool read_news(struct rtsock *rt, const struct nlmsghdr *message, struct 
         ret->what = RTSOCK_FILTER_GONE;
         return true;
     case RTM_DELROUTE:
+        return read_deleted_route(message, ret);
     case RTM_DELRULE:
-        ret->what = rtnl_is_lost(message, ROUTE_MARK) || rtnl_is_lost(message, GATEWAY_MARK) ? RTSOCK_PATH_GONE : RTSOCK_LOCAL_GONE;
-        return ret->what == RTSOCK_PATH_GONE || (message->nlmsg_type == RTM_DELROUTE && ((const struct rtmsg *)NLMSG_DATA(message))->rtm_type == RTN_LOCAL &&
-                rtnl_read_addr(rtnl_find(message, RTA_DST), &ret->address.addr));
+        return read_deleted_rule(message, ret);
     default:
         return false;
     }
@@ -167,82 +217,94 @@ static bool tell(void *ud, const struct nlmsghdr *message)
 
 int rtsock_read(struct rtsock *rt, rtsock_cb *cb, void *ud)
 {
-    return rtnl_receive(rt->fd, tell, &(struct reader){.rt = rt, .cb = cb, .ud = ud});
+    return nlsock_receive(rt->sock, tell, &(struct reader){.rt = rt, .cb = cb, .ud = ud});
 }
 
 int rtsock_dump(struct rtsock *rt, uint16_t type, rtsock_cb *cb, void *ud)
 {
-    struct rtnl_message request = rtnl_message(type, NLM_F_DUMP);
-    request.header.nlmsg_seq = ++rt->sequence;
-    return rtnl_ask(rt->fd, &request.header, tell, &(struct reader){.rt = rt, .cb = cb, .ud = ud});
+    static const struct ifinfomsg ALL = {.ifi_family = AF_UNSPEC}; /* A struct ifaddrmsg is shorter, and all zeros too. */
+    size_t header_size = type == RTM_GETLINK ? sizeof(struct ifinfomsg) : sizeof(struct ifaddrmsg);
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, NLM_F_DUMP, &ALL, header_size);
+    return nlsock_request(rt->sock, request, tell, &(struct reader){.rt = rt, .cb = cb, .ud = ud});
 }
 
 /* ------------------------------------------------------------------ requests */
 
-static struct rtnl_message message_of(const struct rtsock_request *request)
+static int put_address(struct nl_msg *message, const struct rtsock_request *request)
 {
-    static const uint16_t FLAGS[] = {[RTSOCK_REPLACE] = NLM_F_CREATE | NLM_F_REPLACE, [RTSOCK_RENEW] = NLM_F_REPLACE, [RTSOCK_DELETE] = 0};
     const struct mirror_address *address = &request->address;
-    bool v4 = address->addr.family == 4, add = request->act != RTSOCK_DELETE;
-    size_t size = addr_size(&address->addr);
+    bool v4 = address->addr.family == 4;
+    int size = (int)addr_size(&address->addr);
     /* Preferred for no time: "deprecated", so that IPv6 never picks it as a source (RFC 6724 rule 3). */
     struct ifa_cacheinfo lifetime = {.ifa_prefered = 0, .ifa_valid = request->valid_s};
     /* The kernel adds without NLM_F_CREATE, too. But to IFA_F_MCAUTOJOIN it joins the group of an address that it adds, and refuses it
      * where the address is no group's; for one that is there it does nothing, only `ip` shows it ("autojoin", of IPv6). */
     uint32_t flags = (v4 ? 0 : IFA_F_NODAD | IFA_F_NOPREFIXROUTE) | (request->act == RTSOCK_RENEW ? IFA_F_MCAUTOJOIN : 0);
-    const struct rtnl_attribute attributes[] = {
-        {IFA_LOCAL, v4, address->addr.bytes, size},
-        {IFA_ADDRESS, true, v4 ? address->peer.bytes : address->addr.bytes, size},
-        {IFA_CACHEINFO, add, RTNL_VALUE(lifetime)},
-        {IFA_FLAGS, add, RTNL_VALUE(flags)},
-        {ATTR_PROTO, add, &(uint8_t){RTSOCK_MARK}, 1},
-    };
-    struct rtnl_message message = rtnl_message(add ? RTM_NEWADDR : RTM_DELADDR, NLM_F_ACK | FLAGS[request->act]);
-    message.address = (struct ifaddrmsg){
+
+    if (v4) {
+        NLA_PUT(message, IFA_LOCAL, size, address->addr.bytes);
+    }
+    NLA_PUT(message, IFA_ADDRESS, size, v4 ? address->peer.bytes : address->addr.bytes);
+    if (request->act == RTSOCK_DELETE) {
+        return 0;
+    }
+    NLA_PUT(message, IFA_CACHEINFO, sizeof lifetime, &lifetime);
+    NLA_PUT_U32(message, IFA_FLAGS, flags);
+    NLA_PUT_U8(message, NLPARSE_IFA_PROTO, RTSOCK_MARK);
+    return 0;
+
+nla_put_failure:
+    return -EMSGSIZE;
+}
+
+/* Returns NULL without memory. */
+static struct nl_msg *message_of(const struct rtsock_request *request)
+{
+    static const uint16_t FLAGS[] = {[RTSOCK_REPLACE] = NLM_F_CREATE | NLM_F_REPLACE, [RTSOCK_RENEW] = NLM_F_REPLACE, [RTSOCK_DELETE] = 0};
+    const struct mirror_address *address = &request->address;
+    const struct ifaddrmsg header = {
         .ifa_family = socket_family(address->addr.family),
         .ifa_prefixlen = address->len,
         /* The kernel takes no such address for what the host sends of its own accord, whatever others the interface has. */
-        .ifa_scope = v4 ? RT_SCOPE_HOST : RT_SCOPE_UNIVERSE,
+        .ifa_scope = address->addr.family == 4 ? RT_SCOPE_HOST : RT_SCOPE_UNIVERSE,
         .ifa_index = (uint32_t)address->ifindex,
     };
-    rtnl_put_all(&message, attributes, LENGTH(attributes));
+    int type = request->act == RTSOCK_DELETE ? RTM_DELADDR : RTM_NEWADDR;
+    struct nl_msg *message = nlsock_new_sized_message(ADDRESS_REQUEST_BYTES, type, FLAGS[request->act], &header, sizeof header);
+    if (message != NULL && put_address(message, request) < 0) {
+        nlsock_free_message(&message);
+    }
     return message;
 }
 
-struct batch
+static void take_result(void *ud, size_t index, int err, const struct kernel_reason *reason)
 {
-    uint32_t first; /* the number of the first one */
-    struct rtsock_request *requests;
-    uint32_t n, open;
-};
-
-static bool take_result(void *ud, const struct nlmsghdr *message)
-{
-    struct batch *batch = ud;
-    uint32_t i = message->nlmsg_seq - batch->first;
-    if (message->nlmsg_type == NLMSG_ERROR && i < batch->n) {
-        batch->requests[i].result = rtnl_error(message);
-        batch->open--;
-    }
-    return batch->open > 0;
+    struct rtsock_request *requests = ud;
+    requests[index].result = err;
+    TEXT_COPY(requests[index].reason.text, reason->text);
 }
 
 int rtsock_submit(struct rtsock *rt, struct rtsock_request *requests, int n)
 {
-    _Alignas(struct nlmsghdr) uint8_t bytes[RTSOCK_BATCH * REQUEST_SIZE];
-    struct batch batch = {.first = rt->sequence + 1, .requests = requests, .n = (uint32_t)n, .open = (uint32_t)n};
-    size_t size = 0;
+    struct nl_msg *messages[RTSOCK_BATCH];
+    int err = 0;
     if (n < 0 || n > RTSOCK_BATCH) {
         abort();
     }
-    FOR_FIRST(request, requests, n) {
-        struct rtnl_message message = message_of(request);
-        message.header.nlmsg_seq = ++rt->sequence;
-        memcpy(bytes + size, &message, message.header.nlmsg_len);
-        size += NLMSG_ALIGN(message.header.nlmsg_len);
-        request->result = -ETIMEDOUT;
+    for (int i = 0; i < n; i++) {
+        requests[i].result = -ETIMEDOUT;
+        messages[i] = message_of(&requests[i]);
+        if (messages[i] == NULL) {
+            err = -ENOMEM;
+        }
     }
-    return n == 0 ? 0 : rtnl_exchange(rt->fd, bytes, size, take_result, &batch);
+    if (err == 0) {
+        err = nlsock_request_batch(rt->sock, messages, (size_t)n, take_result, requests);
+    }
+    for (int i = 0; i < n; i++) {
+        nlsock_free_message(&messages[i]);
+    }
+    return err;
 }
 
 static void keep_address(void *found, const struct rtsock_news *news)
@@ -252,12 +314,13 @@ static void keep_address(void *found, const struct rtsock_news *news)
 
 int rtsock_lookup6(struct rtsock *rt, const struct addr *addr, struct mirror_address *ret)
 {
-    struct rtnl_message question = rtnl_message(RTM_GETADDR, 0);
+    const struct ifaddrmsg header = {.ifa_family = AF_INET6};
+    AUTO_NLMSG struct nl_msg *question = nlsock_new_message(RTM_GETADDR, 0, &header, sizeof header);
     struct mirror_address found = {.ifindex = 0};
-    question.header.nlmsg_seq = ++rt->sequence;
-    question.address.ifa_family = AF_INET6;
-    rtnl_put(&question, IFA_ADDRESS, addr->bytes, 16);
-    int err = rtnl_ask(rt->fd, &question.header, tell, &(struct reader){.rt = rt, .cb = keep_address, .ud = &found});
+    if (question == NULL || nlsock_put_addr(question, IFA_ADDRESS, addr) < 0) {
+        return -ENOMEM;
+    }
+    int err = nlsock_request(rt->sock, question, tell, &(struct reader){.rt = rt, .cb = keep_address, .ud = &found});
     if (err != 0 || found.ifindex == 0) {
         return err == -EADDRNOTAVAIL ? RTSOCK_NONE : err != 0 ? err : -EPROTO;
     }

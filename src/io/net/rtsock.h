@@ -5,6 +5,7 @@
  * receives what changes) or for requests (blocks for the kernel's answer, two seconds at most). */
 
 #include "io/net/mirror.h"
+#include "io/net/nlsock.h"
 
 #define RTSOCK_MARK 0x76      /* IFA_PROTO of our addresses: 'v' */
 
@@ -44,20 +45,22 @@ struct rtsock_request
     struct mirror_address address;
     uint32_t valid_s; /* lifetime, 1..; of all but a deletion */
     int result;       /* out: 0 or the kernel's -errno; -ETIMEDOUT: not answered */
+    struct kernel_reason reason; /* out: the kernel's explanation of a refusal */
 };
 
 struct rtsock
 {
-    int fd;            /* the caller closes it */
-    uint32_t sequence; /* of the newest request */
+    struct nl_sock *sock;
     bool keeps_marks;  /* an address had one: since Linux 5.18 the kernel marks its own IPv6 ones */
     /* An address counts as marked that looks like ours: a host prefix that is deprecated and expires, of the scope of the host or, for IPv6, without a
      * route and without a search for duplicates. */
     bool markless;
 };
 
-/* Sets `fd`, and returns it: a descriptor or -errno. */
+/* Opens the socket. Returns 0 or -errno. */
 NODISCARD int rtsock_open(struct rtsock *sock, bool monitor);
+/* Closes the socket, if it is open. */
+void rtsock_close(struct rtsock *sock);
 
 /* Request socket: whether the kernel keeps RTSOCK_MARK with an address, tried with one on the loopback interface. 0, RTSOCK_NONE: it does not;
  * -errno. */
@@ -67,12 +70,12 @@ NODISCARD int rtsock_keeps_marks(struct rtsock *sock);
  * some, only a dump tells the truth again; or another -errno. */
 NODISCARD int rtsock_read(struct rtsock *sock, rtsock_cb *cb, void *ud);
 
-/* Request socket: all that the kernel has now, of RTM_GETLINK or RTM_GETADDR. 0, RTNL_INTERRUPTED or -errno. */
+/* Request socket: all that the kernel has now, of RTM_GETLINK or RTM_GETADDR. 0, NLSOCK_INTERRUPTED or -errno. */
 NODISCARD int rtsock_dump(struct rtsock *sock, uint16_t type, rtsock_cb *cb, void *ud);
 
 /* Request socket: submits up to RTSOCK_BATCH requests with one system call and collects the answers. 0 when each was
  * answered (see result), or -errno, those without an answer then having -ETIMEDOUT. */
-#define RTSOCK_BATCH 256
+#define RTSOCK_BATCH NLSOCK_BATCH_MAX
 NODISCARD int rtsock_submit(struct rtsock *sock, struct rtsock_request *requests, int n);
 
 /* Request socket: whether and where the kernel has an IPv6 address. 0, RTSOCK_NONE or -errno. (For IPv4 the kernel has
