@@ -5,6 +5,9 @@
  * would wake the loop; and for IPv6, of which neighbour solicitations and advertisements alone pass. One for all protocols would be in the way of every packet, also of those that services send on. The kernel fence
  * passes all claims, and probes as long as the lease runs.
  *
+ * A host with more than BOUND_LINKS_MAX watched interfaces uses one unbound socket for each protocol instead. With hundreds of sockets, each new VIP
+ * would stall the loop while their filters are compiled, and the process would take seconds to exit.
+ *
  * Failure modes: the interface is removed: its socket reports ENETDOWN and then nothing; it is closed by the next
  * watch_set_links, which compares the index. More frames than are read: the kernel drops them, and what is
  * missed is repeated by whoever announces.
@@ -23,6 +26,7 @@
 #include "wire/arp_nd.h"
 
 #define FRAMES_PER_TURN 64 /* of one interface */
+#define BOUND_LINKS_MAX 16
 #define FRAME_SIZE 2048    /* the rest of a longer one is of no interest */
 #define RECEIVE_BUFFER (256 * 1024)
 #define RANGES_MAX 64 /* of addresses that the filter takes: the kernel has little room for it (net.core.optmem_max) */
@@ -33,13 +37,21 @@
 
 static const uint16_t PROTOCOLS[] = {ETH_P_ARP, ETH_P_IPV6, ETH_P_IP}; /* the last one is for VRRP alone */
 
+#define ANY_IFINDEX 0
+
+struct watched_link
+{
+    int ifindex;
+    char name[DEV_SIZE];
+};
+
 struct port
 {
     struct port *next;
     uv_poll_t poll;
     struct job closing;
     struct watch *watch; /* which it holds */
-    int fd, ifindex;
+    int fd, ifindex; /* The index is ANY_IFINDEX for an unbound socket. */
     uint16_t protocol;
     char name[DEV_SIZE];
 };
@@ -64,6 +76,8 @@ struct watch
     uint64_t frames;
     struct port *ports;
     struct worker *worker;
+    int n_links;
+    struct watched_link links[LINKS_MAX];
 };
 
 /* ---- the kernel's filter ---- */
@@ -157,7 +171,21 @@ static bool make_ranges(const uint32_t *numbers, size_t n, uint32_t gap, struct 
 
 /* ---- frames ---- */
 
-static void take_frame(struct port *port, const uint8_t *frame, size_t size)
+/* Returns the name of the interface on which the port received a frame, or NULL if that is not watched. */
+static const char *find_link_name(const struct port *port, int ifindex)
+{
+    if (port->ifindex != ANY_IFINDEX) {
+        return port->name;
+    }
+    FOR_FIRST(link, port->watch->links, port->watch->n_links) {
+        if (link->ifindex == ifindex) {
+            return link->name;
+        }
+    }
+    return NULL;
+}
+
+static void take_frame(struct port *port, const char *dev, const uint8_t *frame, size_t size)
 {
     struct watch *watch = port->watch;
     struct arp_nd message;
@@ -173,7 +201,7 @@ static void take_frame(struct port *port, const uint8_t *frame, size_t size)
     }
     bool claims = arp_nd_claim(&message, &claimed), probes = !claims && arp_nd_probes(&message, &claimed);
     if ((claims || probes) && !watch->ops.own(watch->ud, message.mac)) {
-        watch->ops.foreign(watch->ud, &claimed, message.mac, port->name, probes);
+        watch->ops.foreign(watch->ud, &claimed, message.mac, dev, probes);
     }
     bool seeks = claims && (message.kind == ARP_ND_ARP_REQUEST || message.kind == ARP_ND_SOLICITATION) && !addr_equal(&message.target, &message.sender);
     if (seeks && !uv_is_closing((uv_handle_t *)&port->poll)) {
@@ -211,10 +239,15 @@ static void on_readable(uv_poll_t *poll, int status, int events)
         (void)uv_poll_start(poll, UV_READABLE, on_readable); /* libuv stops a handle whose socket had an error */
     }
     for (int i = 0; i < FRAMES_PER_TURN && !uv_is_closing((uv_handle_t *)poll); i++) {
-        ssize_t size = recv(port->fd, frame, sizeof frame, 0);
-        if (size >= 0) {
-            take_frame(port, frame, (size_t)size);
-        } else if (errno == EAGAIN) {
+        struct sockaddr_ll from = {0};
+        socklen_t from_len = sizeof from;
+        ssize_t size = recvfrom(port->fd, frame, sizeof frame, 0, (struct sockaddr *)&from, &from_len);
+        const char *name = find_link_name(port, from.sll_ifindex);
+        if (size >= 0 && name) {
+            char dev[DEV_SIZE]; /* A callback may replace watch->links. */
+            TEXT_COPY(dev, name);
+            take_frame(port, dev, frame, (size_t)size);
+        } else if (size < 0 && errno == EAGAIN) {
             break;
         } /* else ENETDOWN, once: the interface went down or away */
     }
@@ -246,23 +279,66 @@ static int open_port(struct watch *watch, const char *name, int ifindex, uint16_
     return uv_poll_start(&port->poll, UV_READABLE, on_readable);
 }
 
-/* Closes those that are not on one of these interfaces. *ret_kept: by interface, a bit for each of PROTOCOLS. */
-static void close_others(struct watch *watch, const char (*names)[DEV_SIZE], const int *indexes, int n, unsigned *ret_kept)
+/* Returns whether the port belongs to the interface, which is named "*" and has ANY_IFINDEX for unbound ones. */
+static bool is_port_of(const struct port *port, const struct watched_link *link)
+{
+    return port->ifindex == link->ifindex && text_is(port->name, link->name);
+}
+
+static bool is_protocol_wanted(const struct watch *watch, uint16_t protocol)
+{
+    return protocol != ETH_P_IP || watch->routers;
+}
+
+/* Closes the ports that belong to none of the `n` links, or whose protocol is no longer wanted. */
+static void close_others(struct watch *watch, const struct watched_link *links, int n)
 {
     for (struct port **at = &watch->ports; *at;) {
         struct port *port = *at;
         int i = 0;
-        while (i < n && (indexes[i] != port->ifindex || !text_is(names[i], port->name))) {
+        while (i < n && !is_port_of(port, &links[i])) {
             i++;
         }
-        if (i < n && (port->protocol != ETH_P_IP || watch->routers)) {
-            ret_kept[i] |= port->protocol == ETH_P_ARP ? 1 : port->protocol == ETH_P_IPV6 ? 2 : 4;
+        if (i < n && is_protocol_wanted(watch, port->protocol)) {
             at = &port->next;
         } else {
             *at = port->next;
             uv_close((uv_handle_t *)&port->poll, on_closed);
         }
     }
+}
+
+static bool has_port(const struct watch *watch, const struct watched_link *link, uint16_t protocol)
+{
+    for (const struct port *port = watch->ports; port; port = port->next) {
+        if (port->protocol == protocol && is_port_of(port, link)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Opens the missing ports of the `n` links, and closes all others. Returns 0 or the first negative errno. */
+static int reconcile_ports(struct watch *watch, const struct watched_link *links, int n)
+{
+    int first_err = 0;
+
+    FOR_FIRST(link, links, n) {
+        FOR_ALL(protocol, PROTOCOLS) {
+            if (!is_protocol_wanted(watch, *protocol) || has_port(watch, link, *protocol)) {
+                continue;
+            }
+            int err = open_port(watch, link->name, link->ifindex, *protocol);
+            if (err) {
+                log_write(LOG_WATCH, "dev=%s error=\"%s\"", link->name, strerror(-err));
+            }
+            if (first_err == 0) {
+                first_err = err;
+            }
+        }
+    }
+    close_others(watch, links, n);
+    return first_err;
 }
 
 /* ---- what is called from outside ---- */
@@ -284,35 +360,32 @@ int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const
 void watch_close(struct watch *watch)
 {
     if (watch) {
-        close_others(watch, NULL, NULL, 0, NULL);
+        close_others(watch, NULL, 0);
         handles_close(watch);
     }
 }
 
 int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n)
 {
-    int indexes[LINKS_MAX] = {0}, first = 0;
-    unsigned kept[LINKS_MAX] = {0};
+    static const struct watched_link ANY_LINK = {.ifindex = ANY_IFINDEX, .name = "*"};
     AUTO_CLOSE int fd = socket_open(AF_INET, SOCK_DGRAM, 0); /* closing one of AF_PACKET waits for all processors, 100 ms and more on busy ones */
 
     if (fd < 0 || n < 0 || n > LINKS_MAX) {
         return fd < 0 ? fd : -EINVAL;
     }
+    watch->n_links = 0;
     for (int i = 0; i < n; i++) {
         struct device_address device;
-        indexes[i] = device_address(fd, names[i], &device) == 0 && device.ethernet ? device.ifindex : 0;
-    }
-    close_others(watch, names, indexes, n, kept);
-    for (int i = 0; i < n; i++) {
-        for (int k = 0; k < (watch->routers ? 3 : 2) && indexes[i] != 0; k++) {
-            int err = has_bit(kept[i], k) ? 0 : open_port(watch, names[i], indexes[i], PROTOCOLS[k]);
-            if (err) {
-                log_write(LOG_WATCH, "dev=%s error=\"%s\"", names[i], strerror(-err));
-            }
-            first = first ? first : err;
+        if (device_address(fd, names[i], &device) == 0 && device.ethernet) {
+            struct watched_link *link = &watch->links[watch->n_links++];
+            link->ifindex = device.ifindex;
+            TEXT_COPY(link->name, names[i]);
         }
     }
-    return first;
+    if (watch->n_links > BOUND_LINKS_MAX) {
+        return reconcile_ports(watch, &ANY_LINK, 1);
+    }
+    return reconcile_ports(watch, watch->links, watch->n_links);
 }
 
 bool watch_set_routers(struct watch *watch, bool on)
