@@ -9,6 +9,7 @@
 #include "io/process/manager.h"
 #include "daemon/services.h"
 #include "io/fence/tcx.h"
+#include "io/net/interfaces.h"
 
 #define OVERTAKEN_MAX 3 /* then somebody does it each time, and the fence is in force for half of the time */
 #define CALM_ROUNDS 10 /* until it counts again */
@@ -180,15 +181,11 @@ static void go_round(void *d)
 static void prepare(struct daemon *d)
 {
     struct attachment *attachment = d->attachment;
-    struct link links[LINKS_MAX];
     attachment->fence = d->fence;
     attachment->balance = d->services->balance;
     attachment->n_visited = attachment->anew ? 0 : attachment->n_visited;
     attachment->anew = false;
-    attachment->n_wanted = (unsigned)netlink_links(d->netlink, links, LINKS_MAX);
-    for (unsigned i = 0; i < attachment->n_wanted; i++) {
-        attachment->wanted[i] = netlink_index(d->netlink, links[i].name);
-    }
+    attachment->n_wanted = interfaces_list_indexes(d->netlink, attachment->wanted);
 }
 
 static const char *const KEPT[PROGRAMS_KEPT] = {"program0", "program1", "program2", "program3", "program4", "program5", "program6", "program7"};
@@ -235,7 +232,7 @@ static bool take(struct daemon *d)
             TEXT_PRINT(d->fence_trouble, "%s%s", seen->why, seen->in_force ? "" : ": no VIP is placed there");
         }
     }
-    memcpy(attachment->links, attachment->seen, sizeof attachment->links);
+    memcpy(attachment->links, attachment->seen, attachment->n_seen * sizeof attachment->links[0]);
     attachment->n_links = attachment->n_seen;
     keep_programs(attachment);
     return changed;

@@ -1,6 +1,7 @@
 /* What the mirror says: of addresses, and of the interfaces as the table wants them. */
 
 #include "io/net/device.h"
+#include "io/net/interfaces.h"
 #include "io/net/netlink_private.h"
 
 /* ------------------------------------------------------------------ questions */
@@ -192,16 +193,37 @@ static void fill_link(const struct netlink *nl, const char *name, struct link *r
     }
 }
 
-static int by_name(const void *a, const void *b)
+/* Interfaces are selected for VIPs in this order, and by age within a rank. So a network that is made for
+ * containers later displaces none. */
+enum link_rank
 {
-    return strcmp(a, b);
+    RANK_SUBNET,    /* The interface has an own address in a subnet. */
+    RANK_PLAIN,     /* It has none, like a VLAN of a router whose only address is a VIP. */
+    RANK_AUXILIARY, /* It has none, and is a port of a bridge or bond, or leads to a container. */
+    RANK_EXCLUDED,
+};
+
+/* Auxiliary interfaces only fill the selection up to this size. A host may have hundreds that come and go
+ * with its containers, and each change of the selection is an entry in the cluster's log. */
+#define AUXILIARY_FILL_MAX LINKS_MAX_FORMAT_5
+#define GENERATED_DIGITS_MIN 7
+
+/* Container runtimes end the names of their interfaces with a hash: veth1a2b3c4, cali0123456789a. A name
+ * that begins with "enx" ends with the hardware address of a real adapter. */
+static bool is_generated_name(const char *name)
+{
+    size_t len = strlen(name);
+
+    if (len < GENERATED_DIGITS_MIN || strncmp(name, "enx", strlen("enx")) == 0) {
+        return false;
+    }
+    return strspn(name + len - GENERATED_DIGITS_MIN, "0123456789abcdef") == GENERATED_DIGITS_MIN;
 }
 
-/* Who has a subnet first, then who is older: a network that is made for containers later displaces none. */
-static int choose(struct netlink *nl, char ret[LINKS_MAX][DEV_SIZE], int max)
+/* Updates nl->has_subnet, which rank_link() reads. */
+static void mark_subnets(struct netlink *nl)
 {
     const struct mirror *mirror = &nl->mirror;
-    int n = 0;
 
     memset(nl->has_subnet, 0, (size_t)mirror->n_links);
     FOR_ADDRESSES(at, mirror) {
@@ -209,31 +231,108 @@ static int choose(struct netlink *nl, char ret[LINKS_MAX][DEV_SIZE], int max)
             nl->has_subnet[mirror_link(mirror, at->ifindex) - mirror->links] = true;
         }
     }
-    for (int has_subnet = 1; has_subnet >= 0; has_subnet--) {
-        FOR_MIRROR_LINKS(link, mirror) {
-            if (n < max && nl->has_subnet[link - mirror->links] == has_subnet && !link->loopback && !mirror_is_vmac(link)) {
-                memcpy(ret[n++], link->name, DEV_SIZE);
-            }
+}
+
+static enum link_rank rank_link(const struct netlink *nl, const struct mirror_link *link)
+{
+    if (link->loopback || mirror_is_vmac(link)) {
+        return RANK_EXCLUDED;
+    }
+    if (nl->has_subnet[link - nl->mirror.links]) {
+        return RANK_SUBNET;
+    }
+    if (link->port || is_generated_name(link->name)) {
+        return RANK_AUXILIARY;
+    }
+    return RANK_PLAIN;
+}
+
+/* Appends the names of the interfaces of one rank to the `n` in `names`, until there are `max`. Returns the
+ * new count. */
+static int append_rank(const struct netlink *nl, enum link_rank rank, const char **names, int n, int max)
+{
+    FOR_MIRROR_LINKS(link, &nl->mirror) {
+        if (n < max && rank_link(nl, link) == rank) {
+            names[n++] = link->name;
         }
     }
-    qsort(ret, (size_t)n, DEV_SIZE, by_name);
+    return n;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Selects at most `max` interfaces. Returns their count. The names are valid until the mirror changes. */
+static int select_links(struct netlink *nl, const char *ret_names[LINKS_MAX], int max)
+{
+    int n = 0;
+
+    max = MIN(max, LINKS_MAX);
+    if (nl->config.n > 0) {
+        for (; n < MIN(nl->config.n, max); n++) {
+            ret_names[n] = nl->interfaces[n];
+        }
+        return n;
+    }
+    mark_subnets(nl);
+    n = append_rank(nl, RANK_SUBNET, ret_names, n, max);
+    n = append_rank(nl, RANK_PLAIN, ret_names, n, max);
+    n = append_rank(nl, RANK_AUXILIARY, ret_names, n, MIN(max, AUXILIARY_FILL_MAX));
+    qsort(ret_names, (size_t)n, sizeof *ret_names, compare_names);
     return n;
 }
 
 int netlink_links(struct netlink *nl, struct link *ret, int max)
 {
-    char chosen[LINKS_MAX][DEV_SIZE];
-    int n = nl->config.n ? MIN(nl->config.n, max) : choose(nl, chosen, MIN(max, LINKS_MAX)), all = n;
+    const char *names[LINKS_MAX];
+    int n_interfaces = select_links(nl, names, max);
+    int n_entries = n_interfaces;
+    int entries_max = max;
 
-    for (int i = 0; i < n; i++) {
-        fill_link(nl, nl->config.n ? nl->interfaces[i] : chosen[i], &ret[i]);
-        /* The same again, behind all others, by the names that it has besides, as far as there is room; the last place stays free, for where all are
-         * taken there may be more interfaces than are looked at. */
+    /* The formats before 6 have no `links_full`. There a full list means that interfaces may be missing, so
+     * alternative names leave the last entry free. */
+    if (max == LINKS_MAX_FORMAT_5) {
+        entries_max--;
+    }
+    for (int i = 0; i < n_interfaces; i++) {
+        fill_link(nl, names[i], &ret[i]);
+
+        /* Each alternative name repeats the interface's entry after all interfaces, so it displaces none. */
         const struct mirror_link *link = netlink_link(nl, ret[i].name);
-        for (int k = 0; link && k < MIRROR_ALTNAMES_MAX && link->altnames[k][0] && all < MIN(max, LINKS_MAX - 1); k++) {
-            ret[all] = ret[i];
-            memcpy(ret[all++].name, link->altnames[k], DEV_SIZE);
+        for (int k = 0; link && k < MIRROR_ALTNAMES_MAX && link->altnames[k][0] && n_entries < entries_max; k++) {
+            ret[n_entries] = ret[i];
+            memcpy(ret[n_entries].name, link->altnames[k], DEV_SIZE);
+            n_entries++;
         }
     }
-    return all;
+    return n_entries;
+}
+
+unsigned interfaces_list_indexes(struct netlink *nl, unsigned ret_ifindexes[LINKS_MAX])
+{
+    const char *names[LINKS_MAX];
+    int n = select_links(nl, names, LINKS_MAX);
+
+    for (int i = 0; i < n; i++) {
+        ret_ifindexes[i] = netlink_index(nl, names[i]);
+    }
+    return (unsigned)n;
+}
+
+bool interfaces_exceed_limit(struct netlink *nl, unsigned max)
+{
+    unsigned n_candidates = 0;
+
+    if (nl->config.n > 0) {
+        return (unsigned)nl->config.n > max || nl->config.n == LINKS_MAX;
+    }
+    mark_subnets(nl);
+    FOR_MIRROR_LINKS(link, &nl->mirror) {
+        if (rank_link(nl, link) < RANK_AUXILIARY) {
+            n_candidates++;
+        }
+    }
+    return n_candidates > max;
 }
