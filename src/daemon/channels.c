@@ -32,12 +32,15 @@ static void on_disconnected(void *ud, uint64_t id, const char *why)
 
 static void on_report(struct daemon *d, uint64_t id, const void *data, size_t len)
 {
-    struct report report;
-    if (report_decode(data, len, &report) || report.node != id || !credentials_report(d, &report)) {
+    AUTO_FREE struct report *report = HEAP_NEW(struct report, 1);
+    if (!report) {
+        return; /* The node repeats its report until the table has it. */
+    }
+    if (report_decode(data, len, report) || report->node != id || !credentials_report(d, report)) {
         d->counters.malformed++;
         return;
     }
-    TELL_CORE(d, EV_REPORT, .report = &report);
+    TELL_CORE(d, EV_REPORT, .report = report);
 }
 
 static void on_message(void *ud, uint64_t id, enum channel channel, const void *data, size_t len)

@@ -40,13 +40,24 @@ void members_answer(struct daemon *d, uint64_t to, const struct answer *answer)
     send_to(d, to, bytes, answer_encode(answer, datagram_format(d, to), d->table->cluster_id, bytes));
 }
 
+/* Errors are ignored here, because the core repeats the report until the table has it. */
 void members_report(struct daemon *d, uint64_t leader)
 {
-    uint8_t bytes[REPORT_BYTES_MAX];
+    const struct report *report = core_report(d->core);
+    uint32_t format = peers_protocol(d->peers, leader);
     size_t len;
-    if (!report_encode(core_report(d->core), peers_protocol(d->peers, leader), bytes, sizeof bytes, &len)) {
-        (void)!peers_send(d->peers, leader, CHANNEL_REPORT, bytes, len); /* again until the table has it */
+
+    if (report_encode(report, format, NULL, 0, &len) < 0) {
+        return;
     }
+    AUTO_FREE uint8_t *bytes = malloc(len);
+    if (!bytes) {
+        return;
+    }
+    if (report_encode(report, format, bytes, len, &len) < 0) {
+        return;
+    }
+    (void)!peers_send(d->peers, leader, CHANNEL_REPORT, bytes, len);
 }
 
 /* ----------------------------------------------------------------

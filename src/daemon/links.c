@@ -1,6 +1,7 @@
 /* What this node reports of its interfaces, and where that differs from what the kernel has now. */
 
 #include "daemon/kernel.h"
+#include "io/net/interfaces.h"
 #include "io/peers/credential.h"
 #include "table/track.h"
 
@@ -106,10 +107,17 @@ static bool takes(const struct daemon *d, const struct link *link, const struct 
 static bool goes_first(const struct daemon *d, const struct link *link, const struct link *other, bool *any)
 {
     const struct prefix *own = find_shared(link, other, true), *others = find_shared(other, link, true);
+    if (!find_shared(link, other, false) && !find_shared(other, link, false)) {
+        return false; /* This is the case for nearly all pairs, and a router has tens of thousands. */
+    }
+    unsigned ifindex = netlink_index(d->netlink, link->name);
+    unsigned other_ifindex = netlink_index(d->netlink, other->name);
+    if (ifindex == other_ifindex) {
+        return false; /* These are two names of one interface, so no route can ever change their order. */
+    }
     const struct link *was = own_link(d, link->name), *other_was = own_link(d, other->name);
     bool shared = own && others, stood_first = was && (!other_was || was < other_was);
-    bool is_older = (find_shared(link, other, false) || find_shared(other, link, false)) && d->config->n_interfaces == 0 &&
-                    netlink_index(d->netlink, link->name) < netlink_index(d->netlink, other->name);
+    bool is_older = d->config->n_interfaces == 0 && ifindex < other_ifindex;
 
     *any |= shared;
     return !shared ? is_older : takes(d, link, own, stood_first) && (is_older || !takes(d, other, others, !stood_first));
@@ -122,8 +130,8 @@ static uint64_t order_shared(const struct daemon *d, struct report *report)
 
     FOR_FIRST(first, report->links, report->n_links) {
         for (struct link *later = first + 1; later < report->links + report->n_links; later++) {
-            const struct link link = *later;
-            if (first->up && link.up && goes_first(d, &link, first, &any)) {
+            if (first->up && later->up && goes_first(d, later, first, &any)) {
+                const struct link link = *later;
                 memmove(first + 1, first, (size_t)(later - first) * sizeof link);
                 *first = link;
             }
@@ -135,37 +143,44 @@ static uint64_t order_shared(const struct daemon *d, struct report *report)
 /* ----------------------------------------------------------------
  * Interfaces that VIPs need besides their own: this node tells how they are here. */
 
-static void fill_tracked(const struct daemon *d, struct report *report)
+/* Writes the state of the tracked interfaces into `ret_tracked`. Returns their count. */
+static uint8_t list_tracked(const struct daemon *d, struct tracked_link ret_tracked[TRACKED_MAX])
 {
     char names[TRACKED_MAX][DEV_SIZE];
     unsigned n = track_names(d->table, names);
 
-    for (; report->n_tracked < MIN(n, TRACKED_MAX); report->n_tracked++) {
-        memcpy(report->tracked[report->n_tracked].name, names[report->n_tracked], DEV_SIZE);
-        report->tracked[report->n_tracked].up = netlink_is_up(d->netlink, names[report->n_tracked]);
+    n = MIN(n, TRACKED_MAX);
+    for (unsigned i = 0; i < n; i++) {
+        memcpy(ret_tracked[i].name, names[i], DEV_SIZE);
+        ret_tracked[i].up = netlink_is_up(d->netlink, names[i]);
     }
+    return (uint8_t)n;
 }
 
 bool links_tracked_differ(const struct daemon *d, const struct command *command)
 {
-    struct report now = {0};
-    bool may_change = !command || (command->type == COMMAND_VIP_SET && (command->vip_set.set & VIP_SET_TRACK)) || command->type == COMMAND_VIP_ADD ||
-                      command->type == COMMAND_VIP_DELETE || command->type == COMMAND_APPLY;
-
-    if (!d->replica.caught_up || !may_change) {
+    if (!d->replica.caught_up) {
         return false;
     }
-    fill_tracked(d, &now);
-    return !tracked_equal(now.tracked, now.n_tracked, d->report.tracked, d->report.n_tracked);
+    /* The cluster's format decides how many interfaces the report may have, and a snapshot can change it. */
+    if (!command || command->type == COMMAND_FOUND || command->type == COMMAND_FORMAT) {
+        return true;
+    }
+    bool may_change = (command->type == COMMAND_VIP_SET && (command->vip_set.set & VIP_SET_TRACK)) || command->type == COMMAND_VIP_ADD ||
+                      command->type == COMMAND_VIP_DELETE || command->type == COMMAND_APPLY;
+    if (!may_change) {
+        return false;
+    }
+    struct tracked_link tracked[TRACKED_MAX];
+    uint8_t n_tracked = list_tracked(d, tracked);
+    return !tracked_equal(tracked, n_tracked, d->report.tracked, d->report.n_tracked);
 }
 
 /* ---------------------------------------------------------------- the report */
 
-static void tell_core(struct daemon *d)
-{
-    TELL_CORE(d, EV_LINKS, .report = &d->report);
-}
+#define NO_MEMORY_RETRY_MS 100
 
+/* The caller notifies the core, once for all the links that it has updated. */
 void links_heard(struct daemon *d, const char *dev, bool answered, bool alone)
 {
     struct link *link = (struct link *)own_link(d, dev);
@@ -173,8 +188,24 @@ void links_heard(struct daemon *d, const char *dev, bool answered, bool alone)
     if (link && link->up && (link->answered != answered || alone != (link->alone_ms != 0))) {
         link->answered = answered;
         link->alone_ms = !alone ? 0 : link->alone_ms ? link->alone_ms : daemon_wall_ms();
-        tell_core(d);
     }
+}
+
+/* Fills the zeroed report with this node's identity and with the interfaces as the kernel has them. */
+static void begin_report(struct daemon *d, struct report *report)
+{
+    uint32_t format = d->table->format;
+
+    report->node = d->self;
+    report->identity = d->identity;
+    report->run = d->run;
+    report->witness = d->config->witness;
+    TEXT_COPY(report->version, VIPD_VERSION);
+    report->reads_first = FORMAT_FIRST;
+    report->reads_last = FORMAT_LAST;
+    memcpy(report->credential, credential_public(d->credential), sizeof report->credential);
+    report->n_links = (uint16_t)netlink_links(d->netlink, report->links, (int)link_names_limit(format));
+    report->links_full = interfaces_exceed_limit(d->netlink, links_limit(format));
 }
 
 /* With the fence, an interface counts as up where that is in force. Those that have come up are announced on, those that have gone are told of; of
@@ -185,16 +216,18 @@ void links_changed(struct daemon *d)
         adopt_links_changed(d);
         return; /* an earlier run's fence, which knows its VIPs, stays in force until this run knows them */
     }
-    struct report report = {.node = d->self, .identity = d->identity, .run = d->run, .witness = d->config->witness, .version = VIPD_VERSION,
-                            .reads_first = FORMAT_FIRST, .reads_last = FORMAT_LAST};
+    AUTO_FREE struct report *report = HEAP_NEW(struct report, 1); /* A report is too large for the stack. */
+    if (!report) {
+        timer_start(d, &d->linger_timer, links_changed, NO_MEMORY_RETRY_MS);
+        return;
+    }
     char names[LINKS_MAX][DEV_SIZE];
     int n_names = 0;
     bool is_cut = false;
 
-    memcpy(report.credential, credential_public(d->credential), sizeof report.credential);
-    report.n_links = (uint8_t)netlink_links(d->netlink, report.links, LINKS_MAX);
-    uint64_t lingers_ms = let_linger(d, &report);
-    FOR_FIRST(link, report.links, report.n_links) {
+    begin_report(d, report);
+    uint64_t lingers_ms = let_linger(d, report);
+    FOR_FIRST(link, report->links, report->n_links) {
         const struct link *before = own_link(d, link->name);
         const struct mirror_link *known = netlink_link(d->netlink, link->name);
         link->up = link->up && attachment_covers(d, link->name);
@@ -212,26 +245,27 @@ void links_changed(struct daemon *d)
         }
     }
     FOR_FIRST(before, d->report.links, d->report.n_links) {
-        const struct link *link = link_named(report.links, report.n_links, before->name);
+        const struct link *link = link_named(report->links, report->n_links, before->name);
         if (before->up && link_has_subnet(before) && (!link || !link->up)) {
             log_write(LOG_LINK_DOWN, "dev=%s", before->name);
         }
     }
-    uint64_t shared_ms = order_shared(d, &report);
+    uint64_t shared_ms = order_shared(d, report);
     if (MIN(lingers_ms, shared_ms) != UINT64_MAX) {
         timer_start(d, &d->linger_timer, links_changed, MIN(lingers_ms, shared_ms));
     }
-    bgp_fill(d, &report);
-    fill_tracked(d, &report);
+    bgp_fill(d, report);
+    report->n_tracked = list_tracked(d, report->tracked);
     (void)log_error(LOG_NETLINK, "watch", watch_set_links(d->watch, (const char(*)[DEV_SIZE])names, n_names));
-    bool changed = memcmp(report.links, d->report.links, sizeof report.links) != 0;
-    d->report = report;
+    bool changed = report->n_links != d->report.n_links ||
+                   memcmp(report->links, d->report.links, report->n_links * sizeof report->links[0]) != 0;
+    report_copy(&d->report, report);
     d->cut_ms = !is_cut ? 0 : d->cut_ms ? d->cut_ms : daemon_now_ms();
     if (changed) {
-        host_links_changed(d, report.links, report.n_links);
+        host_links_changed(d, report->links, report->n_links);
         guard_update_here(d);
         brought_soon(d);
     }
-    tell_core(d);
+    TELL_CORE(d, EV_LINKS, .report = &d->report);
     brought_follow(d);
 }

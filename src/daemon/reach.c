@@ -78,10 +78,18 @@ static void take(struct reach_round *round, const struct question *question)
                                                                                                                    : REACH_ANSWERED);
 }
 
+static struct question *find_probe(struct reach_round *round, unsigned number)
+{
+    if (number < OUT_MAX) {
+        return &round->questions[number];
+    }
+    return &round->link_probes[number - OUT_MAX];
+}
+
 static void on_answer(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome)
 {
     struct reach_round *round = ud;
-    struct question *question = &round->questions[tag->number % OUT_MAX];
+    struct question *question = find_probe(round, tag->number % (OUT_MAX + LINK_PROBES_MAX));
     struct heard *heard = &round->heard[question->link];
     struct state *state = state_of(round, question);
     int own = outcome == ECHO_MUTE ? table_vip_by_addr(round->d->table, from) : SLOT_NONE;
@@ -111,7 +119,7 @@ static void on_answer(void *ud, const struct addr *from, const struct echo_tag *
     } else if (question->vip == SLOT_NONE && outcome != ECHO_HERE) {
         heard->nodes[question->node] = round->tick;
         if (question->on != SLOT_NONE) {
-            round->own_heard[question->node][question->on][question->to.family == 6] = round->tick;
+            round->own_heard[question->on][question->node][question->to.family == 6] = round->tick;
         }
     }
     heard->echoes |= (uint64_t)(outcome != ECHO_HERE && heard->nodes[question->node] == round->tick) << question->node;
@@ -138,7 +146,7 @@ static void conclude(struct reach_round *round, const struct question *question,
     is = is == HOST_UNKNOWN && state_of(round, other) ? heard_address(round, &other->to) : is;
     struct silence silence = {
         .others = heard_node(round, question->link, question->node, FRESH),
-        .own = on != SLOT_NONE && round->own_heard[question->node][on][question->to.family == 6] > question->at,
+        .own = on != SLOT_NONE && round->own_heard[on][question->node][question->to.family == 6] > question->at,
         .answered = ever && is == HOST_GONE,
         .unfound = state->unreachable,
     };
@@ -222,11 +230,20 @@ static void read_answers(struct reach_round *round)
 
 /* ---------------------------------------------------------------- questions */
 
+/* Returns the number of the slot that the next probe of this kind overwrites. */
+static unsigned allocate_probe(struct reach_round *round, const struct question *about)
+{
+    if (about->vip == SLOT_NONE && about->link >= EAGER_LINKS_MAX) {
+        return OUT_MAX + round->next_link_probe++ % LINK_PROBES_MAX;
+    }
+    return round->next_question++ % OUT_MAX;
+}
+
 /* `about`: whom, by which interface, and for which VIP or own address. */
 static bool ask(struct reach_round *round, const struct question *about)
 {
-    unsigned number = round->next_question++ % OUT_MAX;
-    struct question *question = &round->questions[number];
+    unsigned number = allocate_probe(round, about);
+    struct question *question = find_probe(round, number);
     const struct state *state = state_of(round, about);
 
     *question = *about;
@@ -253,7 +270,7 @@ static bool look_at_vip(struct reach_round *round, int vip)
         return reach_look_at_own(round, vip);
     }
     int link = has_bit(reach_askers(table, vip), round->self) ? reach_link(table, round->self, &v->address.addr) : SLOT_NONE;
-    const struct question question = {.vip = (int16_t)vip, .node = v->owner, .link = (int8_t)link, .moved = v->moved, .to = v->address.addr};
+    const struct question question = {.vip = (int16_t)vip, .node = v->owner, .link = (int16_t)link, .moved = v->moved, .to = v->address.addr};
     if (link != SLOT_NONE && !(round->states[vip].tcp_only && tcp_probe(round, &question)) && !ask(round, &question)) {
         reach_tell_of(round, vip, REACH_UNKNOWN); /* this host has no way to it */
     }
@@ -292,7 +309,7 @@ static bool next_node(struct reach_round *round, const struct addr *vip, int *le
 
 static void ask_nodes(struct reach_round *round, int link, const struct addr *vip)
 {
-    struct question question = {.vip = SLOT_NONE, .link = (int8_t)link, .on = SLOT_NONE};
+    struct question question = {.vip = SLOT_NONE, .link = (int16_t)link, .on = SLOT_NONE};
 
     for (int n = 0, left = NODES_MAX; n < HOSTS && next_node(round, vip, &left, &question);) {
         n += ask(round, &question);
@@ -324,7 +341,8 @@ static bool look_at_link(struct reach_round *round, int link)
     if (is != HOST_UNKNOWN) {
         links_heard(d, known->name, is == HOST_THERE, is == HOST_GONE);
     }
-    if (comes || (round->tick % AGAIN == 0 && !heard_node(round, link, round->self, QUIET))) {
+    bool is_due = link >= EAGER_LINKS_MAX || round->tick % AGAIN == 0;
+    if (comes || (is_due && !heard_node(round, link, round->self, QUIET))) {
         ask_nodes(round, link, vip);
     }
     /* The kernel asks a silent neighbour only once a second: one node's own address more is looked for in each tick (reach_heard_of()). */
@@ -337,17 +355,40 @@ static bool look_at_link(struct reach_round *round, int link)
     return !heard_node(round, link, round->self, FRESH_OWN / 2);
 }
 
+/* Calls look_at_link(), and sets *changed if that has changed the link's entry in this node's report. */
+static bool check_link(struct reach_round *round, int link, bool *changed)
+{
+    const struct link *reported = own_link(round->d, round->node->links[link].name);
+    if (!reported) {
+        return look_at_link(round, link);
+    }
+    bool was_answered = reported->answered;
+    int64_t was_alone_ms = reported->alone_ms;
+    bool is_quiet = look_at_link(round, link);
+
+    *changed |= reported->answered != was_answered || reported->alone_ms != was_alone_ms;
+    return is_quiet;
+}
+
 static void look_at_links(struct reach_round *round)
 {
-    int quiet[LINKS_MAX], n = 0;
+    int16_t quiet[LINK_NAMES_MAX];
+    unsigned n_quiet = 0;
+    bool changed = false;
 
     for (int i = 0; i < round->node->n_links && !round->node->witness; i++) {
-        if (look_at_link(round, i)) {
-            quiet[n++] = round->heard[i].vip;
+        if (i >= EAGER_LINKS_MAX && (round->tick + (unsigned)i) % AGAIN != 0) {
+            continue;
+        }
+        if (check_link(round, i, &changed)) {
+            quiet[n_quiet++] = round->heard[i].vip;
         }
     }
-    if (n > 0) {
-        doubt(round, &round->d->table->vips[quiet[round->tick / AGAIN % (unsigned)n]].address.addr);
+    if (n_quiet > 0) {
+        doubt(round, &round->d->table->vips[quiet[round->tick / AGAIN % n_quiet]].address.addr);
+    }
+    if (changed) {
+        TELL_CORE(round->d, EV_LINKS, .report = &round->d->report);
     }
 }
 
@@ -368,7 +409,7 @@ static void ask_hosts(struct reach_round *round)
         const struct node *node = &table->nodes[question->node];
         int on = place_of(round, question);
         struct question of_node = {.vip = SLOT_NONE, .node = question->node, .link = question->link};
-        of_node.on = (int8_t)(on != SLOT_NONE && link_address_beside(&node->links[on], &question->to, &of_node.to) ? on : SLOT_NONE);
+        of_node.on = (int16_t)(on != SLOT_NONE && link_address_beside(&node->links[on], &question->to, &of_node.to) ? on : SLOT_NONE);
         if (of_node.on != SLOT_NONE || node_address_beside(node, &question->to, &of_node.to)) {
             (void)ask(round, &of_node);
         }
@@ -389,7 +430,7 @@ static void look_for_moves(struct reach_round *round)
     const struct table *table = round->d->table;
 
     round->changed = table->changed;
-    FOR_ALL(heard, round->heard) {
+    FOR_FIRST(heard, round->heard, round->node->n_links) {
         heard->vip = SLOT_NONE;
     }
     for (int i = 0; i < table->vips_end; i++) {

@@ -59,6 +59,9 @@ static void work(void *ud)
     }
     /* Where nobody was heard, the gateway is asked: a host that has had no business with others may know no neighbour at all. */
     FOR_FIRST(ifindex, look->ifindex, look->n_links) {
+        if (!bits_have(look->may_have_gateway, (int)(ifindex - look->ifindex))) {
+            continue;
+        }
         struct gateways found = {.family = 4, .ifindex = (int)*ifindex};
         for (; found.family <= 6 && found.n == 0 && !hears(look, *ifindex, RENEW_MS); found.family += 2) {
             (void)!route_gateways(&found);
@@ -110,7 +113,9 @@ void heard_look(struct reach_round *round, const struct addrs *silent)
         return;
     }
     for (look->n_links = 0; look->n_links < round->node->n_links; look->n_links++) {
-        look->ifindex[look->n_links] = netlink_index(round->d->netlink, round->node->links[look->n_links].name);
+        const struct link *link = &round->node->links[look->n_links];
+        look->ifindex[look->n_links] = netlink_index(round->d->netlink, link->name);
+        bits_put(look->may_have_gateway, (int)look->n_links, look->n_links < EAGER_LINKS_MAX || link->n_hops > 0);
     }
     look->again = *silent;
     worker_run(worker, work, on_looked, round);

@@ -70,11 +70,11 @@ static enum reach look_at_link(struct reach_round *round, int vip, int link, con
 {
     struct daemon *d = round->d;
     const struct addr *addr = vip_addr(d, vip);
-    struct own_link *own = &round->heard[on - round->node->links].own[link][addr->family == 6];
+    struct own_link *own = &round->heard[on - round->node->links].own[link % OWN_CACHE_SLOTS][addr->family == 6];
     uint64_t askers = reach_askers(d->table, vip);
     struct addr to, beside;
 
-    if (own->at && round->tick - own->at < AGAIN) {
+    if (own->at && own->link == link && round->tick - own->at < AGAIN) {
         return (enum reach)own->reach;
     }
     while (askers && !node_address_beside(&d->table->nodes[__builtin_ctzll(askers)], addr, &to)) {
@@ -90,7 +90,7 @@ static enum reach look_at_link(struct reach_round *round, int vip, int link, con
                        : alone                                                                                 ? REACH_ALONE
                        : !host_has_route(addr, host_far_from(addr))                                            ? REACH_NO_GATEWAY
                                                                                                                : look_at_gateway(round, addr);
-    *own = (struct own_link){.at = round->tick, .reach = (uint8_t)reach};
+    *own = (struct own_link){.at = round->tick, .link = (int16_t)link, .reach = (uint8_t)reach};
     return reach;
 }
 
@@ -104,7 +104,7 @@ static enum reach look_at_link(struct reach_round *round, int vip, int link, con
 #define OF_OWN_ADDRESS 0x4000u /* in the number of an echo, beside REACH_OF_ROUTER and the VIP's slot */
 #define ROUTED 8               /* VIPs in one tick: routers limit what they answer themselves */
 
-_Static_assert(VIPS_MAX <= OF_OWN_ADDRESS && OUT_MAX <= REACH_OF_ROUTER, "the number tells what an echo is about");
+_Static_assert(VIPS_MAX <= OF_OWN_ADDRESS && OUT_MAX + LINK_PROBES_MAX <= REACH_OF_ROUTER, "the number tells what an echo is about");
 
 void reach_router_answers(struct reach_round *round, const struct echo_tag *tag)
 {

@@ -23,6 +23,11 @@
 #define MUTE_FOR 150 /* ticks after a firewall of this host has dropped a VIP's answer: the next question comes earlier, unless thousands are silent */
 #define LOOKS_MAX 2048 /* VIPs that are looked at in one tick */
 #define OUT_MAX 512
+/* The first links are checked in every tick. Each further one is checked once in AGAIN ticks, and its probes
+ * have their own ring, so that hundreds of links neither stall the loop nor displace the probes of VIPs. */
+#define EAGER_LINKS_MAX 16
+#define LINK_PROBES_MAX 512
+#define OWN_CACHE_SLOTS 4
 #define TCP_PROBES_MAX 16 /* attempts at connections at a time */
 #define FAR_GATEWAYS 4
 #define AGAIN_MAX 16 /* neighbours that are asked for anew in one look */
@@ -34,8 +39,9 @@ struct question
     uint64_t token;
     uint32_t at; /* tick */
     int16_t vip; /* SLOT_NONE: a node's own address */
-    int8_t node, link;
-    int8_t on; /* the interface of the node that has its own address `to`, where a VIP is silent; else SLOT_NONE */
+    int8_t node;
+    int16_t link;
+    int16_t on; /* the interface of the node that has its own address `to`, where a VIP is silent; else SLOT_NONE */
     uint64_t moved;
     struct addr to;
 };
@@ -57,6 +63,7 @@ struct state /* of a VIP */
 struct own_link
 {
     uint32_t at; /* tick; 0 = never */
+    int16_t link; /* The result is about the subnet of this link. */
     uint8_t reach;
 };
 
@@ -70,7 +77,7 @@ struct heard
     uint32_t since;            /* tick: only later answers say whether anybody answers there */
     int16_t vip;               /* one that could be there, or SLOT_NONE */
     bool unknown;              /* that was not known at the last look */
-    struct own_link own[LINKS_MAX][2]; /* what speaks against answers by it to the subnet of another, of IPv4 and IPv6 */
+    struct own_link own[OWN_CACHE_SLOTS][2]; /* what speaks against answers by it to the subnet of another, of IPv4 and IPv6 */
 };
 
 struct far_gateway /* by which VIPs of this node answer clients beyond their subnet */
@@ -85,7 +92,8 @@ struct far_gateway /* by which VIPs of this node answer clients beyond their sub
 struct look
 {
     uint64_t at_ms;
-    unsigned n_links, ifindex[LINKS_MAX];
+    unsigned n_links, ifindex[LINK_NAMES_MAX];
+    uint64_t may_have_gateway[(LINK_NAMES_MAX + 63) / 64]; /* The routes are searched only for this set of links. */
     struct neighbours seen;
     int error;
     struct addrs /* that the kernel is made to ask for anew after this look; after the one before, so that this one tells who has answered */
@@ -120,11 +128,15 @@ struct reach_round
     unsigned n_routed; /* routed VIPs that were asked for in this tick */
     uint64_t secret;   /* of their tokens */
 
-    struct heard heard[LINKS_MAX];
-    uint32_t own_heard[NODES_MAX][LINKS_MAX][2]; /* the last tick in which a node answered by its own IPv4 and IPv6 address on that interface of it */
     struct far_gateway gateways[FAR_GATEWAYS];
     unsigned next_gateway;
     struct look look, next_look; /* the last one; the worker's */
+
+    /* A node with few interfaces touches only the beginning of each of these arrays. */
+    struct heard heard[LINK_NAMES_MAX];
+    uint32_t own_heard[LINK_NAMES_MAX][NODES_MAX][2]; /* the last tick in which a node answered by its own IPv4 and IPv6 address on that interface of it */
+    unsigned next_link_probe;
+    struct question link_probes[LINK_PROBES_MAX]; /* Their numbers follow those of `questions`. They never time out. */
 };
 
 /* reach.c */

@@ -115,26 +115,41 @@ struct offer
     struct balance_vip vips[SERVICES_MAX][SERVICE_VIPS_MAX];
     struct balance_backend backends[SERVICES_MAX][BACKENDS_MAX];
     struct balance_node nodes[NODES_MAX];
-    struct addr addrs[NODES_MAX][LINKS_MAX * LINK_PREFIXES_MAX + 1];
-    uint8_t macs[NODES_MAX][LINKS_MAX][MAC_SIZE];
     struct subnet subnets[BALANCE_SUBNETS_MAX];
     size_t n;
 };
 
-static void offer_nodes(const struct daemon *d, struct offer *offer)
+/* Writes the IP and hardware addresses of all nodes into the kernel's maps. Returns 0 or a negative errno. */
+static int write_nodes(const struct daemon *d, struct offer *offer)
 {
+    size_t n_links = 0;
+    FOR_EACH_NODE(slot, node, d->table) {
+        n_links += node->n_links;
+    }
+    AUTO_FREE struct addr *addrs = HEAP_NEW(struct addr, NODES_MAX + n_links * LINK_PREFIXES_MAX);
+    AUTO_FREE uint8_t *macs = HEAP_NEW(uint8_t, n_links * MAC_SIZE);
+    if (!addrs || !macs) {
+        return 0; /* The maps keep their entries until the next round. */
+    }
+
+    struct addr *next_addr = addrs;
+    uint8_t *next_mac = macs;
     FOR_EACH_NODE(slot, node, d->table) {
         struct balance_node *to = &offer->nodes[slot];
-        to->addrs = offer->addrs[slot];
-        to->macs = (const uint8_t(*)[MAC_SIZE])offer->macs[slot];
-        offer->addrs[slot][to->n_addrs++] = node->at.addr;
+        to->addrs = next_addr;
+        to->macs = (const uint8_t(*)[MAC_SIZE])next_mac;
+        *next_addr++ = node->at.addr;
         FOR_FIRST(link, node->links, node->n_links) {
-            memcpy(offer->macs[slot][to->n_macs++], link->mac, MAC_SIZE);
+            memcpy(next_mac, link->mac, MAC_SIZE);
+            next_mac += MAC_SIZE;
             FOR_FIRST(own, link->prefixes, link->n_prefixes) {
-                offer->addrs[slot][to->n_addrs++] = own->addr;
+                *next_addr++ = own->addr;
             }
         }
+        to->n_macs = node->n_links;
+        to->n_addrs = (unsigned)(next_addr - to->addrs);
     }
+    return balance_nodes(d->services->balance, offer->nodes, NODES_MAX);
 }
 
 static struct balance_vip offer_vip(struct daemon *d, int slot)
@@ -243,8 +258,7 @@ static void write_all(struct daemon *d)
             offer_service(d, i, offer);
         }
     }
-    offer_nodes(d, offer);
-    int rv = balance_nodes(s->balance, offer->nodes, NODES_MAX);
+    int rv = write_nodes(d, offer);
     size_t n_subnets = 0;
     FOR_ADDRESSES(at, netlink_mirror(d->netlink)) {
         if (!at->marked && n_subnets < BALANCE_SUBNETS_MAX) {

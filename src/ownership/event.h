@@ -61,8 +61,6 @@ struct report
     uint64_t run;
     bool witness;
     bool leaving; /* in orderly shutdown */
-    uint8_t n_links;
-    struct link links[LINKS_MAX];
     uint8_t n_tracked; /* of those that VIPs track, all */
     struct tracked_link tracked[TRACKED_MAX];
     uint8_t n_neighbors;
@@ -71,7 +69,14 @@ struct report
     uint32_t reads_first, reads_last; /* formats */
     uint8_t n_conflicts; /* of its VIPs, as far as the table has them otherwise */
     struct conflict_item conflicts[CONFLICTS_MAX];
+    bool links_full; /* The node has no capacity for further interfaces, and may have left some out. */
+    /* The links are the last members, and the entries after n_links have no defined value. */
+    uint16_t n_links;
+    struct link links[LINK_NAMES_MAX];
 };
+
+/* Copies a report without its unused links. An assignment would make all of the large array resident. */
+void report_copy(struct report *to, const struct report *from);
 
 struct asked_vip
 {

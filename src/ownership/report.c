@@ -12,10 +12,18 @@ const struct report *core_report(const struct core *core)
     return &core->agent.report;
 }
 
+void report_copy(struct report *to, const struct report *from)
+{
+    memmove(to, from, offsetof(struct report, links) + from->n_links * sizeof from->links[0]);
+}
+
 bool report_known(const struct table *table, int node, const struct report *r)
 {
     const struct node *n = &table->nodes[node];
     bool news = table->format >= 2 && memcmp(n->credential, r->credential, CREDENTIAL_SIZE) != 0;
+    if (table->format >= 6 && n->links_full != r->links_full) {
+        return false;
+    }
     return !news && n->identity == r->identity && n->witness == r->witness && n->leaving == r->leaving &&
            (!r->leaving || n->leaving_run == r->run) && strncmp(n->version, r->version, VERSION_SIZE) == 0 &&
            n->reads_first == r->reads_first && n->reads_last == r->reads_last &&

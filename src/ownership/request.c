@@ -29,7 +29,7 @@ static void report_conflicts(struct core *core, int slot, const struct report *r
 void request_report(struct core *core, const struct report *report, struct actions *actions)
 {
     int slot = table_node_by_id(core->table, report->node);
-    if (!core_is_leader(core) || slot == SLOT_NONE || report->n_links > LINKS_MAX) {
+    if (!core_is_leader(core) || slot == SLOT_NONE || report->n_links > link_names_limit(core->table->format)) {
         return; /* it is sent again until the table has it */
     }
     const struct node *n = &core->table->nodes[slot];
@@ -59,7 +59,8 @@ void request_report(struct core *core, const struct report *report, struct actio
     command->report.run = report->run;
     command->report.witness = report->witness;
     command->report.n_links = report->n_links;
-    memcpy(command->report.links, report->links, sizeof command->report.links);
+    command->report.links = report->links; /* The event's report stays valid until the actions were executed. */
+    command->report.links_full = report->links_full;
     command->report.n_tracked = report->n_tracked;
     memcpy(command->report.tracked, report->tracked, sizeof command->report.tracked);
     command->report.n_neighbors = report->n_neighbors;

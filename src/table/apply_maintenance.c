@@ -92,8 +92,7 @@ static void begin_turn(const struct apply *apply, struct maintenance_step *step)
         for (int i = 0; i < CHECKS_MAX; i++) {
             m->before.passing |= (apply->table->checks[i].passing >> step->node & 1) << i;
         }
-        m->before.n_links = node->n_links;
-        memcpy(m->before.links, node->links, sizeof m->before.links);
+        links_assign(m->before.links, &m->before.n_links, node->links, node->n_links);
     }
     set_draining(apply, node, true);
 }
@@ -204,7 +203,8 @@ static void begin(const struct apply *apply, const struct maintenance_command *c
     if (!check_steps(apply, c)) {
         return;
     }
-    memset(m, 0, sizeof *m);
+    links_assign(m->before.links, &m->before.n_links, NULL, 0);
+    memset(m, 0, offsetof(struct maintenance, before.n_links));
     m->state = MAINTENANCE_RUNNING;
     m->run = m->beat = apply->index;
     m->begun_ms = apply->command->at_ms;

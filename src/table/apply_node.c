@@ -40,7 +40,7 @@ static void found_node(const struct apply *apply, int slot, const struct found_n
 {
     struct node *node = &apply->table->nodes[slot];
 
-    memset(node, 0, sizeof *node);
+    node_clear(node);
     node->used = true;
     node->id = from->id;
     memcpy(node->name, from->name, sizeof node->name);
@@ -203,17 +203,23 @@ static bool stay_up(const struct link *a, unsigned n_a, const struct link *b, un
 
 static bool may_hold_now(const struct node *node, const struct link *now, unsigned n)
 {
-    struct link links[LINKS_MAX];
+    if (n != node->n_links) {
+        return true;
+    }
+    for (unsigned i = 0; i < n; i++) {
+        const struct link *before = &node->links[i];
+        struct link link = now[i];
 
-    memcpy(links, now, n * sizeof links[0]);
-    for (unsigned i = 0; i < n && i < node->n_links; i++) {
-        if (node->links[i].alone_ms != 0 && now[i].alone_ms == 0) {
+        if (before->alone_ms != 0 && link.alone_ms == 0) {
             return true;
         }
-        links[i].answered = node->links[i].answered;
-        links[i].alone_ms = node->links[i].alone_ms;
+        link.answered = before->answered;
+        link.alone_ms = before->alone_ms;
+        if (!links_equal(before, 1, &link, 1, true)) {
+            return true;
+        }
     }
-    return !links_equal(node->links, node->n_links, links, n, true);
+    return false;
 }
 
 static void report_neighbors(const struct apply *apply, int slot)
@@ -234,9 +240,11 @@ static bool loses_routers(const struct node *node, const struct link *now, unsig
 {
     unsigned had = 0, has = 0;
 
-    for (unsigned i = 0; i < LINKS_MAX; i++) {
-        had |= i < node->n_links ? node->links[i].bgp : 0;
-        has |= i < n ? now[i].bgp : 0;
+    FOR_FIRST(link, node->links, node->n_links) {
+        had |= link->bgp;
+    }
+    FOR_FIRST(link, now, n) {
+        has |= link->bgp;
     }
     return (had & ~has) != 0;
 }
@@ -257,9 +265,7 @@ static void report_links(const struct apply *apply, int slot)
         apply_history(apply, HISTORY_LINKS, REASON_HEALTH, SLOT_NONE, slot, node->name);
     }
     bool is_reason = may_hold_now(node, command->report.links, command->report.n_links);
-    memset(node->links, 0, sizeof node->links);
-    memcpy(node->links, command->report.links, command->report.n_links * sizeof node->links[0]);
-    node->n_links = command->report.n_links;
+    links_assign(node->links, &node->n_links, command->report.links, command->report.n_links);
     if (is_reason) {
         apply_forget_refusals(apply, slot);
     }
@@ -283,9 +289,13 @@ void apply_report(const struct apply *apply)
         refuse(apply, OUTCOME_INVALID, "node %s has another credential than the one it joined with", node->name);
         return;
     }
-    if (command->report.n_links > LINKS_MAX) {
-        refuse(apply, OUTCOME_LIMIT, "node %s reports more than 16 interfaces", node->name);
+    if (command->report.n_links > link_names_limit(apply->table->format)) {
+        refuse(apply, OUTCOME_LIMIT, "node %s reports more than %u interfaces", node->name, link_names_limit(apply->table->format));
         return;
+    }
+    if (node->links_full != command->report.links_full) {
+        node->links_full = command->report.links_full;
+        apply_changed(apply);
     }
     report_links(apply, slot);
     report_tracked(apply, slot);

@@ -167,7 +167,7 @@ void apply_node_add(const struct apply *apply)
         return;
     }
     struct node *node = &table->nodes[slot];
-    memset(node, 0, sizeof *node);
+    node_clear(node);
     node->used = true;
     node->id = table->next_id++;
     memcpy(node->name, name, sizeof node->name);
@@ -344,7 +344,7 @@ void apply_node_delete(const struct apply *apply)
     apply_forget_node(apply, slot);
     apply_history(apply, HISTORY_NODE_GONE, REASON_DRAIN, SLOT_NONE, slot, node->name);
     memcpy(name, node->name, sizeof name);
-    memset(node, 0, sizeof *node);
+    node_clear(node);
     memcpy(node->name, name, sizeof name);
     table->voters_told &= ~(1ull << slot);
     apply_revised(apply); /* preferences and sets of nodes are part of a document */

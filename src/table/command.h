@@ -276,8 +276,9 @@ struct command
             uint8_t credential[CREDENTIAL_SIZE];
             uint64_t run;
             bool witness;
-            uint8_t n_links;
-            struct link links[LINKS_MAX];
+            bool links_full;
+            uint16_t n_links;
+            const struct link *links;
             uint8_t n_tracked;
             struct tracked_link tracked[TRACKED_MAX];
             uint8_t n_neighbors;

@@ -24,6 +24,23 @@ struct link
     struct addr hops[LINK_HOPS_MAX]; /* gateways of the host's routes */
 };
 
+/* Returns how many interfaces a node may report in a cluster of this format. */
+static inline unsigned links_limit(uint32_t format)
+{
+    return format >= 6 ? LINKS_MAX : LINKS_MAX_FORMAT_5;
+}
+
+/* Returns how many entries a node may report in a cluster of this format, alternative names included. */
+static inline unsigned link_names_limit(uint32_t format)
+{
+    return format >= 6 ? LINK_NAMES_MAX : LINKS_MAX_FORMAT_5;
+}
+
+/* Replaces the `*n_to` entries of `to` by the `n_from` entries of `from`, and zeroes the entries that
+ * become unused. An array of links is large and mostly unused. This function writes to no other entry, so
+ * the unused part takes no resident memory. */
+void links_assign(struct link *to, uint16_t *n_to, const struct link *from, uint16_t n_from);
+
 #define LINK_IPV4 1
 #define LINK_IPV6 2
 

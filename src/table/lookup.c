@@ -425,6 +425,9 @@ const struct link *links_find(const struct link *links, int n_links, const struc
 
     FOR_FIRST(link, links, n_links) {
         enum fit fit = fit_of(link, vip);
+        if (fit == FITS && link->up) {
+            return link; /* No later link can be better. */
+        }
         if (fit > fits || (fit == fits && fit != FITS_NOT && link->up && !best->up)) {
             best = link;
             fits = fit;

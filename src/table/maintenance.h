@@ -57,8 +57,8 @@ struct maintenance_step
 struct maintenance_before
 {
     uint64_t passing; /* set of checks */
-    uint8_t n_links;
-    struct link links[LINKS_MAX];
+    uint16_t n_links;
+    struct link links[LINK_NAMES_MAX];
 };
 
 struct maintenance
@@ -81,11 +81,12 @@ struct maintenance
     uint8_t n_steps;
     int8_t at; /* the step whose node is under maintenance, or SLOT_NONE */
     struct maintenance_step steps[NODES_MAX];
-    struct maintenance_before before; /* of that step */
     uint64_t node_run; /* of vipd on its node when the command was begun; 0 = not known */
     int32_t status;    /* what the last command ended with: exit code, or the signal below zero */
     char why[MAINTENANCE_WHY_SIZE];   /* it is stopped, or "" */
     char tail[MAINTENANCE_TAIL_SIZE]; /* the end of that command's output */
+    /* This belongs to the step `at`. It is the last member, because its unused links are never written. */
+    struct maintenance_before before;
 };
 
 /* What a COMMAND_MAINTENANCE does. */

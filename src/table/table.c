@@ -21,9 +21,31 @@ void table_init(struct table *table)
     memcpy((char *)to + offsetof(struct table, first), (const char *)from + offsetof(struct table, first),                 \
         offsetof(struct table, next) - offsetof(struct table, first))
 
+void node_clear(struct node *node)
+{
+    links_assign(node->links, &node->n_links, NULL, 0);
+    memset(node, 0, offsetof(struct node, n_links));
+}
+
+static void copy_node(struct node *to, const struct node *from)
+{
+    memcpy(to, from, offsetof(struct node, n_links));
+    links_assign(to->links, &to->n_links, from->links, from->n_links);
+}
+
+static void copy_maintenance(struct maintenance *to, const struct maintenance *from)
+{
+    memcpy(to, from, offsetof(struct maintenance, before.n_links));
+    links_assign(to->before.links, &to->before.n_links, from->before.links, from->before.n_links);
+}
+
 void table_copy(struct table *to, const struct table *from)
 {
-    COPY(cluster, vips);
+    COPY(cluster, nodes);
+    for (int slot = 0; slot < NODES_MAX; slot++) {
+        copy_node(&to->nodes[slot], &from->nodes[slot]);
+    }
+    COPY(n_vips, vips);
     memcpy(to->vips, from->vips, (size_t)from->vips_end * sizeof from->vips[0]);
     for (int slot = 0; slot < from->vips_end; slot++) {
         table_set_vip_hooks(to, slot, table_vip_hooks(from, slot));
@@ -31,7 +53,7 @@ void table_copy(struct table *to, const struct table *from)
     table_copy_texts(to, from);
     COPY(groups, history);
     COPY(n_dedup, kept);
-    to->maintenance = from->maintenance;
+    copy_maintenance(&to->maintenance, &from->maintenance);
     memcpy(to->services, from->services, (size_t)from->services_end * sizeof from->services[0]);
     memcpy(to->receivers, from->receivers, sizeof to->receivers);
     memcpy(to->by_name, from->by_name, sizeof to->by_name);

@@ -107,15 +107,20 @@ struct node
     uint16_t capacity; /* its share of the VIPs beside others', 1..1000; 0 = CAPACITY_DEFAULT */
     uint64_t identity; /* random, made with its data directory; 0 = not yet seen */
     uint8_t credential[CREDENTIAL_SIZE]; /* public, likewise (docs/design/identities.md); zero = not yet known */
-    uint8_t n_links;
-    struct link links[LINKS_MAX];
     uint8_t n_tracked;
     struct tracked_link tracked[TRACKED_MAX]; /* by name */
     uint8_t n_neighbors;
     struct neighbor neighbors[NEIGHBORS_MAX];
     char version[VERSION_SIZE]; /* of its software, by its last report */
     uint32_t reads_first, reads_last; /* formats that it reads, likewise; 0 = not said yet */
+    bool links_full; /* The node has no capacity for further interfaces, and may have left some out. */
+    /* The links are the last members, because node_clear() and table_copy() skip the unused entries. */
+    uint16_t n_links;
+    struct link links[LINK_NAMES_MAX];
 };
+
+/* Zeroes a node without writing to its unused links. */
+void node_clear(struct node *node);
 
 #define CAPACITY_DEFAULT 100
 #define CAPACITY_MAX 1000

@@ -43,13 +43,14 @@ static FIELDS(NODE_REPORT,
     UINT(command, report.identity),
     UINT(command, report.run),
     BOOL(command, report.witness),
-    LIST(command, report.links, report.n_links, LINKS_MAX, LINK_ITEM_FIELDS),
+    POINTER(command, report.links, report.n_links, LINK_NAMES_MAX, LINK_ITEM_FIELDS, LINKS_LIMIT_RAISED),
     TEXT(command, report.version),
     UINT(command, report.reads_first),
     UINT(command, report.reads_last),
     LIST(command, report.tracked, report.n_tracked, TRACKED_MAX, TRACKED_FIELDS, .since = 2),
     OTHER(command, report.credential, credential, .since = 2),
-    LIST(command, report.neighbors, report.n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3));
+    LIST(command, report.neighbors, report.n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
+    BOOL(command, report.links_full, .since = 6));
 
 static FIELDS(DRAIN,
     NODE(command, drain.node),

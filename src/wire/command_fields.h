@@ -13,6 +13,7 @@ union command_item
     struct move move;
     struct vip_spec spec;
     struct found_node node;
+    struct link link;
     struct conflict_item conflict;
     struct reached_item reached;
     struct vip_item vip;

@@ -23,6 +23,11 @@ uint32_t fields_n(const struct field *fields, uint32_t format)
     return n;
 }
 
+static uint64_t get_list_limit(const struct field *field, uint32_t format)
+{
+    return format < field->max_since ? field->earlier_max : field->max;
+}
+
 /* ------------------------------------------------------------------ writing */
 
 uint64_t field_load(const void *at, size_t size)
@@ -57,7 +62,7 @@ static void pack_counted(struct packer *packer, const struct field *field, const
     uint64_t n = field_load((const char *)from + field->n_offset, field->n_size);
     const char *items = at;
 
-    if (!packer_allows(packer, n, field->max)) {
+    if (!packer_allows(packer, n, get_list_limit(field, packer->format))) {
         return;
     }
     if (field->type == FIELD_BYTES) {
@@ -184,7 +189,8 @@ static void unpack_byte_array(struct unpacker *unpacker, const struct field *fie
 
 static void unpack_list(struct unpacker *unpacker, const struct field *field, void *from, char *at)
 {
-    uint32_t values = fields_n(field->fields, unpacker->format), all = unpack_array(unpacker, 0, (uint32_t)field->max * values);
+    uint32_t values = fields_n(field->fields, unpacker->format);
+    uint32_t all = unpack_array(unpacker, 0, (uint32_t)get_list_limit(field, unpacker->format) * values);
     uint32_t n = values > 0 ? all / values : 0;
     char *items = at;
     size_t step = field->size;

@@ -42,6 +42,8 @@ struct field
     size_t n_size;
     int64_t min;                /* FIELD_INT */
     uint64_t max;               /* of the value, or of the number of items or bytes */
+    uint32_t max_since;         /* A list whose limit was raised has `max` from this format on. */
+    uint32_t earlier_max;       /* It has this limit in the formats before. */
     const struct field *fields; /* of the struct or item */
     void (*pack)(struct packer *packer, const void *from);
     void (*unpack)(struct unpacker *unpacker, void *ret);
@@ -73,6 +75,9 @@ struct field
 
 /* A struct that is there or not, as the bool `has` says: a list with one item or none. */
 #define OPTIONAL(tag, member, has, rows) {FIELD_LIST, MEMBER(tag, member), COUNTED(tag, has), .max = 1, .fields = (rows)}
+
+/* A row with the links of a node ends with this, because format 6 raised their limit. */
+#define LINKS_LIMIT_RAISED .max_since = 6, .earlier_max = LINKS_MAX_FORMAT_5
 
 /* Slots of the table. */
 #define VIP(tag, member) UINT_UPTO(tag, member, VIPS_MAX - 1)

@@ -1,5 +1,7 @@
 #include "wire/report.h"
 
+#include <stdlib.h>
+
 #include "wire/table_fields.h"
 
 /* Both texts are shown to people. The kernel lets an interface have nearly any name; one that could play tricks on a
@@ -44,6 +46,9 @@ static void pack_links(struct packer *packer, const void *from)
     for (int i = 0; i < report->n_links; i++) {
         n += is_link_name(report->links[i].name);
     }
+    if (!packer_allows(packer, n, link_names_limit(packer->format))) {
+        return;
+    }
     pack_array(packer, n);
     for (int i = 0; i < report->n_links; i++) {
         if (is_link_name(report->links[i].name)) {
@@ -56,7 +61,7 @@ static void unpack_links(struct unpacker *unpacker, void *ret)
 {
     struct report *report = ret;
 
-    report->n_links = (uint8_t)unpack_array(unpacker, 0, LINKS_MAX);
+    report->n_links = (uint16_t)unpack_array(unpacker, 0, link_names_limit(unpacker->format));
     FOR_FIRST(link, report->links, report->n_links) {
         unpack_struct(unpacker, LINK, link);
         unpacker->failed |= !is_link_name(link->name);
@@ -79,7 +84,8 @@ static FIELDS(REPORT,
     LIST(report, conflicts, n_conflicts, CONFLICTS_MAX, CONFLICT_FIELDS),
     LIST(report, tracked, n_tracked, TRACKED_MAX, TRACKED_FIELDS, .since = 2),
     OTHER(report, credential, credential, .since = 2),
-    LIST(report, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3));
+    LIST(report, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
+    BOOL(report, links_full, .since = 6));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 
@@ -108,15 +114,21 @@ static void unpack_report(struct unpacker *unpacker, struct report *ret)
 
 int report_decode(const uint8_t *buf, size_t len, struct report *ret)
 {
-    struct unpacker unpacker;
-    struct report report;
-
-    memset(&report, 0, sizeof report);
-    unpacker_init(&unpacker, buf, len);
-    unpack_report(&unpacker, &report);
-    if (len > REPORT_BYTES_MAX || unpacker_done(&unpacker) != 0) {
+    if (len > REPORT_BYTES_MAX) {
         return -EBADMSG;
     }
-    *ret = report;
-    return 0;
+    struct report *report = calloc(1, sizeof *report); /* A report is too large for the stack. */
+    if (report == NULL) {
+        return -ENOMEM;
+    }
+
+    struct unpacker unpacker;
+    unpacker_init(&unpacker, buf, len);
+    unpack_report(&unpacker, report);
+    bool is_valid = unpacker_done(&unpacker) == 0;
+    if (is_valid) {
+        report_copy(ret, report);
+    }
+    free(report);
+    return is_valid ? 0 : -EBADMSG;
 }

@@ -8,13 +8,15 @@
 #include "ownership/core.h"
 #include "table/format.h"
 
-#define REPORT_BYTES_MAX 8192
+/* No report is larger: a link takes less than 320 bytes, and all other members less than 3072. */
+#define REPORT_BYTES_MAX (3072 + 320 * LINK_NAMES_MAX)
 
 /* Encodes into buf, in a format that the receiver reads; 0 and *ret_len, or -ENOBUFS. A link whose name has spaces or control characters is left out: the
- * leader would refuse it, and the whole report with it. */
+ * leader would refuse it, and the whole report with it. Returns -EINVAL if the format does not allow this many links.
+ * If buf is NULL, only *ret_len is computed. */
 NODISCARD int report_encode(const struct report *report, uint32_t format, uint8_t *buf, size_t size, size_t *ret_len);
 
-/* Decodes all of buf; 0, or -EBADMSG with *ret untouched. Every count, length and flag is checked. */
+/* Decodes all of buf; 0, or -EBADMSG or -ENOMEM with *ret untouched. Every count, length and flag is checked. */
 NODISCARD int report_decode(const uint8_t *buf, size_t len, struct report *ret);
 
 #endif

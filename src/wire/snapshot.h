@@ -7,7 +7,7 @@
 #include "table/table.h"
 
 /* No snapshot is larger: a full table, with every name and list at its longest, is below this. */
-#define SNAPSHOT_BYTES_MAX ((size_t)19 << 20)
+#define SNAPSHOT_BYTES_MAX ((size_t)28 << 20)
 
 /* Encodes into buf, in the table's format. -EPROTONOSUPPORT: that is none of this version's; -ENOBUFS: more than size. With
  * buf NULL only *ret_len is found: ask first, then allocate. */

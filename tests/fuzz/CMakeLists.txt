@@ -16,7 +16,7 @@ if(VIPD_LIBFUZZER)
   endforeach()
   add_library(fuzz_product STATIC ${fuzz_product})
   target_include_directories(fuzz_product PUBLIC ${PROJECT_SOURCE_DIR}/src)
-  target_compile_definitions(fuzz_product PUBLIC _GNU_SOURCE NODES_MAX=8 VIPS_MAX=64 SERVICES_MAX=4 PORTION_MIN=3 TABLE_HASH=256 HISTORY_MAX=32 HISTORY_NAMES_BYTES=256 KEPT_MAX=2 KEPT_BYTES_MAX=256 IMPORT_LINES_MAX=2000)
+  target_compile_definitions(fuzz_product PUBLIC _GNU_SOURCE NODES_MAX=8 LINKS_MAX=20 LINK_NAMES_MAX=20 VIPS_MAX=64 SERVICES_MAX=4 PORTION_MIN=3 TABLE_HASH=256 HISTORY_MAX=32 HISTORY_NAMES_BYTES=256 KEPT_MAX=2 KEPT_BYTES_MAX=256 IMPORT_LINES_MAX=2000)
   target_compile_options(fuzz_product PUBLIC -O1 -g -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,${sanitizers}
     -fno-sanitize-recover=undefined)
   target_link_options(fuzz_product INTERFACE -fsanitize=fuzzer,${sanitizers})

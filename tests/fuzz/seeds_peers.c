@@ -279,7 +279,7 @@ void seeds_peers(void)
     invitation("three", 3);
     report("witness", 0, 0);
     report("two-links", 2, 2);
-    report("full", LINKS_MAX, LINK_PREFIXES_MAX);
+    report("full", LINKS_MAX_FORMAT_5, LINK_PREFIXES_MAX);
     read_rounds();
     raft_messages();
 }

@@ -53,10 +53,14 @@ static size_t take_array(struct command *command, const void **ret_array, size_t
         *ret_array = command->reached.items;
         command->reached.items = NULL;
         return sizeof command->reached.items[0];
+    case COMMAND_NODE_REPORT:
+        *ret_n = command->report.n_links;
+        *ret_array = command->report.links;
+        command->report.links = NULL;
+        return sizeof command->report.links[0];
     case COMMAND_CLEAR:
     case COMMAND_ADMIT:
     case COMMAND_VIP_SET:
-    case COMMAND_NODE_REPORT:
     case COMMAND_DRAIN:
     case COMMAND_LEAVE:
     case COMMAND_SETTINGS:

@@ -505,16 +505,19 @@ static void entry_links(char **words, int n)
     command.report.identity = command.report.id + 100;
     command.report.run = 5;
     command.report.reads_last = table->format >= 2 ? table->format : 0;
+    static struct link links[1];
+    memset(links, 0, sizeof links);
+    command.report.links = links;
     command.report.n_links = 1;
-    snprintf(command.report.links[0].name, DEV_SIZE, "%s", words[2]);
-    command.report.links[0].up = strcmp(words[3], "down") != 0;
-    command.report.links[0].alone_ms = !strcmp(words[3], "alone");
-    command.report.links[0].answered = !strcmp(words[3], "up");
+    snprintf(links[0].name, DEV_SIZE, "%s", words[2]);
+    links[0].up = strcmp(words[3], "down") != 0;
+    links[0].alone_ms = !strcmp(words[3], "alone");
+    links[0].answered = !strcmp(words[3], "up");
     if (n > 5) {
-        parse_mac(words[5], command.report.links[0].mac);
+        parse_mac(words[5], links[0].mac);
     }
-    command.report.links[0].n_prefixes = 1;
-    if (prefix_parse(words[4], &command.report.links[0].prefixes[0], NULL)) {
+    links[0].n_prefixes = 1;
+    if (prefix_parse(words[4], &links[0].prefixes[0], NULL)) {
         fail("'%s' is not a prefix", words[4]);
     }
     commit(&command);

@@ -260,14 +260,17 @@ static inline void cluster_join(struct cluster *cluster, int slot)
     report.report.id = node->id;
     report.report.identity = node->id + 100;
     report.report.run = slot == 0 ? CLUSTER_RUN : 5;
+    static struct link links[1];
+    memset(links, 0, sizeof links);
+    report.report.links = links;
     report.report.n_links = 1;
     strcpy(report.report.version, "0.1.0");
-    strcpy(report.report.links[0].name, "eth0");
-    report.report.links[0].up = true;
-    report.report.links[0].n_prefixes = 2;
+    strcpy(links[0].name, "eth0");
+    links[0].up = true;
+    links[0].n_prefixes = 2;
     snprintf(address, sizeof address, "10.0.0.%d/24", slot + 1);
-    if (prefix_parse(address, &report.report.links[0].prefixes[0], NULL) < 0 ||
-        prefix_parse("2001:db8::1/64", &report.report.links[0].prefixes[1], NULL) < 0) {
+    if (prefix_parse(address, &links[0].prefixes[0], NULL) < 0 ||
+        prefix_parse("2001:db8::1/64", &links[0].prefixes[1], NULL) < 0) {
         abort();
     }
     cluster_commit(cluster, &report);

@@ -162,7 +162,7 @@ static inline void bed_links(struct bed *bed, int node, bool up)
     command.report.identity = report.identity;
     command.report.run = report.run;
     command.report.n_links = 1;
-    command.report.links[0] = report.links[0];
+    command.report.links = report.links;
     strcpy(command.report.version, report.version);
     bed_commit(bed, &command);
 }

@@ -221,6 +221,8 @@ static inline int start(void **state)
     return 0;
 }
 
+static struct link report_links[LINK_NAMES_MAX]; /* The last report command points to these. */
+
 static inline struct command report_of(int node)
 {
     struct command command = command_of(COMMAND_NODE_REPORT);
@@ -230,7 +232,8 @@ static inline struct command report_of(int node)
     command.report.identity = 77;
     command.report.run = 5;
     command.report.n_links = table.nodes[node].n_links;
-    memcpy(command.report.links, table.nodes[node].links, sizeof command.report.links);
+    memcpy(report_links, table.nodes[node].links, sizeof report_links);
+    command.report.links = report_links;
     strcpy(command.report.version, "0.1.0");
     return command;
 }

@@ -73,6 +73,9 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
     hash = digest_number(digest_number(hash, node->identity), node->capacity);
     hash = digest_number(digest_number(hash, node->reads_first), node->reads_last);
     hash = digest_text(digest_links(hash, node->links, node->n_links), node->version);
+    if (node->links_full) { /* It came with format 6, and leaves the digests of older tables as they were. */
+        hash = digest_number(hash, 1);
+    }
     for (unsigned i = 0; i < node->n_tracked; i++) { /* of the second format: there are none in the first */
         hash = digest_number(digest_text(hash, node->tracked[i].name), node->tracked[i].up);
     }

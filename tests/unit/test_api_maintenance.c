@@ -315,8 +315,10 @@ static void report_link(struct bench *bench, int slot, bool up)
     command.report.identity = node->identity;
     command.report.run = 5;
     command.report.n_links = node->n_links;
-    memcpy(command.report.links, node->links, sizeof node->links);
-    command.report.links[0].up = up;
+    static struct link links[LINK_NAMES_MAX];
+    memcpy(links, node->links, sizeof links);
+    links[0].up = up;
+    command.report.links = links;
     strcpy(command.report.version, "0.1.0");
     cluster_commit(bench->cluster, &command);
 }

@@ -201,17 +201,20 @@ static struct command sample(enum command_type type)
         command.report.identity = 3;
         command.report.run = 4;
         command.report.witness = true;
+        static struct link links[2];
+        memset(links, 0, sizeof links);
+        command.report.links = links;
         command.report.n_links = 2;
-        strcpy(command.report.links[0].name, "eth0");
-        command.report.links[0].up = true;
-        memcpy(command.report.links[0].mac, "\xff\xfe\x03\x04\x05\x06", MAC_SIZE);
-        command.report.links[0].n_prefixes = 2;
-        command.report.links[0].prefixes[0] = prefix_of("10.0.0.1/24");
-        command.report.links[0].prefixes[1] = prefix_of("2001:db8::1/64");
-        command.report.links[0].n_hops = 1;
-        command.report.links[0].hops[0] = prefix_of("10.0.0.254/24").addr;
-        strcpy(command.report.links[1].name, "eth1");
-        command.report.links[1].no_ipv6 = true;
+        strcpy(links[0].name, "eth0");
+        links[0].up = true;
+        memcpy(links[0].mac, "\xff\xfe\x03\x04\x05\x06", MAC_SIZE);
+        links[0].n_prefixes = 2;
+        links[0].prefixes[0] = prefix_of("10.0.0.1/24");
+        links[0].prefixes[1] = prefix_of("2001:db8::1/64");
+        links[0].n_hops = 1;
+        links[0].hops[0] = prefix_of("10.0.0.254/24").addr;
+        strcpy(links[1].name, "eth1");
+        links[1].no_ipv6 = true;
         strcpy(command.report.version, "0.1.0");
         command.report.reads_first = 2;
         command.report.reads_last = UINT32_MAX;
@@ -502,6 +505,8 @@ static void fields_of_plain_types(void **state)
     command = sample(COMMAND_NODE_REPORT);
     command.format = 3; /* next hops came with it */
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
+    assert_memory_equal(got.report.links, command.report.links, command.report.n_links * sizeof(struct link));
+    got.report.links = command.report.links;
     assert_memory_equal(&got.report, &command.report, sizeof got.report);
     command = sample(COMMAND_GROUP_SET);
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
@@ -761,7 +766,11 @@ static void counts_beyond_their_limit_are_not_encoded(void **state)
     struct command command = sample(COMMAND_NODE_REPORT);
     size_t len = 77;
 
-    command.report.n_links = LINKS_MAX + 1;
+    command.report.n_links = LINKS_MAX_FORMAT_5 + 1;
+    command.format = 5;
+    assert_int_equal(command_encode(&command, mem.bytes, sizeof mem.bytes, &len), -EINVAL);
+    command.report.n_links = LINK_NAMES_MAX + 1;
+    command.format = FORMAT_LAST;
     assert_int_equal(command_encode(&command, mem.bytes, sizeof mem.bytes, &len), -EINVAL);
     command = sample(COMMAND_VIP_ADD);
     mem.specs[1].settings.n_prefers = PREFERS_MAX + 1;

@@ -22,7 +22,7 @@ static struct prefix prefix_of(const char *text)
     return prefix;
 }
 
-static void fill(struct report *ret, uint8_t links, uint8_t prefixes)
+static void fill(struct report *ret, uint16_t links, uint8_t prefixes)
 {
     memset(ret, 0, sizeof *ret);
     ret->node = 3;
@@ -37,7 +37,7 @@ static void fill(struct report *ret, uint8_t links, uint8_t prefixes)
         struct link *link = &ret->links[i];
 
         strcpy(link->name, "eth0");
-        link->name[3] = (char)('a' + i);
+        link->name[3] = (char)('a' + i % 26);
         link->up = i % 2 == 0;
         link->no_ipv6 = i % 3 == 0;
         link->n_prefixes = prefixes;
@@ -87,7 +87,7 @@ static void check_round_trip(const struct report *report)
     memset(&decoded, 0xaa, sizeof decoded);
     assert_int_equal(report_encode(report, FORMAT_LAST, bytes, sizeof bytes, &len), 0);
     assert_int_equal(decode_exact(bytes, len, &decoded), 0);
-    assert_memory_equal(&decoded, report, sizeof decoded);
+    assert_memory_equal(&decoded, report, offsetof(struct report, links) + report->n_links * sizeof(struct link));
 }
 
 static void test_round_trip(void **state)
@@ -102,30 +102,36 @@ static void test_round_trip(void **state)
     check_round_trip(&report);
     fill_conflicts(&report);
     check_round_trip(&report);
-    fill(&report, LINKS_MAX, LINK_PREFIXES_MAX);
+    fill(&report, LINK_NAMES_MAX, LINK_PREFIXES_MAX);
+    report.links_full = true;
     fill_conflicts(&report);
     check_round_trip(&report);
 }
 
-/* Everything at its longest fits with room to spare. */
+/* Everything at its longest fits. */
 static void test_largest(void **state)
 {
     struct report report;
     uint8_t bytes[REPORT_BYTES_MAX];
     size_t len;
 
-    fill(&report, LINKS_MAX, LINK_PREFIXES_MAX);
+    fill(&report, LINK_NAMES_MAX, LINK_PREFIXES_MAX);
     report.node = UINT64_MAX;
     memset(report.version, 'v', sizeof report.version - 1);
-    for (int i = 0; i < LINKS_MAX; i++) {
-        memset(report.links[i].name, 'a' + i, DEV_SIZE - 1);
+    for (int i = 0; i < LINK_NAMES_MAX; i++) {
+        memset(report.links[i].name, 'a' + i % 26, DEV_SIZE - 1);
         for (int k = 0; k < LINK_PREFIXES_MAX; k++) {
             report.links[i].prefixes[k] = prefix_of("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff/128");
         }
+        report.links[i].alone_ms = INT64_MAX;
+        report.links[i].n_hops = LINK_HOPS_MAX;
+        for (int k = 0; k < LINK_HOPS_MAX; k++) {
+            report.links[i].hops[k] = report.links[i].prefixes[k].addr;
+        }
     }
+    fill_conflicts(&report);
     check_round_trip(&report);
     assert_int_equal(report_encode(&report, FORMAT_LAST, bytes, sizeof bytes, &len), 0);
-    assert_true(len <= REPORT_BYTES_MAX / 2);
 }
 
 static void test_no_room(void **state)
@@ -249,8 +255,8 @@ static void test_limits(void **state)
         {"long software version", {1, "1234567890123456789012345678901", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
         {"too long", {1, "12345678901234567890123456789012", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
         {"escape sequence", {1, "\033[2J", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"all links", {1, "0.1.0", LINKS_MAX, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too many links", {1, "0.1.0", LINKS_MAX + 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"all links", {1, "0.1.0", LINKS_MAX_FORMAT_5, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too many links", {1, "0.1.0", LINKS_MAX_FORMAT_5 + 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
         {"link without a name", {1, "0.1.0", 1, "", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
         {"long name", {1, "0.1.0", 1, "enp0s31f6.40951", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
         {"too long name", {1, "0.1.0", 1, "enp0s31f6.409512", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},

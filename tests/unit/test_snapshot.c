@@ -24,6 +24,7 @@
 
 static struct table table, decoded;
 static uint8_t bytes[SNAPSHOT_BYTES_MAX], again[SNAPSHOT_BYTES_MAX];
+static struct link report_links[2]; /* A random report command points to these. */
 
 static void apply(const struct command *command)
 {
@@ -81,11 +82,14 @@ static void some_table(void)
     command = (struct command){.type = COMMAND_NODE_REPORT};
     command.report.id = SOME_ID;
     command.report.identity = 9;
+    static struct link links[1];
+    memset(links, 0, sizeof links);
+    command.report.links = links;
     command.report.n_links = 1;
-    strcpy(command.report.links[0].name, "eth0");
-    command.report.links[0].up = true;
-    command.report.links[0].n_prefixes = 1;
-    command.report.links[0].prefixes[0] = prefix_of("10.0.0.1/24");
+    strcpy(links[0].name, "eth0");
+    links[0].up = true;
+    links[0].n_prefixes = 1;
+    links[0].prefixes[0] = prefix_of("10.0.0.1/24");
     strcpy(command.report.version, "0.1.0");
     apply(&command);
     command = (struct command){.type = COMMAND_VIP_ADD, .request = 77, .who = "uid 0 on a", .at_ms = -1};
@@ -193,10 +197,13 @@ static void a_node_has_the_address_of_a_vip(void **state)
     some_table();
     command.report.id = SOME_ID;
     command.report.identity = 9;
+    static struct link links[1];
+    memset(links, 0, sizeof links);
+    command.report.links = links;
     command.report.n_links = 1;
-    strcpy(command.report.links[0].name, "eth0");
-    command.report.links[0].n_prefixes = 1;
-    command.report.links[0].prefixes[0] = table.vips[2].address;
+    strcpy(links[0].name, "eth0");
+    links[0].n_prefixes = 1;
+    links[0].prefixes[0] = table.vips[2].address;
     apply(&command);
     assert_int_equal(table_node_by_addr(&table, &table.vips[2].address.addr), 0);
     assert_round_trip();
@@ -506,16 +513,18 @@ static void random_command(struct command *command, struct move *moves, struct v
         command->report.id = table.nodes[node].id;
         command->report.identity = (uint64_t)node + 1;
         command->report.run = below(3);
-        command->report.n_links = (uint8_t)below(3);
+        memset(report_links, 0, sizeof report_links);
+        command->report.links = report_links;
+        command->report.n_links = (uint16_t)below(3);
         for (int i = 0; i < command->report.n_links; i++) {
-            snprintf(command->report.links[i].name, DEV_SIZE, "eth%d", i);
-            command->report.links[i].up = below(3) != 0;
-            command->report.links[i].no_ipv6 = below(3) == 0;
-            command->report.links[i].n_prefixes = 1;
-            command->report.links[i].prefixes[0] = prefix_of(i ? "10.1.0.1/24" : "10.0.0.1/24");
+            snprintf(report_links[i].name, DEV_SIZE, "eth%d", i);
+            report_links[i].up = below(3) != 0;
+            report_links[i].no_ipv6 = below(3) == 0;
+            report_links[i].n_prefixes = 1;
+            report_links[i].prefixes[0] = prefix_of(i ? "10.1.0.1/24" : "10.0.0.1/24");
             if (command->format >= 3 && below(2)) {
-                command->report.links[i].n_hops = 1;
-                command->report.links[i].hops[0] = prefix_of("10.0.0.254/24").addr;
+                report_links[i].n_hops = 1;
+                report_links[i].hops[0] = prefix_of("10.0.0.254/24").addr;
             }
         }
         break;
@@ -738,8 +747,8 @@ static void the_largest_table(void **state)
         table.nodes[i] = table.nodes[0];
         table.nodes[i].id = UINT64_MAX - (uint64_t)i;
         fill(table.nodes[i].name, NAME_SIZE, i);
-        table.nodes[i].n_links = LINKS_MAX;
-        for (int k = 0; k < LINKS_MAX; k++) {
+        table.nodes[i].n_links = LINK_NAMES_MAX;
+        for (int k = 0; k < LINK_NAMES_MAX; k++) {
             fill(table.nodes[i].links[k].name, DEV_SIZE, k);
             table.nodes[i].links[k].n_prefixes = LINK_PREFIXES_MAX;
             for (int m = 0; m < LINK_PREFIXES_MAX; m++) {

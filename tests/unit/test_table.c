@@ -346,11 +346,11 @@ static void reports(void **state)
     history = table.n_history;
     assert_int_equal(apply(&command), OUTCOME_DONE); /* nothing new */
     assert_true(table.changed == changed && table.n_history == history);
-    command.report.links[0].n_prefixes = 2;
-    command.report.links[0].prefixes[1] = prefix_of("2001:db8::1/64");
+    report_links[0].n_prefixes = 2;
+    report_links[0].prefixes[1] = prefix_of("2001:db8::1/64");
     assert_int_equal(apply(&command), OUTCOME_DONE); /* a change, but none of up or down */
     assert_true(table.changed == table.applied && table.n_history == history);
-    command.report.links[0].up = false;
+    report_links[0].up = false;
     assert_int_equal(apply(&command), OUTCOME_DONE);
     assert_int_equal(last_history()->kind, HISTORY_LINKS);
     assert_string_equal(last_history()->subject, "a");

@@ -38,7 +38,7 @@ static struct command report_of(const struct bed *bed, int node)
     command.report.identity = at->identity;
     command.report.run = BED_RUN;
     command.report.n_links = at->n_links;
-    memcpy(command.report.links, at->links, sizeof command.report.links);
+    command.report.links = at->links;
     return command;
 }
 

@@ -15,7 +15,7 @@
 #define BALANCE_PLACES_MAX 4096 /* VIPs of services: 256 services with 16 each */
 #define BALANCE_ALLOW_MAX 8192
 #define BALANCE_FRAGMENTS_MAX 4096
-#define BALANCE_FORWARDERS_MAX 4096 /* 64 nodes with 16 interfaces, each with and without the node */
+#define BALANCE_FORWARDERS_MAX 4096 /* two for each distinct hardware address of a node: with and without the node */
 #define BALANCE_NODE_ADDRS_MAX 16384
 #define BALANCE_LINKS_MAX 4096
 #define BALANCE_NEAR_MAX 4096 /* own addresses, and their subnets */
