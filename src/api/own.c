@@ -105,9 +105,22 @@ static void check_links(const struct api_call *call)
                      .advice = "ip link shows them; interfaces: in the node's file says which may carry VIPs");
         }
     }
-    if (subnets == LINKS_MAX && !call->daemon->names_interfaces) {
-        api_wrong(call, "interfaces", "name those that are for VIPs in the node's file: interfaces: [eth0]",
-                  "this node has %d interfaces with a subnet, or more: VIPs can be on the %d oldest", LINKS_MAX, LINKS_MAX);
+    if (!report->links_full) {
+        return;
+    }
+    if (call->table->format >= 6) {
+        /* The node's file cannot name too many, so a node with named interfaces has all that it should. */
+        if (!call->daemon->names_interfaces) {
+            api_wrong(call, "interfaces", CLUSTER_LINK_LIMIT_ADVICE,
+                      "this node has more than %d interfaces: only %d can carry VIPs, first those with a subnet, then the oldest", LINKS_MAX,
+                      LINKS_MAX);
+        }
+        return;
+    }
+    /* Interfaces without a subnet were no finding for older versions, and must not hold up their upgrade. */
+    if (call->daemon->names_interfaces || subnets == LINKS_MAX_FORMAT_5) {
+        api_wrong(call, "interfaces", CLUSTER_OLD_LINK_LIMIT_ADVICE,
+                  "only %d interfaces of this node can carry VIPs while the cluster uses format %u", LINKS_MAX_FORMAT_5, call->table->format);
     }
 }
 

@@ -99,6 +99,10 @@ bool api_place_is_there(const struct api_call *call, const struct vip_spec *spec
     if (spec->settings.dev[0] == '\0' && spec->settings.attach[0] != '\0') {
         return api_deny(call, CONTROL_UNSAFE, "--dev names an interface", "no node %shas a default route, by which %s could reach it", among, text);
     }
+    struct cluster_link_limit limit;
+    if (cluster_find_link_limit(call->table, cluster_may_hold(call->table, spec), spec, &limit)) {
+        return api_deny(call, CONTROL_UNSAFE, limit.advice, "%s", limit.reason);
+    }
     if (spec->settings.dev[0] == '\0') {
         return api_deny(call, CONTROL_UNSAFE, "--dev names an interface, --bgp announces it to routers, --attach has a cloud send it there, --force does it nevertheless",
                      "no node %shas an interface whose network contains %s, so nobody could hold it", among, text);

@@ -110,6 +110,22 @@ bool cluster_has_link(const struct table *table, int node, const struct vip_spec
 #define CLUSTER_DEV_SIZE 256
 const char *cluster_say_dev(const struct table *table, uint64_t nodes, const struct vip_spec *spec, char quote, char ret[CLUSTER_DEV_SIZE]);
 
+#define CLUSTER_LINK_LIMIT_ADVICE \
+    "delete unused interfaces, or name those for VIPs with interfaces: in the node's file; " \
+    "if all need VIPs, divide them between two clusters on separate hosts"
+#define CLUSTER_OLD_LINK_LIMIT_ADVICE "upgrade all nodes to vipd 0.6 or later, which raises the limit; vipctl version shows them"
+
+struct cluster_link_limit
+{
+    char reason[CLUSTER_DEV_SIZE];
+    const char *advice;
+};
+
+/* Tests whether the limit of interfaces may be why none of `nodes` has an interface for the VIP. Returns true
+ * and fills *ret if one of the nodes is at that limit. */
+bool cluster_find_link_limit(const struct table *table, uint64_t nodes, const struct vip_spec *spec,
+                             struct cluster_link_limit *ret);
+
 int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *vip); /* a part of it; a VIP that changes */
 int cluster_judge_services(struct cluster_reader *reader); /* a part of it, once the VIPs have their slots */
 

@@ -4,6 +4,7 @@
 #include "document/cluster_read_private.h"
 
 #include "base/near.h"
+#include "table/lookup.h"
 
 uint64_t cluster_may_hold(const struct table *table, const struct vip_spec *spec)
 {
@@ -22,19 +23,59 @@ bool cluster_has_link(const struct table *table, int node, const struct vip_spec
     return table_link_for(table, node, &vip) != NULL;
 }
 
-const char *cluster_say_dev(const struct table *table, uint64_t nodes, const struct vip_spec *spec, char quote, char ret[CLUSTER_DEV_SIZE])
+bool cluster_find_link_limit(const struct table *table, uint64_t nodes, const struct vip_spec *spec,
+                             struct cluster_link_limit *ret)
 {
-    const char *names[NODES_MAX * LINKS_MAX], *dev = spec->settings.dev;
-    char name[DEV_SIZE], hint[NEAR_HINT_SIZE];
-    size_t n = 0;
+    FOR_EACH_NODE(slot, node, table) {
+        /* The formats before 6 have no `links_full`, but there only real interfaces can fill the list. */
+        bool is_full = table->format >= 6 ? node->links_full : node->n_links == LINKS_MAX_FORMAT_5;
+        if (!has_bit(nodes, slot) || !is_full) {
+            continue;
+        }
+        if (link_named(node->links, node->n_links, spec->settings.dev) != NULL) {
+            continue; /* The interface is within the limit, but lacks IPv6. */
+        }
+        char wanted[sizeof "the subnet of " + PREFIX_TEXT_MAX];
+        if (spec->settings.dev[0] != '\0') {
+            TEXT_PRINT(wanted, "the name %s", spec->settings.dev);
+        } else {
+            TEXT_PRINT(wanted, "the subnet of %s", PREFIX_TEXT(&spec->address));
+        }
+        TEXT_PRINT(ret->reason, "at most %u interfaces of a node can carry VIPs: node %s is at this limit, and none of them has %s",
+                   links_limit(table->format), node->name, wanted);
+        ret->advice = CLUSTER_LINK_LIMIT_ADVICE;
+        if (table->format < 6) {
+            ret->advice = CLUSTER_OLD_LINK_LIMIT_ADVICE;
+        }
+        return true;
+    }
+    return false;
+}
 
-    for (int node = 0; node < NODES_MAX; node++) {
-        for (int i = 0; has_bit(nodes, node) && i < table->nodes[node].n_links; i++) {
-            names[n++] = table->nodes[node].links[i].name;
+/* Returns the name of an interface of these nodes that is nearest to `word`, or NULL if none is near. */
+static const char *find_near_link(const struct table *table, uint64_t nodes, const char *word)
+{
+    const char *nearest = NULL;
+
+    FOR_EACH_NODE(slot, node, table) {
+        if (!has_bit(nodes, slot)) {
+            continue;
+        }
+        FOR_FIRST(link, node->links, node->n_links) {
+            const char *candidates[] = {nearest != NULL ? nearest : link->name, link->name};
+            nearest = near_name(word, candidates, LENGTH(candidates));
         }
     }
+    return nearest;
+}
+
+const char *cluster_say_dev(const struct table *table, uint64_t nodes, const struct vip_spec *spec, char quote, char ret[CLUSTER_DEV_SIZE])
+{
+    const char *dev = spec->settings.dev;
+    char name[DEV_SIZE], hint[NEAR_HINT_SIZE];
+
     TEXT_PRINT(name, "%.*s", (int)strcspn(dev, "@"), dev); /* ip shows "eth0@if12" */
-    const char *near = near_name(name, names, n);
+    const char *near = find_near_link(table, nodes, name);
     bool there = near != NULL && text_is(near, dev);
     return text_format(ret, CLUSTER_DEV_SIZE, "interface %c%s%c%s for %s%s", quote, dev, quote,
              there && spec->address.addr.family == 6 ? " with IPv6" : "", PREFIX_TEXT(&spec->address),
@@ -50,6 +91,11 @@ static int refuse_place(struct cluster_reader *reader, const struct wanted_vip *
     char text[PREFIX_TEXT_MAX], dev[CLUSTER_DEV_SIZE];
     int rv;
 
+    struct cluster_link_limit limit;
+    if (cluster_find_link_limit(reader->table, nodes, spec, &limit)) {
+        rv = config_refuse(&reader->config, at, "%s", limit.reason);
+        return cluster_hint(reader, CONTROL_UNSAFE, rv, "%s", limit.advice);
+    }
     prefix_format(&spec->address, text);
     if (spec->settings.dev[0] != '\0') {
         rv = config_refuse(&reader->config, at, "%s no %s", who, cluster_say_dev(reader->table, nodes, spec, '\'', dev));

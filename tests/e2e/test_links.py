@@ -247,7 +247,7 @@ def test_networks_of_containers_displace_none():
         ip_batch([f"link add {name} type bridge" for name in bridges], node.netns)
         ip_batch([f"addr add 172.20.{i}.1/24 dev {name}" for i, name in enumerate(bridges)], node.netns)
         ip_batch([f"link set {name} up" for name in bridges], node.netns)
-        words = "this node has 16 interfaces with a subnet, or more"
+        words = "this node has more than 16 interfaces"
         wait_until(lambda: words in " ".join(node.vipctl_raw("doctor").stdout.split()), SOON, "the doctor tells")
 
         def known():
