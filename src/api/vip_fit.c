@@ -4,20 +4,22 @@
 #include "api/private.h"
 #include "table/lookup.h"
 
-static bool address_is_free(const struct api_call *call, const struct prefix *address)
+static bool address_is_free(const struct api_call *call, const struct vip_spec *spec)
 {
+    const struct prefix *address = &spec->address;
     const struct table *table = call->table;
     int other = table_vip_by_addr(table, &address->addr);
     const char *dev;
-    int user = call->request->force ? SLOT_NONE : table_node_by_hop(table, &address->addr, &dev);
+    int user = cluster_find_unprobed_gateway(table, spec, &dev);
 
-    if (other == SLOT_NONE && user == SLOT_NONE) {
+    if (other == SLOT_NONE && (user == SLOT_NONE || call->request->force)) {
         return true;
     }
     if (other == SLOT_NONE) {
         return api_deny(call, CONTROL_UNSAFE,
                         "choose an address that nobody has; --force does it nevertheless, where the VIP is to replace the gateway",
-                        "%s is the gateway of node %s, by %s", ADDR_TEXT(&address->addr), table->nodes[user].name, dev);
+                        "%s is the gateway of node %s, by %s, and would be taken without a test whether a router has it",
+                        ADDR_TEXT(&address->addr), table->nodes[user].name, dev);
     }
     /* Released programs get no hint for a VIP that is there; vipctl adds its own. */
     api_no(call, CONTROL_CONFLICT, table->vips[other].deleted ? "try again in a moment; vipctl vip del --wait waits for it" : NULL,
@@ -186,6 +188,6 @@ bool api_vip_spec(const struct api_call *call, const struct value *given, struct
     bool good = api_given(call, "", given, cluster_read_vip, &item);
 
     *spec = item.spec;
-    return good && address_is_free(call, &spec->address) && api_name_is_free(call, spec->name, SLOT_NONE) &&
+    return good && address_is_free(call, spec) && api_name_is_free(call, spec->name, SLOT_NONE) &&
            api_group_can_be(call, spec, SLOT_NONE) && api_place_is_there(call, spec);
 }

@@ -137,10 +137,21 @@ static const struct wanted_group *group_of(const struct cluster_document *into, 
     return NULL;
 }
 
+int cluster_find_unprobed_gateway(const struct table *table, const struct vip_spec *spec, const char **ret_dev)
+{
+    const struct vip vip = {.address = spec->address, .settings = spec->settings};
+
+    if (!vip_skips_probe(&vip) || table_vip_by_addr(table, &spec->address.addr) != SLOT_NONE) {
+        return SLOT_NONE;
+    }
+    return table_node_by_hop(table, &spec->address.addr, ret_dev);
+}
+
 static int refuse_gateway(struct cluster_reader *reader, const struct wanted_vip *vip, int node, const char *dev)
 {
-    int rv = config_refuse(&reader->config, cluster_place(vip->at, "address"), "%s is the gateway of node '%s', by %s: expected an address that nobody has",
-        ADDR_TEXT(&vip->item.spec.address.addr), reader->table->nodes[node].name, dev);
+    int rv = config_refuse(&reader->config, cluster_place(vip->at, "address"),
+                           "%s is the gateway of node '%s', by %s, and would be taken without a test whether a router has it",
+                           ADDR_TEXT(&vip->item.spec.address.addr), reader->table->nodes[node].name, dev);
 
     return cluster_hint(reader, CONTROL_UNSAFE, rv, "--force does it nevertheless, where the VIP is to replace the gateway");
 }
@@ -148,11 +159,10 @@ static int refuse_gateway(struct cluster_reader *reader, const struct wanted_vip
 /* Each node that is named must be able to hold it; without names, some node must. */
 int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *vip)
 {
-    const struct addr *addr = &vip->item.spec.address.addr;
     const char *dev;
-    int user = reader->force || table_vip_by_addr(reader->table, addr) != SLOT_NONE ? SLOT_NONE : table_node_by_hop(reader->table, addr, &dev);
+    int user = cluster_find_unprobed_gateway(reader->table, &vip->item.spec, &dev);
 
-    if (user != SLOT_NONE) {
+    if (user != SLOT_NONE && !reader->force) {
         return refuse_gateway(reader, vip, user, dev);
     }
     const struct vip_spec *spec = &vip->item.spec;

@@ -1,5 +1,6 @@
 """What a VIP claims on the link is looked for, not only listened for: other hosts that have its address."""
 
+import socket
 import time
 
 import pytest
@@ -105,25 +106,76 @@ def test_clients_learn_of_a_new_owner_by_an_ordinary_question(quiet, which):
     quiet.wait_formed()
 
 
-def test_a_gateway_of_the_nodes_becomes_no_vip(fresh):
-    """... unless that is what somebody wants."""
-    gateways = {"10.77.0.250/16": "10.77.0.250", "fd77::c/64": "fd77::c"}
-    b = fresh["b"]
+def route_by(cluster, nodes, gateway):
+    """Gives the nodes a default route, and waits until the cluster knows of it."""
+    for node in nodes:
+        ip("-n", node.netns, "route", "add", "default", "via", gateway)
+        wait_until(lambda: gateway in cluster.leader().vipctl("node", "show", node.name)["links"][0]["gateways"], 30, "the cluster knows")
+
+
+def is_reached(netns, address):
+    """Returns whether a host has the address: it refuses a connection to a closed port."""
+
+    def connect():
+        try:
+            socket.create_connection((address, 9), timeout=1).close()
+        except OSError as error:
+            return isinstance(error, ConnectionRefusedError)
+        return True
+
+    return kernel.inside(netns, connect)
+
+
+@pytest.mark.parametrize("address", ["10.77.0.250/16", "fd77::c/64"])
+def test_the_address_of_a_real_gateway_is_not_taken(fresh, address):
+    gateway = address.split("/")[0]
+    document = fresh.folder / "gate.yaml"
     try:
-        for gateway in gateways.values():
-            ip("-n", b.netns, "route", "add", "default", "via", gateway)
-        links = lambda: str(fresh["a"].vipctl("node", "show", "b")["links"])  # noqa: E731
-        wait_until(lambda: all(gateway in links() for gateway in gateways.values()), 30, "the cluster knows")
-        for address in gateways:
-            refused = fresh["a"].vipctl_raw("vip", "add", address, "--name", "gate")
-            assert refused.returncode == UNSAFE and "gateway of node b" in refused.stderr and "no-probe" not in refused.stderr
-            document = fresh.folder / "gate.yaml"
-            document.write_text(f"vips: {{gate: {{address: '{address}'}}}}\n")
-            assert fresh["a"].vipctl_raw("apply", "-f", document).returncode == UNSAFE
-        fresh["a"].vipctl("vip", "add", "10.77.0.250/16", "--name", "gate", "--disabled", "--force")
+        route_by(fresh, [fresh["b"]], gateway)
+        refused = fresh["a"].vipctl_raw("vip", "add", address, "--name", "gate", "--no-probe")
+        assert refused.returncode == UNSAFE and "gateway of node b" in refused.stderr
+        document.write_text(f"vips: {{gate: {{address: '{address}', probe: false}}}}\n")
+        refused = fresh["a"].vipctl_raw("apply", "-f", document)
+        assert refused.returncode == UNSAFE and "gateway of node 'b'" in refused.stderr
+
+        mac = kernel.links(fresh.client)["eth0"].mac
+        fresh["a"].vipctl("vip", "add", address, "--name", "gate")
+        assert mac in others.unheld(fresh, "gate")["why"]
+        for node in fresh:
+            ip("-n", node.netns, "neigh", "flush", "to", gateway)
+            assert not node.has(address)
+            wait_until(lambda: is_reached(node.netns, gateway), 30, f"{node.name} still reaches the router")
+
+        fresh["a"].vipctl("vip", "del", "gate", "--wait")
+        fresh["a"].vipctl("vip", "add", address, "--name", "gate", "--no-probe", "--disabled", "--force")
     finally:
-        for gateway in gateways.values():
-            ip("-n", b.netns, "route", "del", "default", "via", gateway)
+        ip("-n", fresh["b"].netns, "route", "del", "default", "via", gateway)
+
+
+@pytest.mark.parametrize("how", ["add", "apply"])
+def test_nodes_may_use_a_vip_as_their_gateway(how):
+    """The witness and both routers have the default route, because each router is the standby at times."""
+    with Cluster(3, profile=CALM) as cluster:
+        witness = cluster["c"]
+        witness.extra["witness"] = "true"
+        cluster.start().wait_formed()
+        address = cluster.vip4(0)
+        gateway = address.split("/")[0]
+        route_by(cluster, cluster, gateway)
+
+        if how == "add":
+            witness.vipctl("vip", "add", address, "--name", "gate", "--wait")
+        else:
+            document = cluster.folder / "gate.yaml"
+            document.write_text(f"vips: {{gate: {{address: '{address}'}}}}\n")
+            witness.vipctl("apply", "-f", document, "--wait")
+        first = cluster.wait_held("gate")[0]
+        wait_until(lambda: all(is_reached(node.netns, gateway) for node in cluster), 30, "every node reaches its gateway")
+
+        first.kill()
+        second = cluster.wait_held("gate", but=(first.name,))[0]
+        assert second.has(address)
+        wait_until(lambda: is_reached(witness.netns, gateway), 30, "the witness reaches the new owner")
 
 
 def test_what_is_advised_about_a_taken_address(fresh):
