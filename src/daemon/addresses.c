@@ -18,12 +18,37 @@ static struct netlink_item items[BATCH_MAX];
  * Which interface carries a VIP: the one whose network contains it or, for a VIP with a virtual MAC address, one with that address on it, which comes and
  * goes with the VIP. */
 
+/* Chooses the form of a VIP's address by the host's own addresses on the interface (docs/design/addresses.md). */
+static void choose_form(const struct link *link, struct netlink_item *item)
+{
+    const struct prefix *vip = &item->address;
+    bool has_own_address = false;
+    bool has_own_in_vip_subnet = false;
+
+    if (vip->len == 0 || !prefix_is_subnet(vip)) {
+        return;
+    }
+    FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+        /* A prefix that is no host's address stands for an on-link route. */
+        if (own->addr.family == vip->addr.family && prefix_is_host(own)) {
+            has_own_address = true;
+            has_own_in_vip_subnet |= prefix_contains(vip, &own->addr);
+        }
+    }
+    bool shares_subnet_with_host = has_own_in_vip_subnet || (has_own_address && link_carries(link, &vip->addr));
+    item->with_subnet_length = !shares_subnet_with_host;
+    item->preferred = !has_own_address;
+}
+
 /* Its name and the VIP's address; *ret_mac: the virtual one, if it has one. */
 static struct netlink_item carrier_of(const struct daemon *d, int slot, const struct link *link, uint8_t ret_mac[MAC_SIZE])
 {
     const struct vip *vip = &d->table->vips[slot];
     struct netlink_item item = {.address = vip->address};
 
+    if (link) {
+        choose_form(link, &item);
+    }
     if (link && vip->settings.vmac) {
         vmac_make(&vip->address.addr, vip->settings.vmac, ret_mac);
         netlink_vmac_name((unsigned)slot, ret_mac, item.dev);
@@ -165,20 +190,41 @@ static void take_over(struct daemon *d, int slot, struct netlink_item *item)
     }
 }
 
-bool addresses_place(struct daemon *d, int slot)
+static enum netlink_form check_form(struct daemon *d, int slot, const struct link *link, const struct netlink_item *item)
+{
+    enum netlink_form form = netlink_check_form(d->netlink, item);
+
+    if (form == NETLINK_FORM_NEEDS_REPLACING || !d->table->vips[slot].settings.vmac) {
+        return form;
+    }
+    bool is_on_right_parent = netlink_link(d->netlink, item->dev)->parent == (int)netlink_index(d->netlink, link->name);
+    return is_on_right_parent ? form : NETLINK_FORM_NEEDS_REPLACING;
+}
+
+enum netlink_form addresses_place(struct daemon *d, int slot)
 {
     const struct link *link = core_link_for(d->core, slot);
-    struct netlink_item item = carrier_of(d, slot, link, (uint8_t[MAC_SIZE]){0});
-    bool strays = link && (!netlink_is_ours(d->netlink, item.dev, &item.address.addr) ||
-                           (d->table->vips[slot].settings.vmac && netlink_link(d->netlink, item.dev)->parent != (int)netlink_index(d->netlink, link->name)));
 
-    if (strays) {
-        take_over(d, slot, &item);
+    if (!link) {
+        return NETLINK_FORM_CORRECT;
     }
-    if (link && announce_is_elsewhere(d->announce, (uint16_t)slot, item.dev)) { /* its interface is another one, or has another name */
+    struct netlink_item item = carrier_of(d, slot, link, (uint8_t[MAC_SIZE]){0});
+    enum netlink_form form = check_form(d, slot, link, &item);
+
+    switch (form) {
+    case NETLINK_FORM_CORRECT:
+        break;
+    case NETLINK_FORM_NEEDS_CONVERTING:
+        netlink_convert(d->netlink, &item, give_lifetime(d));
+        break;
+    case NETLINK_FORM_NEEDS_REPLACING:
+        take_over(d, slot, &item);
+        break;
+    }
+    if (announce_is_elsewhere(d->announce, (uint16_t)slot, item.dev)) { /* its interface is another one, or has another name */
         addresses_announce(d, (uint16_t)slot);
     }
-    return strays && !item.result;
+    return item.result == 0 ? form : NETLINK_FORM_CORRECT;
 }
 
 /* ---------------------------------------------------------------- what the core asks */

@@ -22,7 +22,7 @@
 #include "table/vip_texts.h"
 
 #define PATHS_MAX 768 /* routes and rules of VIPs on one node */
-#define PLACED_MAX 64 /* addresses that one pass adds anew: the next follows SOON_MS later */
+#define PLACING_BUDGET_MS 4 /* One pass corrects addresses for this long, and the next follows SOON_MS later. */
 #define SOON_MS 20
 #define LET_GO_MS 2000
 #define PAUSE_FIRST_MS 10 /* before what was removed is put back once more */
@@ -354,11 +354,42 @@ static bool stays(struct daemon *d, struct item *item)
     return now < item->until_ms;
 }
 
+/* When an IPv6 address is deleted, the kernel keeps its routes but clears their source. They must be added anew. */
+static void remove_routes_with_source(struct daemon *d, const struct addr *vip)
+{
+    FOR_FIRST(item, d->brought->items, d->brought->n) {
+        struct path cleared = item->path;
+
+        if (!cleared.is_rule && addr_equal(&cleared.gateway.route.source, vip)) {
+            cleared.gateway.route.source = (struct addr){0};
+            (void)remove_path(d, &cleared); /* After a failure the route stays, without its source. */
+            item->there = false;
+        }
+    }
+}
+
+/* Corrects the address of a held VIP, and then its routes and rules. Returns whether anything was changed. */
+static bool place_address(struct daemon *d, int slot)
+{
+    enum netlink_form correction = addresses_place(d, slot);
+
+    if (correction == NETLINK_FORM_CORRECT) {
+        return false;
+    }
+    if (correction == NETLINK_FORM_NEEDS_REPLACING && vip_addr(d, slot)->family == 6) {
+        remove_routes_with_source(d, vip_addr(d, slot));
+    }
+    brought_need(d, slot);
+    return true;
+}
+
 void brought_follow(struct daemon *d)
 {
     struct brought *brought = d->brought;
     time_ns now = daemon_now();
-    int self = own_slot(d), placed = 0;
+    int self = own_slot(d);
+    bool may_place = brought->repairs;
+    time_ns first_placed = 0;
     struct path path;
 
     if (d->stopping || d->earlier) { /* of the addresses that an earlier run left it is not known yet what they want */
@@ -372,9 +403,11 @@ void brought_follow(struct daemon *d)
     }
     FOR_USED_VIPS(slot, vip, d->table) {
         bool is_here = host_has_vip(d, vip), is_held = is_here && core_may_hold(d->core, slot, now);
-        if (is_held && brought->repairs && placed < PLACED_MAX && addresses_place(d, slot)) {
-            brought_need(d, slot);
-            if (++placed == PLACED_MAX) {
+        if (is_held && may_place && place_address(d, slot)) {
+            if (first_placed == 0) {
+                first_placed = daemon_now();
+            } else if (daemon_now() - first_placed >= PLACING_BUDGET_MS * MS) {
+                may_place = false;
                 brought_soon(d);
             }
         } else if (is_here) {
@@ -401,6 +434,11 @@ void brought_follow(struct daemon *d)
 void brought_soon(struct daemon *d)
 {
     timer_within(d, &d->brought->timer, brought_repair, SOON_MS);
+}
+
+void brought_repair_next(struct daemon *d)
+{
+    timer_within(d, &d->brought->timer, brought_repair, 0);
 }
 
 void brought_repair(struct daemon *d)

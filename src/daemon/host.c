@@ -203,8 +203,10 @@ bool host_answers_arp(const struct daemon *d, const char *dev, const struct addr
 {
     const struct mirror_link *link = netlink_link(d->netlink, dev);
     int ignores = vip->family == 4 ? device_switch_in_effect(dev, "arp_ignore") : '0';
+    const struct mirror_address *entry = mirror_find(netlink_mirror(d->netlink), vip);
+    bool interface_has_subnet = is_beside || (entry && entry->len < addr_bits(vip));
 
-    return !(link && link->no_arp) && ignores != '3' && ignores != '8' && (ignores != '2' || is_beside);
+    return !(link && link->no_arp) && ignores != '8' && (ignores != '2' || interface_has_subnet);
 }
 
 bool host_accepts_packet(const struct daemon *d, const char *dev, const struct addr *from, const struct addr *vip, bool if_unknown)

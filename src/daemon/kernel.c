@@ -114,6 +114,11 @@ static void on_address(void *ud, const struct addr *addr, bool present, bool mar
     } else {
         tell_address(d, addr);
     }
+    /* The kernel puts a new address of the host after the VIPs, which must then move behind it. */
+    bool is_own_address = present && !marked && table_vip_by_addr(d->table, addr) == SLOT_NONE;
+    if (is_own_address && addr->family == 4 && own_link(d, kernel_dev_of(d, addr))) {
+        brought_repair_next(d);
+    }
     if (addr->family == 6 && !marked) {
         host_look_at_source(d);
     }

@@ -40,8 +40,9 @@ static inline const struct link *own_link(const struct daemon *d, const char *na
 NODISCARD int addresses_open(struct daemon *d);
 /* Of fewer VIPs each address lives shorter: the next round of renewals comes in time for that, or at once. */
 void addresses_renew_in_time(struct daemon *d, bool at_once);
-/* The address of a held VIP is to be vipd's own, on the interface that the table says, and announced there. Whether it had to be added anew. */
-bool addresses_place(struct daemon *d, int slot);
+/* Makes sure that the address of a held VIP is on the right interface in the right form, and is announced there.
+ * Returns which correction was made, or NETLINK_FORM_CORRECT if none was needed or possible. */
+enum netlink_form addresses_place(struct daemon *d, int slot);
 /* ACT_ADDR_ADD and ACT_ADDR_DEL: carries out the first ones of the list together; returns how many. */
 unsigned addresses_change(struct daemon *d, const struct action *list, unsigned n);
 void addresses_announce(struct daemon *d, uint16_t vip);
@@ -117,6 +118,8 @@ daemon_fn brought_follow;
 /* Likewise, and what was there before is checked and put right, also the addresses. Not while actions of the core are carried out. */
 daemon_fn brought_repair;
 daemon_fn brought_soon; /* the same in a moment, when the core and the fence know of what has changed */
+/* Schedules brought_repair() for the next iteration of the loop. */
+void brought_repair_next(struct daemon *d);
 /* A rule of the host for an own address that VIPs beside it cannot follow, as it asks for more than the address; NULL: there is none. */
 const char *brought_lack(const struct daemon *d);
 
@@ -160,7 +163,7 @@ const struct addr *host_far_from(const struct addr *addr);
 /* Whether answers to that neighbour leave by an interface that is not in the VIP's subnet, as where a network of containers or a tunnel has the same
  * addresses; not where that is so for this one neighbour alone. */
 bool host_route_strays(const struct daemon *d, const struct node *self, const struct addr *vip, const struct addr *to);
-/* Whether the kernel answers who asks for the hardware address of a VIP, which has scope host (arp_ignore). is_beside: the host has an address of
+/* Whether the kernel answers who asks for the hardware address of a VIP (arp_ignore). is_beside: the host has an address of
  * its own in the VIP's subnet. */
 bool host_answers_arp(const struct daemon *d, const char *dev, const struct addr *vip, bool is_beside);
 /* Whether the kernel takes what comes for the VIP by that interface (rp_filter). if_unknown: the answer while the kernel has none. */

@@ -92,7 +92,8 @@ def test_the_host_speaks_by_its_own_address(cluster):
         ],
         node.netns,
     )
-    assert {source(node, to) for to in ("198.51.100.1", "10.77.0.250", "10.77.0.199")} == {node.ip4}
+    destinations = ("198.51.100.1", "10.77.0.250", "10.77.0.199")
+    wait_until(lambda: {source(node, to) for to in destinations} == {node.ip4}, SOON, "the VIP is behind the own address")
     wait_until(lambda: reached(cluster, "10.77.1.1"), SOON, "it answers")
     wait_until(lambda: node.vipctl_raw("vip", "add", "10.77.1.4/16", "--wait").returncode == 0, SOON, "the route tells the interface")
     wait_until(lambda: reached(cluster, "10.77.1.4"), SOON, "it answers")

@@ -209,7 +209,7 @@ def test_two_interfaces_of_each_node_in_the_subnet():
 
 def test_a_kernel_that_answers_for_no_such_address(cluster):
     node = cluster["a"]
-    node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=3")
+    node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=8")
     wait_until(lambda: "arp_ignore" in (cluster.vip("one").get("why") or ""), SOON, "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1")
     wait_reached(cluster, "one", True)

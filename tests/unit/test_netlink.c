@@ -430,6 +430,9 @@ static void test_never_a_source_before_a_host_prefix(void **state)
     sh("ip addr flush dev v0");
     assert_int_equal(add("v0", "10.0.0.50/24"), 0);
     sh("ip addr add 10.0.0.1/32 dev v0 && ip route add 10.0.0.0/24 dev v0 && ip route add default via 10.0.0.254 dev v0 onlink");
+    struct netlink_item vip = {.dev = "v0", .address = {.addr = address("10.0.0.50"), .len = 24}};
+    netlink_convert(fx->nl, &vip, 60);
+    assert_int_equal(vip.result, 0);
     for (size_t i = 0; i < sizeof(destinations) / sizeof(destinations[0]); i++) {
         char source[ADDR_TEXT_MAX];
         source_of(destinations[i], source);
@@ -748,11 +751,12 @@ static void test_without_marks(void **state)
     rtsock_close(&sock);
     sh("ip addr add 10.7.0.1/24 dev v0 && ip addr add 10.7.0.2/32 dev v0 && ip addr add 10.7.0.3/32 dev v0 valid_lft 100 preferred_lft 0 && "
        "ip addr add 2001:db8:7::1/128 dev v0 nodad && ip addr add 2001:db8:7::2/128 dev v0 valid_lft 100 preferred_lft 0");
+    fx->nl->requests.markless = fx->nl->monitor.markless = true;
     assert_int_equal(add("v0", "10.7.0.50/24"), 0);
     assert_int_equal(add("v0", "2001:db8:7::50/64"), 0);
-    fx->nl->requests.markless = fx->nl->monitor.markless = true;
-    assert_int_equal(netlink_flush_marked(fx->nl, NULL, NULL), 2);
-    assert_false(has("10.7.0.50") || has("2001:db8:7::50"));
+    sh("ip addr add 10.7.0.51/32 dev v0 scope host valid_lft 100 preferred_lft 0"); /* as vipd 0.5 added a VIP */
+    assert_int_equal(netlink_flush_marked(fx->nl, NULL, NULL), 3);
+    assert_false(has("10.7.0.50") || has("10.7.0.51") || has("2001:db8:7::50"));
     assert_true(has("10.7.0.1") && has("10.7.0.2") && has("10.7.0.3") && has("2001:db8:7::1") && has("2001:db8:7::2"));
 }
 

@@ -23,12 +23,17 @@ const struct mirror_address *mirror_find(const struct mirror *mirror, const stru
     return mirror_next(mirror->hashed[hash_of(mirror, addr)], addr);
 }
 
+static bool has_same_key(const struct mirror_address *a, const struct mirror_address *b)
+{
+    return a->ifindex == b->ifindex && a->len == b->len && addr_equal(&a->addr, &b->addr) && (a->addr.family == 6 || addr_equal(&a->peer, &b->peer));
+}
+
 /* What points to its entry, or the NULL behind those with its hash. */
 static struct mirror_address **place_of(struct mirror *mirror, const struct mirror_address *address)
 {
     struct mirror_address **at = &mirror->hashed[hash_of(mirror, &address->addr)];
 
-    while (*at && ((*at)->ifindex != address->ifindex || (*at)->len != address->len || !addr_equal(&(*at)->addr, &address->addr))) {
+    while (*at && !has_same_key(*at, address)) {
         at = &(*at)->next;
     }
     return at;
@@ -38,7 +43,12 @@ int mirror_put_address(struct mirror *mirror, const struct mirror_address *addre
 {
     struct mirror_address **place = place_of(mirror, address), *at = *place, *next = at ? at->next : NULL;
     bool same = at && at->marked == address->marked && at->secondary == address->secondary && at->temporary == address->temporary &&
-                at->deprecated == address->deprecated && at->duplicate == address->duplicate && addr_equal(&at->peer, &address->peer);
+                at->deprecated == address->deprecated && at->duplicate == address->duplicate && addr_equal(&at->peer, &address->peer) &&
+                at->global_scope == address->global_scope;
+    /* The kernel appends a new or promoted address to the primary ones, and a dump lists all in their order.
+     * An entry that is known only from an ack has no creation time yet, and gets its final position from the notification. */
+    bool keeps_position = at && at->seen && at->born != 0 && at->secondary == address->secondary;
+    uint64_t position = keeps_position ? at->position : mirror->last_position + 1;
 
     if (!at && mirror->free) {
         at = mirror->free;
@@ -49,6 +59,8 @@ int mirror_put_address(struct mirror *mirror, const struct mirror_address *addre
         return -ENOSPC;
     }
     *at = *address;
+    at->position = position;
+    mirror->last_position = MAX(position, mirror->last_position);
     at->seen = true;
     at->next = next;
     *place = at;

@@ -28,8 +28,8 @@ struct mirror_link
     bool seen; /* since a dump began */
 };
 
-/* One address of one interface. Its key is address, interface and length: the kernel allows an IPv4 address several
- * times on an interface with different lengths. */
+/* One address of one interface. Its key is address, interface, length and, for IPv4, the peer: the kernel allows an IPv4 address
+ * several times on an interface with different lengths or peers. */
 struct mirror_address
 {
     struct addr addr;
@@ -37,10 +37,12 @@ struct mirror_address
     int ifindex;
     uint8_t len;
     uint32_t born;  /* hundredths of a second, by the kernel's clock; no part of "just so" */
+    uint64_t position; /* Of two primary IPv4 addresses with one scope, the kernel lists the one with the lower position first. */
     bool marked;    /* carries our mark */
+    bool global_scope;
     bool secondary; /* IPv4: goes when its primary goes */
     bool temporary; /* IPv6 privacy address */
-    bool deprecated; /* IPv6: not the source of new connections where there is another */
+    bool deprecated; /* its preferred lifetime is over; IPv6 then avoids it as source */
     bool duplicate; /* IPv6: another host had it first, so the kernel does not use it */
     bool tentative; /* IPv6: it is not known yet whether that is so; no part of "just so" */
     bool seen;      /* since a dump began */
@@ -50,6 +52,7 @@ struct mirror_address
 struct mirror
 {
     int n_links, end;
+    uint64_t last_position;
     struct mirror_address *free, *hashed[8192];
     struct mirror_link links[MIRROR_LINKS_MAX];            /* by ifindex */
     struct mirror_address addresses[MIRROR_ADDRESSES_MAX]; /* up to `end`; of family 0: free */

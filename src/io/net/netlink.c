@@ -53,6 +53,7 @@ void netlink_take_address(struct netlink *nl, const struct mirror_address *addre
     if (link && !link->loopback && (gone ? mirror_remove_address(&nl->mirror, &told) : has_changed(nl, mirror_put_address(&nl->mirror, &told)))) {
         netlink_queue_change(nl, &told, false);
         nl->links_dirty |= !told.marked;
+        nl->summaries_valid = false;
     }
 }
 
@@ -61,6 +62,9 @@ void netlink_take_link(struct netlink *nl, const struct mirror_link *link, bool 
     const struct mirror_link *before = mirror_link(&nl->mirror, link->ifindex);
     struct mirror_link now = *link;
 
+    if (gone || !before) {
+        nl->summaries_valid = false;
+    }
     if (gone) {
         FOR_ADDRESSES(at, &nl->mirror) {
             if (at->ifindex == now.ifindex) {
@@ -145,6 +149,7 @@ static int take_dump(struct netlink *nl, const struct dump *dump, int err)
         return err;
     }
     nl->stale = false;
+    nl->summaries_valid = false;
     FOR_MIRROR_LINKS(link, &nl->mirror) {
         link->seen = false;
     }
@@ -397,8 +402,8 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
     int err = open_sockets(nl);
     /* Kernels before 5.18 keep no mark, unless their distribution has taken that over; a version does not tell. */
     if (!err && rtsock_keeps_marks(&nl->requests) == RTSOCK_NONE) {
-        nl->monitor.markless = nl->requests.markless = true;
-        log_write(LOG_NETLINK, "what=\"this kernel keeps no mark with an address (IFA_PROTO): VIPs are known by their scope and lifetime\"");
+        nl->monitor.markless = nl->requests.markless = nl->renewal.sock.markless = true;
+        log_write(LOG_NETLINK, "what=\"this kernel keeps no mark with an address (IFA_PROTO): VIPs are known by their metric\"");
     }
     err = err ? err : netlink_dump(nl);
     if (route_read_list(&nl->on_link) < 0) {

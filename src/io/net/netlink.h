@@ -50,6 +50,8 @@ struct netlink_item
 {
     char dev[DEV_SIZE];    /* of an addition */
     struct prefix address; /* a deletion looks at address.addr alone */
+    bool with_subnet_length; /* The address gets address.len as its prefix length, and not 32 or 128. */
+    bool preferred;          /* The address is not deprecated, so IPv6 may choose it as source. */
     int result;
     struct kernel_reason reason; /* the kernel's explanation of a negative result */
 };
@@ -84,12 +86,30 @@ void netlink_take_routes(struct netlink *netlink, const struct route_list *on_li
  * 0, or -errno: the mirror cannot be trusted now; tried again by itself, then ops.resync. */
 NODISCARD int netlink_sync(struct netlink *netlink);
 
-/* Adds VIPs as host prefixes with our mark, or renews them, for valid_s (1..) seconds, and returns when the kernel has them. A result is 0,
+/* Adds VIPs with our mark, or renews them, for valid_s (1..) seconds, and returns when the kernel has them. A result is 0,
  * NETLINK_FOREIGN, NETLINK_NO_LINK, -EINVAL, -ETIMEDOUT, or the kernel's -errno.
  *
  * The kernel walks a list for each: every IPv4 address of the interface (20 ns each, as measured), and every IPv6 address of the host (0.3 to 0.6 us
  * each). So it takes only as many of the first items as fit into budget_ms, more or less, and at least one. Returns how many: the others are as before. */
 NODISCARD int netlink_add(struct netlink *netlink, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms);
+
+/* Beyond this number on one interface, an IPv4 VIP gets its subnet's prefix length only if no other VIP of the subnet has it.
+ * All but the first VIP of a subnet are secondary addresses, whose routes the kernel rebuilds each time their primary goes. */
+#define NETLINK_SUBNET_VIPS_MAX 64
+
+enum netlink_form
+{
+    NETLINK_FORM_CORRECT,
+    NETLINK_FORM_NEEDS_CONVERTING, /* netlink_convert() corrects the address without an interruption. */
+    NETLINK_FORM_NEEDS_REPLACING,  /* The address has to be deleted and added again. */
+};
+
+/* Compares what the kernel has of a VIP's address with what netlink_add() would add for the item. */
+enum netlink_form netlink_check_form(struct netlink *netlink, const struct netlink_item *item);
+
+/* Gives a VIP the correct form and a lifetime of valid_s seconds, if netlink_check_form() says that it needs converting.
+ * The host has the address at every moment. Stores 0 or -errno in item->result. */
+void netlink_convert(struct netlink *netlink, struct netlink_item *item, uint32_t valid_s);
 
 /* The index of an interface, 0: there is none of that name. */
 unsigned netlink_index(const struct netlink *netlink, const char *dev);
@@ -108,7 +128,7 @@ NODISCARD bool netlink_renew(struct netlink *netlink, const struct netlink_item 
                              void (*done)(void *ud), void *ud);
 
 /* Removes the address, marked or not, from every interface but loopback. 0: the kernel has it no more; -EBUSY:
- * something else adds it as fast, or it is not ours and holds up others (docs/design/addresses.md); other -errno. */
+ * something else adds it as fast; other -errno. Other addresses of its subnet stay. */
 NODISCARD int netlink_address_del(struct netlink *netlink, const struct addr *addr);
 /* The same for many, as netlink_add() takes them. */
 NODISCARD int netlink_del(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);

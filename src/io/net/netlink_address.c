@@ -2,7 +2,10 @@
  * it returns; where the kernel takes long, the caller hears REQUESTER_LATE, and ops.address tells of each address in the end. The answers are in the mirror
  * before the notifications that are newer. What an answer does not tell (a transport error), a dump does. */
 
+#include <linux/ip.h>
+
 #include "io/net/device.h"
+#include "io/net/link_config.h"
 #include "io/net/netlink_private.h"
 
 #define PROMOTE "promote_secondaries"
@@ -17,38 +20,95 @@ static bool is_absent(int result)
     return result == 0 || result == -EADDRNOTAVAIL || result == -ENODEV || result == -ENXIO;
 }
 
-/* Begins one, unless the last one is late. Takes in the journal first. The secondary addresses of that interface are to stay. 0 or -errno. */
-static int begin(struct netlink *nl, int ifindex)
+/* Begins a batch, unless the last one is late. Reads the pending notifications first. Returns 0 or -errno. */
+static int begin(struct netlink *nl)
 {
     int err = netlink_sync(nl);
 
     if (!err) {
         nl->submission.sock = &nl->requests;
-        TEXT_COPY(nl->submission.dev, mirror_name(&nl->mirror, ifindex));
     }
     return err;
 }
 
-static void push(struct netlink *nl, enum rtsock_act act, const struct mirror_address *address, uint32_t valid_s)
+static bool has_secondaries(const struct mirror *mirror, const struct mirror_address *primary)
 {
-    if (nl->submission.n < RTSOCK_BATCH) { /* else a deletion finds it in its next round */
-        nl->submission.requests[nl->submission.n++] = (struct rtsock_request){.act = act, .address = *address, .valid_s = valid_s, .result = -EBUSY};
+    const struct prefix subnet = {.addr = primary->peer, .len = primary->len};
+
+    if (primary->addr.family != 4 || primary->secondary || primary->len == 32) {
+        return false; /* Most VIPs are host prefixes, and need no search. */
     }
+    FOR_ADDRESSES(at, mirror) {
+        if (at->secondary && at->ifindex == primary->ifindex && at->len == primary->len && prefix_contains(&subnet, &at->peer)) {
+            return true;
+        }
+    }
+    return false;
 }
 
-/* Removing an IPv4 address that is the primary of its subnet takes the other addresses of that subnet with it, unless the host has PROMOTE set. So it
- * is set for the moment of such a removal. */
+static void push(struct netlink *nl, enum rtsock_act act, const struct mirror_address *address, uint32_t valid_s)
+{
+    if (nl->submission.n == RTSOCK_BATCH) {
+        return; /* Only deletions can overflow a batch, and their next round finds the address again. */
+    }
+    nl->submission.requests[nl->submission.n++] = (struct rtsock_request){
+        .act = act,
+        .address = *address,
+        .valid_s = valid_s,
+        .has_secondaries = act == RTSOCK_DELETE && has_secondaries(&nl->mirror, address),
+        .result = -EBUSY,
+    };
+}
+
+static int set_promotion(int ifindex, bool enabled)
+{
+    const struct link_ipv4_setting setting = {IPV4_DEVCONF_PROMOTE_SECONDARIES, enabled};
+
+    return link_config_set_ipv4(ifindex, &setting, 1, NULL);
+}
+
+/* The interfaces on which promote_secondaries is enabled for one batch. */
+struct promotions
+{
+    int n;
+    int ifindex[RTSOCK_BATCH];
+};
+
+/* Deleting the primary IPv4 address of a subnet deletes all other addresses of that subnet, unless the interface has
+ * promote_secondaries. This function enables that setting where the batch needs it. Returns 0 or -errno. */
+static int enable_promotions(const struct submission *submission, struct promotions *enabled)
+{
+    for (int i = 0; i < submission->n; i++) {
+        int ifindex = submission->requests[i].address.ifindex;
+        char dev[IF_NAMESIZE];
+
+        if (!submission->requests[i].has_secondaries || if_indextoname((unsigned)ifindex, dev) == NULL) {
+            continue;
+        }
+        if (device_switch_in_effect(dev, PROMOTE) > '0') {
+            continue;
+        }
+        int err = set_promotion(ifindex, true);
+        if (err < 0 && err != -ENODEV) {
+            return err;
+        }
+        enabled->ifindex[enabled->n++] = ifindex;
+    }
+    return 0;
+}
+
+/* Runs in the requester's thread. */
 static int send_batch(void *arg)
 {
     struct submission *submission = arg;
-    bool promotes = submission->dev[0] != '\0' && device_switch_in_effect(submission->dev, PROMOTE) <= '0';
+    struct promotions enabled = {.n = 0};
+    int err = enable_promotions(submission, &enabled);
 
-    if (promotes && device_set_switch(4, submission->dev, PROMOTE, '1') < 0) {
-        return 0; /* each has its -EBUSY */
+    if (err == 0) {
+        err = rtsock_submit(submission->sock, submission->requests, submission->n);
     }
-    int err = rtsock_submit(submission->sock, submission->requests, submission->n);
-    if (promotes) {
-        (void)!device_set_switch(4, submission->dev, PROMOTE, '0'); /* an interface that went meanwhile needs it no more */
+    for (int i = 0; i < enabled.n; i++) {
+        (void)set_promotion(enabled.ifindex[i], false); /* This fails only if the interface is gone. */
     }
     return err;
 }
@@ -136,19 +196,23 @@ static int prepare_add(struct netlink *nl, const struct netlink_item *item, uint
     if (!link) {
         return NETLINK_NO_LINK;
     }
+    const struct mirror_address desired = netlink_desired_entry(nl, item, link);
     FOR_ENTRIES_OF(at, &nl->mirror, addr) {
-        if (!at->marked || at->len != addr_bits(addr)) {
+        if (!at->marked) {
             return NETLINK_FOREIGN;
         }
     }
-    push(nl, RTSOCK_REPLACE, &(struct mirror_address){.addr = *addr, .peer = *addr, .ifindex = link->ifindex, .len = addr_bits(addr), .marked = true}, valid_s);
+    /* An entry that exists is only renewed. If its form is outdated, netlink_convert() corrects that later. */
+    const struct mirror_address *current = mirror_find(&nl->mirror, addr);
+    bool exists = current && current->ifindex == link->ifindex;
+    push(nl, RTSOCK_REPLACE, exists ? current : &desired, valid_s);
     return 0;
 }
 
 static void add_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
 {
     const struct rtsock_request *request = nl->submission.requests;
-    int err = begin(nl, 0);
+    int err = begin(nl);
 
     FOR_FIRST(item, items, n) {
         item->result = err ? err : prepare_add(nl, item, valid_s);
@@ -169,6 +233,47 @@ static void add_slice(struct netlink *nl, struct netlink_item *items, int n, uin
 int netlink_add(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms)
 {
     return in_slices(nl, items, n, valid_s, budget_ms, add_slice);
+}
+
+/* The kernel can change neither the prefix length, nor the scope, nor the position of an IPv4 address. So the address is
+ * deleted and added again, while a stand-in keeps it on the interface with its routes and sockets. The stand-in is the
+ * same address with another peer, which makes it a separate entry. */
+static void push_ipv4_conversion(struct netlink *nl, const struct mirror_address *current, const struct mirror_address *desired, uint32_t valid_s)
+{
+    static const struct addr STAND_IN_PEER = {.family = 4, .bytes = {192, 0, 0, 8}}; /* the dummy address of RFC 7600 */
+    struct mirror_address stand_in = *desired;
+
+    stand_in.peer = STAND_IN_PEER;
+    stand_in.len = addr_bits(&stand_in.addr);
+    if (addr_equal(&current->peer, &STAND_IN_PEER)) {
+        stand_in = *current; /* An earlier conversion did not finish. */
+    } else {
+        push(nl, RTSOCK_REPLACE, &stand_in, valid_s);
+        push(nl, RTSOCK_DELETE, current, 0);
+    }
+    push(nl, RTSOCK_REPLACE, desired, valid_s);
+    push(nl, RTSOCK_DELETE, &stand_in, 0);
+}
+
+void netlink_convert(struct netlink *nl, struct netlink_item *item, uint32_t valid_s)
+{
+    item->result = nl->sealed ? -ESHUTDOWN : begin(nl);
+    if (item->result < 0 || netlink_check_form(nl, item) != NETLINK_FORM_NEEDS_CONVERTING) {
+        return;
+    }
+    const struct mirror_address desired = netlink_desired_entry(nl, item, netlink_link(nl, item->dev));
+    if (desired.addr.family == 4) {
+        push_ipv4_conversion(nl, mirror_find(&nl->mirror, &desired.addr), &desired, valid_s);
+    } else {
+        push(nl, RTSOCK_REPLACE, &desired, valid_s);
+    }
+
+    int n_sent = nl->submission.n;
+    item->result = submit(nl);
+    for (int i = 0; i < n_sent && item->result == 0; i++) {
+        item->result = nl->submission.requests[i].result;
+        item->reason = nl->submission.requests[i].reason;
+    }
 }
 
 void netlink_seal(struct netlink *nl)
@@ -214,37 +319,6 @@ bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, 
 
 /* ------------------------------------------------------------------ deletions */
 
-static bool has_secondaries(const struct mirror *mirror, const struct mirror_address *primary)
-{
-    const struct prefix subnet = {.addr = primary->peer, .len = primary->len};
-
-    if (primary->addr.family != 4 || primary->secondary || primary->len == 32) {
-        return false; /* ours are host prefixes, so this is answered at once for them */
-    }
-    FOR_ADDRESSES(at, mirror) {
-        if (at->secondary && at->ifindex == primary->ifindex && at->len == primary->len && prefix_contains(&subnet, &at->peer)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Deletes an address that others depend on, by itself and with care for those. */
-static int delete_primary(struct netlink *nl, struct mirror_address primary)
-{
-    const struct rtsock_request *request = nl->submission.requests;
-    int err = begin(nl, primary.ifindex);
-
-    if (!err) {
-        push(nl, RTSOCK_DELETE, &primary, 0);
-        err = submit(nl);
-    }
-    if (!err && request->result == -EBUSY) {
-        log_write(LOG_NETLINK, "what=promote_secondaries dev=%s", nl->submission.dev);
-    }
-    return err || is_absent(request->result) ? err : request->result;
-}
-
 struct lookup
 {
     struct rtsock *sock;
@@ -257,43 +331,52 @@ static int look_up(void *arg)
     return rtsock_lookup6(lookup->sock, &lookup->found.addr, &lookup->found);
 }
 
-/* What has to come before the deletion of an address' entries in a batch; *found counts one that is deleted here. For IPv6 the kernel is asked: an addition
- * of another's stands in the journal only after its work queue ran. */
-static int prepare_delete(struct netlink *nl, const struct addr *addr, int *found)
+/* Makes sure that the mirror knows an address that is to be deleted. For IPv6 the kernel is asked, because it sends the notification of
+ * another program's addition only from a work queue. Returns 0 or -errno. */
+static int prepare_delete(struct netlink *nl, const struct addr *addr)
 {
     struct lookup lookup = {.sock = &nl->requests, .found.addr = *addr};
-    int err = addr->family == 6 ? requester_ask(nl->config.requester, look_up, &lookup, sizeof lookup) : RTSOCK_NONE;
 
-    if (!err) {
+    if (addr->family != 6) {
+        return 0;
+    }
+    int err = requester_ask(nl->config.requester, look_up, &lookup, sizeof lookup);
+    if (err == 0) {
         netlink_take_address(nl, &lookup.found, false);
     }
-    FOR_ENTRIES_OF(at, &nl->mirror, addr) {
-        if (has_secondaries(&nl->mirror, at)) {
-            ++*found;
-            return delete_primary(nl, *at);
+    return MIN(err, 0);
+}
+
+/* Adds the deletions of the items' secondary entries, or of all their other entries, to the batch. */
+static void push_deletions(struct netlink *nl, const struct netlink_item *items, int n, bool secondary)
+{
+    FOR_FIRST(item, items, n) {
+        FOR_ENTRIES_OF(at, &nl->mirror, &item->address.addr) {
+            if (item->result == 0 && at->secondary == secondary) {
+                push(nl, RTSOCK_DELETE, at, 0);
+            }
         }
     }
-    return MIN(err, 0);
 }
 
 /* One round; returns how many entries it found, or -errno when nothing can be said. */
 static int delete_round(struct netlink *nl, struct netlink_item *items, int n)
 {
-    int found = 0, err = netlink_sync(nl);
+    int err = netlink_sync(nl);
 
-    FOR_FIRST(item, items, err ? 0 : n) {
-        item->result = prepare_delete(nl, &item->address.addr, &found);
-    }
-    if ((err = err ? err : begin(nl, 0))) {
+    if (err) {
         return err;
     }
     FOR_FIRST(item, items, n) {
-        FOR_ENTRIES_OF(at, &nl->mirror, &item->address.addr) {
-            if (item->result == 0 && !has_secondaries(&nl->mirror, at)) {
-                push(nl, RTSOCK_DELETE, at, 0);
-            }
-        }
+        item->result = prepare_delete(nl, &item->address.addr);
     }
+    err = begin(nl);
+    if (err) {
+        return err;
+    }
+    /* Secondary addresses go first, so that the kernel promotes none that is about to be deleted. */
+    push_deletions(nl, items, n, true);
+    push_deletions(nl, items, n, false);
     int sent = nl->submission.n;
     err = submit(nl);
     FOR_FIRST(request, nl->submission.requests, sent) {
@@ -307,7 +390,7 @@ static int delete_round(struct netlink *nl, struct netlink_item *items, int n)
             }
         }
     }
-    return err ? err : found + sent;
+    return err ? err : sent;
 }
 
 static void delete_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
@@ -343,7 +426,7 @@ static int flush_round(struct netlink *nl, void (*cb)(void *ud, const struct add
 {
     int found = 0, at = 0, err = netlink_dump(nl);
 
-    while (!err && at < nl->mirror.end && !(err = begin(nl, 0))) {
+    while (!err && at < nl->mirror.end && !(err = begin(nl))) {
         for (; at < nl->mirror.end && nl->submission.n < RTSOCK_BATCH; at++) {
             if (nl->mirror.addresses[at].marked) {
                 push(nl, RTSOCK_DELETE, &nl->mirror.addresses[at], 0);

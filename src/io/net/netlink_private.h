@@ -1,7 +1,8 @@
 #ifndef VIPD_IO_NET_NETLINK_PRIVATE_H
 #define VIPD_IO_NET_NETLINK_PRIVATE_H
 
-/* Between netlink.c (keeps the mirror true), interfaces.c (what the mirror says), netlink_address.c and netlink_vmac.c (changes). */
+/* Between netlink.c (keeps the mirror true), interfaces.c (what the mirror says), netlink_form.c (the form of a VIP), netlink_address.c and
+ * netlink_vmac.c (changes). */
 
 #include "io/net/netlink.h"
 #include "io/net/rtsock.h"
@@ -21,9 +22,15 @@ struct change
 struct submission
 {
     struct rtsock *sock;
-    char dev[DEV_SIZE]; /* whose secondary addresses are to stay; "": none depend on these */
     int n;
     struct rtsock_request requests[RTSOCK_BATCH];
+};
+
+/* What netlink_form.c needs to know about the IPv4 addresses of one interface. */
+struct link_summary
+{
+    uint64_t first_own_position; /* of the host's first primary address with global scope, or UINT64_MAX */
+    int n_subnet_vips;           /* VIPs that have the prefix length of their subnet */
 };
 
 struct netlink
@@ -61,6 +68,9 @@ struct netlink
         int n;
         struct rtsock_request requests[NETLINK_RENEW_MAX];
     } renewal;
+    bool summaries_valid;
+    int last_subnet_vip; /* the index in the mirror at which is_subnet_shown() last succeeded */
+    struct link_summary summaries[MIRROR_LINKS_MAX]; /* by the position in the mirror */
     struct mirror mirror;
     bool has_subnet[MIRROR_LINKS_MAX]; /* for netlink_links(), by the position in the mirror */
 };
@@ -71,6 +81,9 @@ void netlink_take_link(struct netlink *nl, const struct mirror_link *link, bool 
 void netlink_queue_change(struct netlink *nl, const struct mirror_address *address, bool deaf);
 /* Sees to it that the loop comes back for what is queued. */
 void netlink_arm(struct netlink *nl);
+
+/* Returns the entry that the kernel should have for a VIP on that interface. */
+struct mirror_address netlink_desired_entry(struct netlink *nl, const struct netlink_item *item, const struct mirror_link *link);
 
 /* The mirror anew from the kernel; differences are queued. 0 or -errno, then it cannot be trusted (stale). REQUESTER_LATE: it will be later. */
 NODISCARD int netlink_dump(struct netlink *nl);

@@ -110,11 +110,21 @@ static bool read_link(const struct nlmsghdr *message, struct rtsock_news *ret)
     return true;
 }
 
-static bool looks_like_ours(const struct ifaddrmsg *info, uint32_t flags)
+/* vipd 0.5 and older added a host prefix that is deprecated and expires, with the scope of the host or, for IPv6, without a route and without
+ * duplicate address detection. */
+static bool looks_like_old_vip(const struct ifaddrmsg *info, uint32_t flags)
 {
     bool v4 = info->ifa_family == AF_INET;
     uint32_t wanted = IFA_F_DEPRECATED | (v4 ? 0 : IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
     return info->ifa_prefixlen == (v4 ? 32 : 128) && (flags & (wanted | IFA_F_PERMANENT)) == wanted && (!v4 || info->ifa_scope == RT_SCOPE_HOST);
+}
+
+static bool is_marked(const struct rtsock *rt, const struct parsed_address *address)
+{
+    if (address->protocol == RTSOCK_MARK) {
+        return true;
+    }
+    return rt->markless && (address->metric == ROUTE_METRIC || looks_like_old_vip(&address->header, address->flags));
 }
 
 /* False when it is none of IP. */
@@ -134,10 +144,11 @@ static bool read_address(struct rtsock *rt, const struct nlmsghdr *message, stru
         .ifindex = (int)info->ifa_index,
         .len = info->ifa_prefixlen,
         .born = parsed.created_cs,
-        .marked = rt->markless ? looks_like_ours(info, flags) : parsed.protocol == RTSOCK_MARK,
+        .marked = is_marked(rt, &parsed),
+        .global_scope = info->ifa_scope == RT_SCOPE_UNIVERSE,
         .secondary = !v6 && (flags & IFA_F_SECONDARY) != 0,
         .temporary = v6 && (flags & IFA_F_TEMPORARY) != 0,
-        .deprecated = v6 && (flags & IFA_F_DEPRECATED) != 0,
+        .deprecated = (flags & IFA_F_DEPRECATED) != 0,
         .duplicate = v6 && (flags & IFA_F_DADFAILED) != 0,
         .tentative = v6 && (flags & (IFA_F_TENTATIVE | IFA_F_OPTIMISTIC)) == IFA_F_TENTATIVE,
     };
@@ -159,6 +170,9 @@ static bool read_deleted_route(const struct nlmsghdr *message, struct rtsock_new
     if (is_foreign_deletion(message, route.header.rtm_protocol)) {
         ret->what = RTSOCK_PATH_GONE;
         return true;
+    }
+    if (route.header.rtm_family == AF_INET && message->nlmsg_pid == 0) {
+        return false; /* The kernel itself deletes a local route only with its address, or for the moment of a promotion. */
     }
     ret->what = RTSOCK_LOCAL_GONE;
     ret->address.addr = route.destination.addr;
@@ -230,16 +244,15 @@ int rtsock_dump(struct rtsock *rt, uint16_t type, rtsock_cb *cb, void *ud)
 
 /* ------------------------------------------------------------------ requests */
 
-static int put_address(struct nl_msg *message, const struct rtsock_request *request)
+static int put_address(struct nl_msg *message, const struct rtsock_request *request, bool markless)
 {
     const struct mirror_address *address = &request->address;
     bool v4 = address->addr.family == 4;
     int size = (int)addr_size(&address->addr);
-    /* Preferred for no time: "deprecated", so that IPv6 never picks it as a source (RFC 6724 rule 3). */
-    struct ifa_cacheinfo lifetime = {.ifa_prefered = 0, .ifa_valid = request->valid_s};
+    struct ifa_cacheinfo lifetime = {.ifa_prefered = address->deprecated ? 0 : request->valid_s, .ifa_valid = request->valid_s};
     /* The kernel adds without NLM_F_CREATE, too. But to IFA_F_MCAUTOJOIN it joins the group of an address that it adds, and refuses it
      * where the address is no group's; for one that is there it does nothing, only `ip` shows it ("autojoin", of IPv6). */
-    uint32_t flags = (v4 ? 0 : IFA_F_NODAD | IFA_F_NOPREFIXROUTE) | (request->act == RTSOCK_RENEW ? IFA_F_MCAUTOJOIN : 0);
+    uint32_t flags = IFA_F_NOPREFIXROUTE | (v4 ? 0 : IFA_F_NODAD) | (request->act == RTSOCK_RENEW ? IFA_F_MCAUTOJOIN : 0);
 
     if (v4) {
         NLA_PUT(message, IFA_LOCAL, size, address->addr.bytes);
@@ -250,7 +263,11 @@ static int put_address(struct nl_msg *message, const struct rtsock_request *requ
     }
     NLA_PUT(message, IFA_CACHEINFO, sizeof lifetime, &lifetime);
     NLA_PUT_U32(message, IFA_FLAGS, flags);
-    NLA_PUT_U8(message, NLPARSE_IFA_PROTO, RTSOCK_MARK);
+    if (markless) {
+        NLA_PUT_U32(message, IFA_RT_PRIORITY, ROUTE_METRIC); /* Without a prefix route, the metric has no effect. */
+    } else {
+        NLA_PUT_U8(message, NLPARSE_IFA_PROTO, RTSOCK_MARK);
+    }
     return 0;
 
 nla_put_failure:
@@ -258,20 +275,19 @@ nla_put_failure:
 }
 
 /* Returns NULL without memory. */
-static struct nl_msg *message_of(const struct rtsock_request *request)
+static struct nl_msg *message_of(const struct rtsock_request *request, bool markless)
 {
     static const uint16_t FLAGS[] = {[RTSOCK_REPLACE] = NLM_F_CREATE | NLM_F_REPLACE, [RTSOCK_RENEW] = NLM_F_REPLACE, [RTSOCK_DELETE] = 0};
     const struct mirror_address *address = &request->address;
     const struct ifaddrmsg header = {
         .ifa_family = socket_family(address->addr.family),
         .ifa_prefixlen = address->len,
-        /* The kernel takes no such address for what the host sends of its own accord, whatever others the interface has. */
-        .ifa_scope = address->addr.family == 4 ? RT_SCOPE_HOST : RT_SCOPE_UNIVERSE,
+        .ifa_scope = address->global_scope ? RT_SCOPE_UNIVERSE : RT_SCOPE_HOST,
         .ifa_index = (uint32_t)address->ifindex,
     };
     int type = request->act == RTSOCK_DELETE ? RTM_DELADDR : RTM_NEWADDR;
     struct nl_msg *message = nlsock_new_sized_message(ADDRESS_REQUEST_BYTES, type, FLAGS[request->act], &header, sizeof header);
-    if (message != NULL && put_address(message, request) < 0) {
+    if (message != NULL && put_address(message, request, markless) < 0) {
         nlsock_free_message(&message);
     }
     return message;
@@ -293,7 +309,7 @@ int rtsock_submit(struct rtsock *rt, struct rtsock_request *requests, int n)
     }
     for (int i = 0; i < n; i++) {
         requests[i].result = -ETIMEDOUT;
-        messages[i] = message_of(&requests[i]);
+        messages[i] = message_of(&requests[i], rt->markless);
         if (messages[i] == NULL) {
             err = -ENOMEM;
         }

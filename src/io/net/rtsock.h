@@ -44,6 +44,7 @@ struct rtsock_request
     enum rtsock_act act;
     struct mirror_address address;
     uint32_t valid_s; /* lifetime, 1..; of all but a deletion */
+    bool has_secondaries; /* The request deletes a primary IPv4 address whose secondary addresses must stay. */
     int result;       /* out: 0 or the kernel's -errno; -ETIMEDOUT: not answered */
     struct kernel_reason reason; /* out: the kernel's explanation of a refusal */
 };
@@ -52,8 +53,8 @@ struct rtsock
 {
     struct nl_sock *sock;
     bool keeps_marks;  /* an address had one: since Linux 5.18 the kernel marks its own IPv6 ones */
-    /* An address counts as marked that looks like ours: a host prefix that is deprecated and expires, of the scope of the host or, for IPv6, without a
-     * route and without a search for duplicates. */
+    /* The kernel keeps no IFA_PROTO, so an address gets ROUTE_METRIC as its metric in place of the mark. An address also counts as marked if it
+     * looks like a VIP of vipd 0.5 or older. */
     bool markless;
 };
 

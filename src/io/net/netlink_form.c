@@ -1,0 +1,146 @@
+/* The form in which a VIP is on its interface: prefix length, scope, preference, and position in the list of addresses.
+ * docs/design/addresses.md has the reasons. This file only reads the mirror; netlink_address.c changes the kernel. */
+
+#include "io/net/netlink_private.h"
+
+/* ------------------------------------------------------------------ a summary of each interface */
+
+static void count_address(struct link_summary *summary, const struct mirror_address *address)
+{
+    if (address->marked) {
+        if (address->len < addr_bits(&address->addr)) {
+            summary->n_subnet_vips++;
+        }
+        return;
+    }
+    bool is_global_primary = address->global_scope && !address->secondary;
+    if (is_global_primary && address->position < summary->first_own_position) {
+        summary->first_own_position = address->position;
+    }
+}
+
+/* Returns the summary of the interface's IPv4 addresses. The summaries are computed once after each change. */
+static const struct link_summary *summary_of(struct netlink *nl, const struct mirror_link *link)
+{
+    const struct mirror *mirror = &nl->mirror;
+
+    if (!nl->summaries_valid) {
+        for (int i = 0; i < mirror->n_links; i++) {
+            nl->summaries[i] = (struct link_summary){.first_own_position = UINT64_MAX};
+        }
+        FOR_ADDRESSES(address, mirror) {
+            if (address->addr.family == 4) {
+                count_address(&nl->summaries[mirror_link(mirror, address->ifindex) - mirror->links], address);
+            }
+        }
+        nl->summaries_valid = true;
+    }
+    return &nl->summaries[link - mirror->links];
+}
+
+/* ------------------------------------------------------------------ the prefix length */
+
+/* Returns whether the entry is a VIP on that interface, and has the prefix length of that subnet. */
+static bool shows_subnet(const struct mirror_address *entry, int ifindex, const struct prefix *subnet)
+{
+    return entry->marked && entry->ifindex == ifindex && entry->len == subnet->len && prefix_contains(subnet, &entry->addr);
+}
+
+/* Returns whether a VIP in the kernel, or in the batch that is being built, shows the subnet on that interface. */
+static bool is_subnet_shown(struct netlink *nl, int ifindex, const struct prefix *subnet)
+{
+    for (int i = 0; i < nl->submission.n; i++) {
+        if (shows_subnet(&nl->submission.requests[i].address, ifindex, subnet)) {
+            return true;
+        }
+    }
+    /* Consecutive calls usually concern the same subnet, so the search begins where the last one ended. */
+    for (int i = 0; i < nl->mirror.end; i++) {
+        int index = (nl->last_subnet_vip + i) % nl->mirror.end;
+        if (shows_subnet(&nl->mirror.addresses[index], ifindex, subnet)) {
+            nl->last_subnet_vip = index;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Counts the interface's IPv4 VIPs that have their subnet's prefix length, including the batch that is being built. */
+static int count_subnet_vips(struct netlink *nl, const struct mirror_link *link)
+{
+    int count = summary_of(nl, link)->n_subnet_vips;
+
+    for (int i = 0; i < nl->submission.n; i++) {
+        const struct mirror_address *pending = &nl->submission.requests[i].address;
+        if (pending->ifindex == link->ifindex && pending->addr.family == 4 && pending->len < addr_bits(&pending->addr)) {
+            count++;
+        }
+    }
+    return count;
+}
+
+static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_item *item, const struct mirror_link *link)
+{
+    const struct prefix *vip = &item->address;
+    const struct mirror_address *current = mirror_find(&nl->mirror, &vip->addr);
+
+    if (!item->with_subnet_length) {
+        return addr_bits(&vip->addr);
+    }
+    if (vip->addr.family == 6 || (current != NULL && current->len == vip->len)) {
+        return vip->len;
+    }
+    if (count_subnet_vips(nl, link) < NETLINK_SUBNET_VIPS_MAX || !is_subnet_shown(nl, link->ifindex, vip)) {
+        return vip->len;
+    }
+    return addr_bits(&vip->addr);
+}
+
+/* ------------------------------------------------------------------ the whole form */
+
+struct mirror_address netlink_desired_entry(struct netlink *nl, const struct netlink_item *item, const struct mirror_link *link)
+{
+    return (struct mirror_address){
+        .addr = item->address.addr,
+        .peer = item->address.addr,
+        .ifindex = link->ifindex,
+        .len = choose_prefix_length(nl, item, link),
+        .marked = true,
+        .global_scope = true,
+        .deprecated = !item->preferred,
+    };
+}
+
+/* Programs take the first IPv4 address of an interface for the host's own, and so does the kernel's choice of a source. */
+static bool precedes_own_address(struct netlink *nl, const struct mirror_link *link, const struct mirror_address *entry)
+{
+    if (entry->addr.family != 4 || entry->secondary) {
+        return false;
+    }
+    uint64_t first_own_position = summary_of(nl, link)->first_own_position;
+    return first_own_position != UINT64_MAX && entry->position < first_own_position;
+}
+
+enum netlink_form netlink_check_form(struct netlink *nl, const struct netlink_item *item)
+{
+    const struct addr *addr = &item->address.addr;
+    const struct mirror_link *link = netlink_link(nl, item->dev);
+    const struct mirror_address *entry = mirror_find(&nl->mirror, addr);
+
+    if (link == NULL || entry == NULL || !entry->marked || entry->ifindex != link->ifindex) {
+        return NETLINK_FORM_NEEDS_REPLACING;
+    }
+    if (mirror_next(entry->next, addr) != NULL) {
+        return NETLINK_FORM_NEEDS_REPLACING;
+    }
+    const struct mirror_address desired = netlink_desired_entry(nl, item, link);
+    if (addr->family == 6 && entry->len != desired.len) {
+        return NETLINK_FORM_NEEDS_REPLACING; /* An interface cannot have an IPv6 address twice, not even for a moment. */
+    }
+    bool has_desired_attributes = entry->len == desired.len && entry->deprecated == desired.deprecated &&
+                                  (addr->family == 6 || entry->global_scope) && addr_equal(&entry->peer, &desired.peer);
+    if (!has_desired_attributes || precedes_own_address(nl, link, entry)) {
+        return NETLINK_FORM_NEEDS_CONVERTING;
+    }
+    return NETLINK_FORM_CORRECT;
+}
