@@ -26,7 +26,7 @@ static struct value *outcome_vips(const struct api_call *call)
     struct value *rows = api_list(call);
 
     FOR_ITEMS(item, named) {
-        int slot = api_vip_slot(call->table, api_named(call->request, item));
+        int slot = api_vip_slot(call->table, api_named(call->request, item, (char[NAME_SIZE]){0}));
         if (slot != SLOT_NONE) {
             api_push(call, rows, api_vip_row(call, slot));
         }

@@ -1,6 +1,7 @@
 /* The arguments of a request, and the objects that it names: how they are found, listed, made, changed and deleted. */
 
 #include "api/private.h"
+#include "table/zone.h"
 
 #include "base/near.h"
 #include "table/service_text.h"
@@ -20,6 +21,9 @@ int api_vip_slot(const struct table *table, const char *name)
     struct prefix prefix;
     int slot = table_vip_find(table, name);
 
+    if (slot == SLOT_NONE) {
+        slot = zone_find_vip(table, name, NULL);
+    }
     if (slot == SLOT_NONE && prefix_parse(name, &prefix, NULL) == 0) {
         slot = table_vip_by_addr(table, &prefix.addr);
     }
@@ -95,6 +99,11 @@ int api_look_up(const struct api_call *call, enum api_noun noun, const char *nam
     }
     if (slot != SLOT_NONE) {
         return slot;
+    }
+    bool is_ambiguous = false;
+    if (noun == NOUN_VIP && zone_find_vip(table, name, &is_ambiguous) == SLOT_NONE && is_ambiguous) {
+        return api_no(call, CONTROL_USAGE, api_phrase(call, "use the VIP's name, or add its interface: %.*s%%INTERFACE", (int)strcspn(name, "/"), name),
+                      "%.100s is a VIP on several interfaces", name);
     }
     for (enum api_noun other = NOUN_VIP; other <= NOUN_GROUP; other++) {
         if (find(table, other, name) != SLOT_NONE) {
@@ -288,14 +297,20 @@ void api_loads(const struct table *table, uint32_t ret[NODES_MAX])
     }
 }
 
-const char *api_named(const struct control_request *request, const struct value *item)
+const char *api_named(const struct control_request *request, const struct value *item, char buffer[NAME_SIZE])
 {
     const char *renamed = value_get_string(value_get(request->args, "set"), "name", "");
 
     if (text_is(request->op, "vip.set") && renamed[0] != '\0') {
         return renamed;
     }
-    return value_as_string(item, value_get_string(item, "address", ""));
+    const char *address = value_get_string(item, "address", "");
+    struct prefix prefix;
+    if (prefix_parse(address, &prefix, NULL) == 0 && addr_needs_zone(&prefix.addr)) {
+        snprintf(buffer, NAME_SIZE, "%s%%%.15s", ADDR_TEXT(&prefix.addr), value_get_string(item, "dev", ""));
+        return buffer;
+    }
+    return value_as_string(item, address);
 }
 
 uint32_t api_rows_max(const struct api_call *call)

@@ -121,7 +121,7 @@ int api_vip_slot(const struct table *table, const char *name);
 void api_not_known(const struct api_call *call);
 
 /* How an item of a change's `vips` is found once the change is applied: its name, its new name, or its address. */
-const char *api_named(const struct control_request *request, const struct value *item);
+const char *api_named(const struct control_request *request, const struct value *item, char buffer[NAME_SIZE]);
 
 /* How many rows the request asks for, at most API_ROWS_MAX. */
 uint32_t api_rows_max(const struct api_call *call);

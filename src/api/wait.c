@@ -2,6 +2,7 @@
  * at once when it is so and else after about a second. */
 
 #include "api/private.h"
+#include "table/zone.h"
 
 #define WHY_SIZE 192
 #define not_yet(...) (snprintf(why, WHY_SIZE, __VA_ARGS__), false)
@@ -18,7 +19,7 @@ struct value *api_wait_for(struct value_arena *arena, const struct control_reque
     if (vips != NULL) {
         struct value *names = value_array(arena);
         FOR_ITEMS(item, vips) {
-            value_say(arena, names, "%s", api_named(request, item));
+            value_say(arena, names, "%s", api_named(request, item, (char[NAME_SIZE]){0}));
         }
         value_put(arena, wait, "vips", names);
     }
@@ -46,6 +47,9 @@ static int tombstone(const struct table *table, const char *name)
     struct prefix prefix;
     int slot = prefix_parse(name, &prefix, NULL) == 0 ? table_vip_by_addr(table, &prefix.addr) : SLOT_NONE;
 
+    if (slot == SLOT_NONE) {
+        slot = zone_find_vip(table, name, NULL);
+    }
     for (int i = 0; slot == SLOT_NONE && i < table->vips_end; i++) {
         if (table->vips[i].used && table->vips[i].deleted && text_is(table->vips[i].name, name)) {
             slot = i;

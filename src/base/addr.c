@@ -1,4 +1,5 @@
 #include "base/addr.h"
+#include "base/big_endian.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -65,6 +66,9 @@ static int parse_address(const char *text, struct addr *ret, bool *ret_mapped)
     } else {
         addr.family = 6;
         memcpy(addr.bytes, bytes, sizeof(bytes));
+    }
+    if (addr_zone(&addr) != 0) {
+        return -EINVAL; /* RFC 4291, 2.5.6: these bits of a link-local address are zero. */
     }
     *ret = addr;
     return 0;
@@ -203,7 +207,8 @@ static void format_ipv6(const uint8_t bytes[16], char *buf, size_t size)
 
 const char *addr_format(const struct addr *addr, char buf[ADDR_TEXT_MAX])
 {
-    const uint8_t *b = addr->bytes;
+    const struct addr plain = addr_without_zone(addr);
+    const uint8_t *b = plain.bytes;
 
     if (addr->family == 4) {
         snprintf(buf, ADDR_TEXT_MAX, "%u.%u.%u.%u", b[0], b[1], b[2], b[3]);
@@ -269,6 +274,45 @@ bool prefix_contains(const struct prefix *prefix, const struct addr *addr)
         return false;
     }
     return rest == 0 || ((network->bytes[whole] ^ addr->bytes[whole]) >> (8 - rest)) == 0;
+}
+
+#define ZONE_OFFSET 4
+#define ZONE_BYTES 4
+
+static const uint8_t LINK_LOCAL_PREFIX[ZONE_OFFSET + ZONE_BYTES] = {0xfe, 0x80};
+static const uint8_t ZONED_PREFIX[ZONE_OFFSET] = {0xfe, 0xbf}; /* fence.bpf.c builds the same form. */
+
+bool addr_needs_zone(const struct addr *addr)
+{
+    return addr->family == 6 && memcmp(addr->bytes, LINK_LOCAL_PREFIX, sizeof LINK_LOCAL_PREFIX) == 0;
+}
+
+uint32_t addr_zone(const struct addr *addr)
+{
+    if (addr->family != 6 || memcmp(addr->bytes, ZONED_PREFIX, sizeof ZONED_PREFIX) != 0) {
+        return 0;
+    }
+    return (uint32_t)big_endian_get(addr->bytes + ZONE_OFFSET, ZONE_BYTES);
+}
+
+struct addr addr_with_zone(const struct addr *addr, uint32_t zone)
+{
+    struct addr result = *addr;
+
+    if (!addr_needs_zone(addr) && addr_zone(addr) == 0) {
+        return result;
+    }
+    memcpy(result.bytes, LINK_LOCAL_PREFIX, sizeof LINK_LOCAL_PREFIX);
+    if (zone != 0) {
+        memcpy(result.bytes, ZONED_PREFIX, sizeof ZONED_PREFIX);
+        big_endian_put(result.bytes + ZONE_OFFSET, zone, ZONE_BYTES);
+    }
+    return result;
+}
+
+struct addr addr_without_zone(const struct addr *addr)
+{
+    return addr_with_zone(addr, 0);
 }
 
 static bool is_unicast_ipv4(const uint8_t bytes[4])

@@ -71,6 +71,19 @@ static inline bool addr_is_link_local(const struct addr *addr)
     return addr->family == 6 && addr->bytes[0] == 0xfe && (addr->bytes[1] & 0xc0) == 0x80;
 }
 
+/* A link-local address means something only together with an interface, its zone (RFC 4007). An address in fe80::/64
+ * can carry a zone number in its unused bits, as febf:0:ZONE:ZONE::/64, so that it differs from the same address on
+ * another interface wherever addresses are compared or hashed. addr_format() prints it without the zone, and
+ * addr_parse() never returns one. A packet or a request to the kernel needs addr_without_zone(). */
+
+/* Returns whether the address is in fe80::/64. */
+bool addr_needs_zone(const struct addr *addr);
+/* Returns the address's zone, or 0 if it has none. */
+uint32_t addr_zone(const struct addr *addr);
+/* Returns a link-local address in another zone, or without one for zone 0. Returns any other address unchanged. */
+struct addr addr_with_zone(const struct addr *addr, uint32_t zone);
+struct addr addr_without_zone(const struct addr *addr);
+
 static inline bool endpoint_equal(const struct endpoint *a, const struct endpoint *b)
 {
     return a->port == b->port && addr_equal(&a->addr, &b->addr);

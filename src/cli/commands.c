@@ -324,7 +324,8 @@ static const struct command table[] = {
     {
         "vip add", "ADDRESS[/LEN]...", VIPS, "Add VIPs",
         "LEN says which subnet it belongs to (default: /32, /128). On an interface that has an address of its own in\n"
-        "that subnet, the VIP appears as /32 or /128, and otherwise with LEN.\n"
+        "that subnet, the VIP appears as /32 or /128, and otherwise with LEN. A link-local address (fe80::1/64) needs\n"
+        "--dev, and may be a VIP on several interfaces.\n"
         "Refused (exit 3) when no node has an interface for it, unless --force; exit 7 when its address or name is\n"
         "in use.",
         "  vipctl vip add 10.0.0.50/24 --name web --wait\n  vipctl vip add 2001:db8::50/64 --dev eth0 --nodes a,b\n"

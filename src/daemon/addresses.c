@@ -25,6 +25,10 @@ static void choose_form(const struct link *link, struct netlink_item *item)
     bool has_own_address = false;
     bool has_own_in_vip_subnet = false;
 
+    if (addr_zone(&vip->addr) != 0) {
+        item->with_subnet_length = true; /* It stays deprecated, so the host's own link-local address remains the source. */
+        return;
+    }
     if (vip->len == 0 || !prefix_is_subnet(vip)) {
         return;
     }
@@ -186,6 +190,7 @@ static void take_over(struct daemon *d, int slot, struct netlink_item *item)
 
     item->result = rv ? rv : make_carrier(d, slot, item);
     if (!item->result) {
+        guard_address_comes(d, slot);
         (void)!netlink_add(d->netlink, item, 1, give_lifetime(d), 0);
     }
 }

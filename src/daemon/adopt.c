@@ -74,7 +74,7 @@ int adopt_open(struct daemon *d)
     d->earlier = d->fence && d->founded ? calloc(VIPS_MAX, sizeof *d->earlier) : NULL;
     FOR_ADDRESSES(at, netlink_mirror(d->netlink)) { /* on whatever interface: the host answers for it on all of them */
         if (d->earlier && at->marked && n++ < VIPS_MAX) {
-            d->earlier[d->n_earlier++] = at->addr;
+            d->earlier[d->n_earlier++] = addr_with_zone(&at->addr, at->zone);
         }
     }
     if (n == 0 || n > VIPS_MAX || !guard_earlier_everywhere()) {

@@ -303,7 +303,8 @@ static void want_all(struct daemon *d, int slot, bool is_held)
     const char *routes = table_vip_text(d->table, vip, VIP_SET_ROUTE);
     struct path path;
 
-    if (link && vip->address.len > 0 && prefix_is_subnet(&vip->address) && !link_carries(link, &vip->address.addr)) {
+    bool has_routable_subnet = vip->address.len > 0 && prefix_is_subnet(&vip->address) && !addr_is_link_local(&vip->address.addr);
+    if (link && has_routable_subnet && !link_carries(link, &vip->address.addr)) {
         want(d, subnet_path(d, link->name, &vip->address, &path), "");
     }
     if (!link || !is_held) {

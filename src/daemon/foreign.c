@@ -8,10 +8,27 @@
 
 #include "daemon/kernel.h"
 #include "table/vmac.h"
+#include "table/zone.h"
 
 static void tell_probe(struct daemon *d, uint16_t vip, uint64_t moved, bool failed)
 {
     TELL_CORE(d, EV_PROBE, .probe = {.vip = vip, .moved = moved, .failed = failed});
+}
+
+/* Returns an address from a frame on that interface as the table has it: a link-local VIP has the zone of one of the interface's names. */
+static struct addr address_in_table(const struct daemon *d, const struct addr *addr, const char *dev)
+{
+    const struct mirror_link *link = addr_needs_zone(addr) ? netlink_link(d->netlink, dev) : NULL;
+    uint32_t zones[MIRROR_NAMES_MAX];
+    int n_zones = link ? mirror_link_zones(link, zones) : 0;
+
+    for (int i = 0; i < n_zones; i++) {
+        const struct addr zoned = addr_with_zone(addr, zones[i]);
+        if (table_vip_by_addr(d->table, &zoned) != SLOT_NONE) {
+            return zoned;
+        }
+    }
+    return addr_without_zone(addr);
 }
 
 /* ---------------------------------------------------------------- who uses VIPs */
@@ -42,9 +59,11 @@ struct others
     } judged;
 };
 
-static void on_sought(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[MAC_SIZE])
+static void on_sought(void *ud, const struct addr *target, const struct addr *user, const uint8_t mac[MAC_SIZE], const char *dev)
 {
     const struct daemon *d = ud;
+    const struct addr in_table = address_in_table(d, target, dev);
+    const struct addr *addr = &in_table;
 
     if (table_vip_by_addr(d->table, addr) == SLOT_NONE || netlink_has_mac(d->netlink, mac)) {
         return;
@@ -133,7 +152,7 @@ static bool probe_wanted(void *ud, uint16_t vip)
 /* An address of the VIP's subnet that nobody is known to have; family 0: there is none. */
 static struct addr nobodys(const struct daemon *d, const struct vip *vip, const struct link *link)
 {
-    struct prefix other = vip->address;
+    struct prefix other = {.addr = addr_without_zone(&vip->address.addr), .len = vip->address.len};
     unsigned bits = addr_bits(&other.addr);
     const char *dev;
 
@@ -145,7 +164,7 @@ static struct addr nobodys(const struct daemon *d, const struct vip *vip, const 
         for (unsigned bit = MAX(other.len, bits - 32); bit < bits; bit++) {
             other.addr.bytes[bit / 8] ^= (uint8_t)(has_bit(random, bit % 32) << (7 - bit % 8));
         }
-        if (prefix_is_host(&other) && table_vip_by_addr(d->table, &other.addr) == SLOT_NONE && table_node_by_addr(d->table, &other.addr) == SLOT_NONE &&
+        if ((prefix_is_host(&other) || zone_can_be_vip(&other)) && table_vip_by_addr(d->table, &other.addr) == SLOT_NONE && table_node_by_addr(d->table, &other.addr) == SLOT_NONE &&
             table_node_by_hop(d->table, &other.addr, &dev) == SLOT_NONE) {
             return other.addr;
         }
@@ -200,9 +219,11 @@ static void on_probed(void *ud, uint16_t vip, uint64_t moved, bool failed)
     }
 }
 
-static void on_foreign(void *ud, const struct addr *addr, const uint8_t mac[6], const char *dev, bool probes)
+static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6], const char *dev, bool probes)
 {
     struct daemon *d = ud;
+    const struct addr in_table = address_in_table(d, claimed, dev);
+    const struct addr *addr = &in_table;
     int vip = table_vip_by_addr(d->table, addr);
 
     if (vip == SLOT_NONE && !probes) {

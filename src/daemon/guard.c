@@ -32,6 +32,26 @@ static void check(struct daemon *d, int result)
     }
 }
 
+/* For each slot with a link-local VIP, the interface on which the fence knows that VIP. */
+static int fenced_ifindex[VIPS_MAX];
+
+/* A link-local VIP whose interface does not exist gets a zone that matches no packet. */
+static uint32_t fence_zone(int ifindex)
+{
+    return ifindex != 0 ? (uint32_t)ifindex : UINT32_MAX;
+}
+
+/* Returns the address of a slot as the fence knows it: the zone of a link-local VIP is the index of its interface there. */
+static struct addr fence_address(const struct daemon *d, int slot)
+{
+    return addr_with_zone(&d->fenced[slot], fence_zone(fenced_ifindex[slot]));
+}
+
+static int ifindex_of_zone(const struct daemon *d, const struct addr *addr)
+{
+    return addr_zone(addr) == 0 ? 0 : netlink_zone_ifindex(d->netlink, addr);
+}
+
 /* An address that is no VIP any more stays fenced while the kernel may still have it: its removal was refused, or has yet
  * to be done. Should it become a VIP again, somebody else may hold it. Returns how many of `kept` remain. */
 static uint32_t keep_strays(struct daemon *d, uint32_t room)
@@ -73,7 +93,7 @@ void guard_update_here(struct daemon *d)
         size_t n = 0;
         FOR_USED_VIPS(slot, vip, d->table) {
             if (d->here[slot] != here && (int)may_speak(d, self, slot, any_down) == here) {
-                d->told[n++] = d->fenced[slot];
+                d->told[n++] = fence_address(d, slot);
                 d->here[slot] = (int8_t)here;
             }
         }
@@ -90,12 +110,16 @@ static void tell_kernel_has(struct daemon *d, int slot, enum fence_kernel state)
 {
     if (d->fence && d->kernel_has[slot] != (int8_t)state && addr_equal(&d->fenced[slot], vip_addr(d, slot))) {
         d->kernel_has[slot] = (int8_t)state;
-        check(d, fence_vips_kernel(d->fence, &d->fenced[slot], 1, state));
+        const struct addr addr = fence_address(d, slot);
+        check(d, fence_vips_kernel(d->fence, &addr, 1, state));
     }
 }
 
 void guard_address_comes(struct daemon *d, int slot)
 {
+    if (ifindex_of_zone(d, &d->fenced[slot]) != fenced_ifindex[slot]) {
+        guard_follow_interfaces(d);
+    }
     if (d->kernel_has[slot] != FENCE_KERNEL_HAS) {
         tell_kernel_has(d, slot, FENCE_KERNEL_EXPIRES);
     }
@@ -116,7 +140,7 @@ static void look_at_kernel(struct daemon *d)
         size_t n = 0;
         FOR_USED_VIPS(slot, vip, d->table) {
             if (d->kernel_has[slot] == -1 && (int)kernel_has(d, &d->fenced[slot]) == state) {
-                d->told[n++] = d->fenced[slot];
+                d->told[n++] = fence_address(d, slot);
                 d->kernel_has[slot] = (int8_t)state;
             }
         }
@@ -130,7 +154,8 @@ void guard_address_gone(struct daemon *d, const struct addr *addr)
 
     if (slot != SLOT_NONE && d->here[slot] > 0 && !is_own_vip(d, &d->table->vips[slot])) {
         d->here[slot] = 0;
-        check(d, d->fence ? fence_vips_here(d->fence, addr, 1, FENCE_HERE_NOT) : 0);
+        const struct addr in_fence = fence_address(d, slot);
+        check(d, d->fence ? fence_vips_here(d->fence, &in_fence, 1, FENCE_HERE_NOT) : 0);
     }
 }
 
@@ -151,15 +176,38 @@ void guard_write_set(struct daemon *d)
             d->here[i] = adds ? FENCE_HERE_NOT : -1; /* it may have been here as another VIP */
             d->kernel_has[i] = -1;
             d->fenced[i] = *now;
+            fenced_ifindex[i] = ifindex_of_zone(d, now);
         }
         if (vip->used) {
             d->n_vips6 += now->family == 6;
-            d->told[n++] = *now;
+            d->told[n++] = fence_address(d, i);
         }
     }
     d->fenced_end = d->table->vips_end;
-    memcpy(&d->told[n], d->kept, d->n_kept * sizeof *d->told);
-    check(d, d->fence ? fence_vips_replace(d->fence, d->told, n + d->n_kept) : 0);
+    FOR_FIRST(stray, d->kept, d->n_kept) {
+        d->told[n++] = addr_with_zone(stray, fence_zone(ifindex_of_zone(d, stray)));
+    }
+    check(d, d->fence ? fence_vips_replace(d->fence, d->told, n) : 0);
+}
+
+void guard_follow_interfaces(struct daemon *d)
+{
+    bool changed = false;
+
+    for (int slot = 0; slot < d->fenced_end; slot++) {
+        int ifindex = ifindex_of_zone(d, &d->fenced[slot]);
+        if (ifindex != fenced_ifindex[slot]) {
+            fenced_ifindex[slot] = ifindex;
+            d->here[slot] = -1;
+            d->kernel_has[slot] = -1;
+            changed = true;
+        }
+    }
+    if (changed) {
+        guard_write_set(d);
+        guard_update_here(d);
+        look_at_kernel(d);
+    }
 }
 
 bool guard_table_changed(struct daemon *d)

@@ -133,6 +133,7 @@ static void on_deaf(void *ud, const struct addr *addr)
 
 static void on_links(void *d)
 {
+    guard_follow_interfaces(d);
     links_changed(d);
     attachment_round(d, false);
     host_look(d);

@@ -78,6 +78,8 @@ bool guard_table_changed(struct daemon *d);
 daemon_fn guard_update_here;
 /* Writes the set of addresses into the fence: the table's VIPs, and those in d->kept that are still in the kernel. */
 daemon_fn guard_write_set;
+/* Updates the fence after the interface of a link-local VIP has appeared, disappeared or been replaced. */
+void guard_follow_interfaces(struct daemon *d);
 /* Before this kernel is given the address of a VIP; when it has come or gone, by whomever. */
 void guard_address_comes(struct daemon *d, int slot);
 void guard_address_changed(struct daemon *d, const struct addr *addr);

@@ -12,6 +12,7 @@
 #include "table/timing.h"
 #include "table/track.h"
 #include "table/vmac.h"
+#include "table/zone.h"
 
 static const struct attribute *row_of(const struct config_reader *reader)
 {
@@ -266,10 +267,10 @@ static int parse_address(struct config_reader *reader, const struct document_nod
         return config_refuse(reader, value, "'%.60s' is not an address: expected one like 10.0.0.50/24 or 2001:db8::50/64%s%s",
             value->text, trouble != NULL ? "; " : "", trouble != NULL ? trouble : "");
     }
-    if (!prefix_is_host(&prefix)) {
+    if (!prefix_is_host(&prefix) && !zone_can_be_vip(&prefix)) {
         return config_refuse(reader, value,
-            "%.60s is not an address that one host can be given: expected no network, broadcast, multicast, loopback "
-            "or link-local address",
+            "%.60s is not an address that one host can be given: expected no network, broadcast, multicast or loopback "
+            "address, and a link-local one only in fe80::/64",
             value->text);
     }
     int among = table_node_by_network(table, &prefix.addr);

@@ -6,6 +6,7 @@
 #include "table/route.h"
 #include "table/service_text.h"
 #include "table/target.h"
+#include "table/zone.h"
 
 /* The attributes of a map into the struct that the rows are of. */
 static int read_rows(struct config_reader *reader, const struct document_node *map, const struct attribute rows[], int n, void *into)
@@ -189,13 +190,42 @@ static int vip_keys(const struct config_reader *reader, bool has_address, struct
     return n_keys;
 }
 
+/* Gives a link-local address the zone of the VIP's interface. The address of a VIP that is being changed has its zone already. */
+static int settle_zone(struct config_reader *reader, const struct document_node *map, struct vip_spec *spec)
+{
+    const struct document_node *at = cluster_place(map, "address");
+
+    if (!addr_needs_zone(&spec->address.addr)) {
+        return 0;
+    }
+    if (spec->settings.dev[0] == '\0') {
+        return config_refuse(reader, at, "%s is a link-local address, which needs an interface: expected %s", PREFIX_TEXT(&spec->address),
+            config_is_request(reader) ? "--dev INTERFACE" : "'dev: INTERFACE'");
+    }
+    int rv = cluster_refuse_format(cluster_of(reader), at, ZONE_FORMAT);
+    if (rv != 0) {
+        return rv;
+    }
+    spec->address.addr = addr_with_zone(&spec->address.addr, zone_of_interface(spec->settings.dev));
+    if (spec->name[0] == '\0') {
+        zone_default_name(&spec->address.addr, spec->settings.dev, spec->name);
+    }
+    const char *error = zone_check_settings(&spec->address.addr, &spec->settings);
+    return error == NULL ? 0 : config_refuse(reader, at, "%s", error);
+}
+
 /* What holds between its name, its address, its routes and rules. */
 static int settle_vip(struct config_reader *reader, const struct document_node *map, struct vip_spec *spec)
 {
     const struct document_node *named = config_is_request(reader) ? cluster_place(map, "name") : map->key;
     uint8_t family = spec->address.addr.family;
+    const struct addr own = addr_without_zone(&spec->address.addr);
     struct addr addr;
 
+    int rv = settle_zone(reader, map, spec);
+    if (rv != 0) {
+        return rv;
+    }
     if (!vip_routes_are(spec->texts.route, family)) {
         return config_refuse(reader, cluster_place(map, "route"), "'%s' is no route of an IPv%u VIP", spec->texts.route, family);
     }
@@ -205,7 +235,7 @@ static int settle_vip(struct config_reader *reader, const struct document_node *
     if (addr_parse(spec->name, &addr) != 0) {
         return 0;
     }
-    if (!addr_equal(&addr, &spec->address.addr)) {
+    if (!addr_equal(&addr, &own)) {
         return config_refuse(reader, named, "the name '%s' is another address than the VIP's own: expected %s or a word",
             spec->name, ADDR_TEXT(&spec->address.addr));
     }

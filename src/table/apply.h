@@ -186,6 +186,8 @@ bool check_vip_attributes(const struct apply *apply, const struct vip_spec *spec
 /* Its virtual MAC address is no other VIP's, with what is set now. */
 bool check_vip_vmac(const struct apply *apply, const struct vip *vip, int slot, const struct vip_spec *spec, uint32_t set);
 /* Whether the attributes of a document's item may be, names in use and VIPs to be kept apart from aside; the latter. */
+/* Validates the settings that a link-local VIP has once the attributes in `set` are taken from `changes`. */
+bool check_vip_zone(const struct apply *apply, const struct addr *addr, const struct vip_settings *before, const struct vip_settings *changes, uint32_t set);
 bool check_vip_item(const struct apply *apply, const struct vip_item *item);
 bool check_vip_item_apart(const struct apply *apply, const struct vip_item *item);
 

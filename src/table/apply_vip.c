@@ -57,7 +57,8 @@ static bool set_attributes(const struct apply *apply, struct vip *vip, int slot,
                            uint32_t set)
 {
     if (!check_vip_attributes(apply, spec, set) || ((set & VIP_SET_APART) != 0 && !check_vip_apart(apply, spec, slot)) ||
-        ((set & VIP_SET_NAME) != 0 && !check_vip_name(apply, vip, slot, spec->name)) || !check_vip_vmac(apply, vip, slot, spec, set)) {
+        ((set & VIP_SET_NAME) != 0 && !check_vip_name(apply, vip, slot, spec->name)) || !check_vip_vmac(apply, vip, slot, spec, set) ||
+        !check_vip_zone(apply, &vip->address.addr, &vip->settings, &spec->settings, set)) {
         return false;
     }
     assign(apply, vip, spec, set);

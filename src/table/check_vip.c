@@ -7,6 +7,7 @@
 #include "table/target.h"
 #include "table/track.h"
 #include "table/vmac.h"
+#include "table/zone.h"
 
 static bool mapped(const struct addr *addr)
 {
@@ -25,8 +26,9 @@ static bool is_hosts(const struct apply *apply, const struct prefix *address)
 {
     const struct addr *addr = &address->addr;
     bool known = addr->family == 4 || addr->family == 6;
+    bool is_link_local_vip = addr_zone(addr) != 0 && apply->table->format >= ZONE_FORMAT;
 
-    if (!known || !addr_is_unicast(addr) || mapped(addr)) {
+    if (!is_link_local_vip && (!known || !addr_is_unicast(addr) || mapped(addr))) {
         return refuse(apply, OUTCOME_INVALID, "%s is not an address that a host can be given", known ? ADDR_TEXT(addr) : "nothing");
     }
     if (address->len < 1 || address->len > addr_bits(addr)) {
@@ -86,7 +88,7 @@ bool check_vip_name(const struct apply *apply, struct vip *vip, int slot, const 
         return false;
     }
     if (addr_parse(name, &addr) == 0) {
-        if (!addr_equal(&addr, &vip->address.addr)) {
+        if (!text_is(ADDR_TEXT(&addr), text)) {
             return refuse(apply, OUTCOME_INVALID, "the name %s is another address than the VIP's own", name);
         }
         name = text;
@@ -211,6 +213,18 @@ bool check_vip_vmac(const struct apply *apply, const struct vip *vip, int slot, 
     return true;
 }
 
+bool check_vip_zone(const struct apply *apply, const struct addr *addr, const struct vip_settings *before, const struct vip_settings *changes, uint32_t set)
+{
+    struct vip_settings after = *before;
+
+    if (addr_zone(addr) == 0) {
+        return true;
+    }
+    vip_settings_assign(&after, changes, set);
+    const char *error = zone_check_settings(addr, &after);
+    return error == NULL || refuse(apply, OUTCOME_INVALID, "%s", error);
+}
+
 /* The name that an item gives, its uniqueness aside; it comes as it will stand in the table. */
 static bool name_may(const struct apply *apply, const struct vip_item *item)
 {
@@ -220,7 +234,7 @@ static bool name_may(const struct apply *apply, const struct vip_item *item)
     if (addr_parse(name, &addr) != 0) {
         return check_name(apply, "VIP", name);
     }
-    if (!addr_equal(&addr, &item->spec.address.addr) || !text_is(ADDR_TEXT(&addr), name)) {
+    if (!text_is(ADDR_TEXT(&item->spec.address.addr), name)) {
         return refuse(apply, OUTCOME_INVALID, "the name %s is another address than the VIP's own", name);
     }
     return true;
@@ -238,6 +252,7 @@ bool check_vip_item(const struct apply *apply, const struct vip_item *item)
         return refuse(apply, OUTCOME_STALE, "VIP %s was deleted meanwhile", item->spec.name);
     }
     return (vip->used || check_vip_address(apply, &item->spec.address)) && check_vip_attributes(apply, &item->spec, set) &&
+           check_vip_zone(apply, &item->spec.address.addr, &vip->settings, &item->spec.settings, set) &&
            ((set & VIP_SET_NAME) == 0 || name_may(apply, item));
 }
 

@@ -120,6 +120,9 @@ bool service_sound(const struct service *service, const struct service_vip *vips
     FOR_FIRST(vip, vips, service->n_vips) {
         bool has_backend = false;
 
+        if (addr_zone(&vip->addr) != 0) {
+            return say(outcome, "VIP ", vip->name, " is link-local, so its packets cannot be forwarded to backends");
+        }
         FOR_FIRST(backend, service->backends, service->n_backends) {
             has_backend |= backend->at.addr.family == vip->addr.family;
         }

@@ -47,7 +47,8 @@ static bool vips_valid(const struct apply *apply)
 
         if (vip->used && (!check_name(apply, "VIP", vip->name) || !check_vip_host(apply, &vip->address) || !check_dev(apply, vip->settings.dev) ||
                           !track_is_list(texts.track) || !check_routes(apply, texts.route) || !check_rules(apply, texts.rule) ||
-                          !check_hooks(apply, table_vip_hooks(apply->table, slot)) || !check_failback(apply, vip->settings.failback))) {
+                          !check_hooks(apply, table_vip_hooks(apply->table, slot)) || !check_failback(apply, vip->settings.failback) ||
+                          !check_vip_zone(apply, &vip->address.addr, &vip->settings, &vip->settings, 0))) {
             return false;
         }
     }

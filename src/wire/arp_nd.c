@@ -228,6 +228,8 @@ size_t arp_nd_build_arp(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_
 static size_t build_nd(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_MAC_SIZE], const struct addr *from, const uint8_t group[16], uint8_t type, uint8_t flags,
                        const struct addr *target)
 {
+    const struct addr plain_from = addr_without_zone(from);
+    const struct addr plain_target = addr_without_zone(target);
     const size_t nd_size = from->family == 6 ? ND_HEADER + ND_OPTION_UNIT : ND_HEADER;
     uint8_t *ip = ret + ETH_HEADER, *nd = ip + IPV6_HEADER;
 
@@ -243,9 +245,9 @@ static size_t build_nd(uint8_t ret[ARP_ND_FRAME_MAX], const uint8_t mac[ARP_ND_M
     memcpy(ip + 24, group, 16);
     nd[0] = type;
     nd[4] = flags;
-    memcpy(nd + 8, target->bytes, 16);
+    memcpy(nd + 8, plain_target.bytes, 16);
     if (from->family == 6) {
-        memcpy(ip + 8, from->bytes, 16);
+        memcpy(ip + 8, plain_from.bytes, 16);
         nd[ND_HEADER] = type == ND_SOLICITATION ? ND_OPTION_SOURCE : ND_OPTION_TARGET;
         nd[ND_HEADER + 1] = 1;
         memcpy(nd + ND_HEADER + 2, mac, ARP_ND_MAC_SIZE);

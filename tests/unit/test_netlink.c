@@ -319,8 +319,8 @@ static void test_renewal_beside(void **state)
     assert_int_equal(prefix_parse("2001:db8::50/64", &items[1].address, NULL), 0);
     for (int i = 0; i < 2; i++) {
         assert_int_equal(add_for("v0", &items[i].address, 60), 0);
-        assert_true(netlink_is_ours(fx->nl, "v0", &items[i].address.addr));
-        assert_false(netlink_is_ours(fx->nl, "v1", &items[i].address.addr));
+        assert_int_equal(netlink_check_form(fx->nl, &(struct netlink_item){.dev = "v0", .address = items[i].address}), NETLINK_FORM_CORRECT);
+        assert_int_equal(netlink_check_form(fx->nl, &(struct netlink_item){.dev = "v1", .address = items[i].address}), NETLINK_FORM_NEEDS_REPLACING);
     }
     renew(items, 2);
     assert_true(says("ip -o -4 addr show dev v0 | grep 10.0.0.50 | sed 's/ 5[0-9][0-9]sec/ 600sec/'", "600sec"));
@@ -771,7 +771,7 @@ static void test_alternative_names(void **state)
     assert_string_equal(netlink_link(fx->nl, "wan0")->name, "v0");
     assert_int_equal(netlink_index(fx->nl, "wan0"), netlink_index(fx->nl, "v0"));
     assert_int_equal(add("wan0", "10.0.0.50/24"), 0);
-    assert_true(has("10.0.0.50") && netlink_is_ours(fx->nl, "wan0", &(struct addr){.family = 4, .bytes = {10, 0, 0, 50}}));
+    assert_int_equal(netlink_check_form(fx->nl, &(struct netlink_item){.dev = "wan0", .address.addr = address("10.0.0.50")}), NETLINK_FORM_CORRECT);
     sh("ip link property del dev v0 altname wan0");
     assert_int_equal(netlink_sync(fx->nl), 0);
     assert_int_equal(netlink_links(fx->nl, links, LINKS_MAX), n - 1);

@@ -57,7 +57,7 @@ static void foreign(void *ud, const struct addr *addr, const uint8_t mac[6], con
     }
 }
 
-static void sought(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6])
+static void sought(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6], const char *dev)
 {
     fx->sought = *addr;
     fx->user = *user;

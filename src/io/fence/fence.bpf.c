@@ -181,11 +181,13 @@ static __always_inline bool yields(struct __sk_buff *skb, __u32 filter)
     return true;
 }
 
-/* A word whose first four bytes in memory are those of `half`. */
+/* A word whose first four bytes in memory are those of `half`; BACK() sets the last four. */
 #if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
 #define FRONT(half) ((__u64)(half))
+#define BACK(half) ((__u64)(half) << 32)
 #else
 #define FRONT(half) ((__u64)(half) << 32)
+#define BACK(half) ((__u64)(half))
 #endif
 
 static __always_inline __u8 *vip4(struct work *work, __be32 addr)
@@ -196,10 +198,18 @@ static __always_inline __u8 *vip4(struct work *work, __be32 addr)
     return bpf_map_lookup_elem(&vips, &work->key);
 }
 
-static __always_inline __u8 *vip6(struct work *work, const __u64 addr[2])
+/* A link-local address is a VIP only on one interface. Its key has the interface's index as zone, as addr_with_zone() writes it. */
+#define LINK_LOCAL_PREFIX FRONT(bpf_htonl(0xfe800000))
+#define ZONED_PREFIX FRONT(bpf_htonl(0xfebf0000))
+
+static __always_inline __u8 *vip6(const struct __sk_buff *skb, struct work *work, const __u64 addr[2])
 {
+    __u64 prefix = addr[0];
+    if (prefix == LINK_LOCAL_PREFIX) {
+        prefix = ZONED_PREFIX | BACK(bpf_htonl(skb->ifindex));
+    }
     work->key.family = 6;
-    work->key.addr[0] = addr[0];
+    work->key.addr[0] = prefix;
     work->key.addr[1] = addr[1];
     return bpf_map_lookup_elem(&vips, &work->key);
 }
@@ -297,7 +307,7 @@ static __always_inline int icmpv6(struct __sk_buff *skb, struct work *work, __u3
     if (bpf_skb_load_bytes(skb, offset + ND_TARGET_OFFSET, work->target, sizeof(work->target)) != 0) {
         return unreadable(work);
     }
-    if (!is_mute(work, vip6(work, work->target))) {
+    if (!is_mute(work, vip6(skb, work, work->target))) {
         return TC_ACT_UNSPEC;
     }
     if (direction == IN) {
@@ -336,7 +346,7 @@ static __always_inline int ipv6(struct __sk_buff *skb, struct work *work, __u32 
     if (bpf_skb_load_bytes(skb, offset, &work->ip6, sizeof(work->ip6)) != 0) {
         return unreadable(work);
     }
-    if (!work->leased && vip6(work, work->ip6.source)) {
+    if (!work->leased && vip6(skb, work, work->ip6.source)) {
         if (direction == OUT && skb->tc_index != OTHERS_MARK) {
             return drop(FENCE_DROP_IP_OUT);
         }
@@ -344,7 +354,7 @@ static __always_inline int ipv6(struct __sk_buff *skb, struct work *work, __u32 
             mark_as_others(skb);
         }
     }
-    if (!work->leased && direction == IN && vip6(work, work->ip6.target) && is_local(work)) {
+    if (!work->leased && direction == IN && vip6(skb, work, work->ip6.target) && is_local(work)) {
         return drop(FENCE_DROP_IP_IN);
     }
     return ipv6_payload(skb, work, offset + sizeof(work->ip6), direction);

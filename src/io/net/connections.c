@@ -10,6 +10,7 @@
 
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
+#include "io/net/rtsock.h"
 #include "io/process/priority.h"
 
 #define FILTERED_MAX 16    /* up to so many addresses the kernel looks for; else all sockets are looked at here */
@@ -55,7 +56,8 @@ static void build_filter(const struct addr *addrs, uint32_t n, struct filter *re
                                           .prefix_len = addr_bits(&addrs[i]), .port = -1};
         put(ret, &op, sizeof(op));
         put(ret, &cond, sizeof(cond));
-        put(ret, addrs[i].bytes, addr_size(&addrs[i]));
+        const struct addr plain = addr_without_zone(&addrs[i]);
+        put(ret, plain.bytes, addr_size(&plain));
         if (i + 1 < n) {
             struct inet_diag_bc_op jump = {.code = INET_DIAG_BC_JMP, .yes = sizeof(jump), .no = (uint16_t)(total - ret->len)};
             put(ret, &jump, sizeof(jump));
@@ -92,6 +94,19 @@ struct sweep
     struct connections_result *result;
 };
 
+/* Returns the zone of the link-local VIP that the interface has with this address, or 0 if the address is no VIP there. */
+static uint32_t look_up_zone(const struct addr *addr, int ifindex)
+{
+    struct rtsock sock = {.markless = true}; /* This socket does not know whether the kernel keeps marks. */
+    struct mirror_address entry = {.zone = 0};
+
+    if (rtsock_open(&sock, false) == 0) {
+        (void)!rtsock_lookup6(&sock, addr, ifindex, &entry); /* After a failure the socket is not reset. */
+    }
+    rtsock_close(&sock);
+    return entry.zone;
+}
+
 static struct addr own_address(const struct inet_diag_msg *socket)
 {
     static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
@@ -102,6 +117,9 @@ static struct addr own_address(const struct inet_diag_msg *socket)
         bytes += sizeof(mapped);
     }
     memcpy(addr.bytes, bytes, addr_size(&addr));
+    if (addr_needs_zone(&addr)) {
+        return addr_with_zone(&addr, look_up_zone(&addr, (int)socket->id.idiag_if));
+    }
     return addr;
 }
 

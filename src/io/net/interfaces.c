@@ -46,7 +46,7 @@ bool netlink_has_mac(struct netlink *nl, const uint8_t mac[6])
 bool netlink_comes(const struct netlink *nl, const struct addr *addr)
 {
     FOR_FIRST(request, nl->submission.requests, nl->late ? nl->submission.n : 0) {
-        if (request->act != RTSOCK_DELETE && addr_equal(&request->address.addr, addr)) {
+        if (request->act != RTSOCK_DELETE && mirror_matches(&nl->mirror, &request->address, addr)) {
             return true;
         }
     }
@@ -68,16 +68,21 @@ bool netlink_expires(const struct netlink *nl, const struct addr *addr)
     return true;
 }
 
-bool netlink_is_ours(const struct netlink *nl, const char *dev, const struct addr *addr)
+int netlink_zone_ifindex(const struct netlink *nl, const struct addr *addr)
 {
-    const struct mirror_address *at = mirror_find(&nl->mirror, addr);
-    return at && at->marked && at->len == addr_bits(addr) && at->ifindex == (int)netlink_index(nl, dev) && !mirror_next(at->next, addr);
+    const struct mirror_address *entry = mirror_find(&nl->mirror, addr);
+    const struct mirror_link *link = entry ? mirror_link(&nl->mirror, entry->ifindex) : mirror_link_in_zone(&nl->mirror, addr_zone(addr));
+
+    if (!link) {
+        return 0;
+    }
+    return mirror_is_vmac(link) ? link->parent : link->ifindex;
 }
 
 /* ------------------------------------------------------------------ the prefixes of an interface */
 
 /* Whether it is the host's own, and to be told: it can be no VIP. A temporary address would make the answer change by itself every
- * day; link-local ones are no VIPs anyway. */
+ * day; a link-local one says nothing about subnets. */
 static bool is_own(const struct mirror_address *address)
 {
     return !address->marked && !address->temporary && !addr_is_link_local(&address->addr);

@@ -1,6 +1,7 @@
 #include "io/net/mirror.h"
 
 #include "table/lookup.h"
+#include "table/zone.h"
 
 /* ------------------------------------------------------------------ addresses */
 
@@ -10,9 +11,40 @@ static size_t hash_of(const struct mirror *mirror, const struct addr *addr)
     return fnv_bytes(FNV_BASIS, addr->bytes, addr_size(addr)) % LENGTH(mirror->hashed);
 }
 
-const struct mirror_address *mirror_next(const struct mirror_address *from, const struct addr *addr)
+static bool is_in_zone(const struct mirror_link *link, uint32_t zone)
 {
-    while (from && !addr_equal(&from->addr, addr)) {
+    uint32_t zones[MIRROR_NAMES_MAX];
+    int n = mirror_link_zones(link, zones);
+
+    for (int i = 0; i < n; i++) {
+        if (zones[i] == zone) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool mirror_matches(const struct mirror *mirror, const struct mirror_address *entry, const struct addr *addr)
+{
+    uint32_t zone = addr_zone(addr);
+
+    if (zone == 0) {
+        return addr_equal(&entry->addr, addr);
+    }
+    const struct addr plain = addr_without_zone(addr);
+    if (!addr_equal(&entry->addr, &plain)) {
+        return false;
+    }
+    if (entry->zone != 0) {
+        return entry->zone == zone;
+    }
+    const struct mirror_link *link = mirror_link(mirror, entry->ifindex);
+    return link != NULL && is_in_zone(link, zone);
+}
+
+const struct mirror_address *mirror_next(const struct mirror *mirror, const struct mirror_address *from, const struct addr *addr)
+{
+    while (from && !mirror_matches(mirror, from, addr)) {
         from = from->next;
     }
     return from;
@@ -20,7 +52,9 @@ const struct mirror_address *mirror_next(const struct mirror_address *from, cons
 
 const struct mirror_address *mirror_find(const struct mirror *mirror, const struct addr *addr)
 {
-    return mirror_next(mirror->hashed[hash_of(mirror, addr)], addr);
+    const struct addr plain = addr_without_zone(addr);
+
+    return mirror_next(mirror, mirror->hashed[hash_of(mirror, &plain)], addr);
 }
 
 static bool has_same_key(const struct mirror_address *a, const struct mirror_address *b)
@@ -44,7 +78,7 @@ int mirror_put_address(struct mirror *mirror, const struct mirror_address *addre
     struct mirror_address **place = place_of(mirror, address), *at = *place, *next = at ? at->next : NULL;
     bool same = at && at->marked == address->marked && at->secondary == address->secondary && at->temporary == address->temporary &&
                 at->deprecated == address->deprecated && at->duplicate == address->duplicate && addr_equal(&at->peer, &address->peer) &&
-                at->global_scope == address->global_scope;
+                at->global_scope == address->global_scope && at->zone == address->zone;
     /* The kernel appends a new or promoted address to the primary ones, and a dump lists all in their order.
      * An entry that is known only from an ack has no creation time yet, and gets its final position from the notification. */
     bool keeps_position = at && at->seen && at->born != 0 && at->secondary == address->secondary;
@@ -146,6 +180,27 @@ const struct mirror_link *mirror_link_named(const struct mirror *mirror, const c
         }
     }
     return by_altname;
+}
+
+int mirror_link_zones(const struct mirror_link *link, uint32_t ret[MIRROR_NAMES_MAX])
+{
+    int n = 0;
+
+    ret[n++] = zone_of_interface(link->name);
+    for (int i = 0; i < MIRROR_ALTNAMES_MAX && link->altnames[i][0] != '\0'; i++) {
+        ret[n++] = zone_of_interface(link->altnames[i]);
+    }
+    return n;
+}
+
+const struct mirror_link *mirror_link_in_zone(const struct mirror *mirror, uint32_t zone)
+{
+    FOR_MIRROR_LINKS(link, mirror) {
+        if (is_in_zone(link, zone)) {
+            return link;
+        }
+    }
+    return NULL;
 }
 
 const char *mirror_name(const struct mirror *mirror, int ifindex)

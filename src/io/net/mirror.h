@@ -11,6 +11,7 @@
 #define MIRROR_ADDRESSES_MAX 131072 /* eight times VIPS_MAX: beyond it the host is no host for VIPs */
 #define MIRROR_LINKS_MAX 16384
 #define MIRROR_ALTNAMES_MAX 4 /* of one interface, of those that are as short as a name */
+#define MIRROR_NAMES_MAX (1 + MIRROR_ALTNAMES_MAX)
 
 struct mirror_link
 {
@@ -36,6 +37,7 @@ struct mirror_address
     struct addr peer; /* IFA_ADDRESS of IPv4: the same, but on point-to-point addresses; with it a deletion is exact */
     int ifindex;
     uint8_t len;
+    uint32_t zone;  /* of a link-local VIP with our mark (table/zone.h), else 0; `addr` itself has no zone */
     uint32_t born;  /* hundredths of a second, by the kernel's clock; no part of "just so" */
     uint64_t position; /* Of two primary IPv4 addresses with one scope, the kernel lists the one with the lower position first. */
     bool marked;    /* carries our mark */
@@ -62,7 +64,7 @@ struct mirror
 #define FOR_MIRROR_LINKS(link, mirror) FOR_FIRST(link, (mirror)->links, (mirror)->n_links)
 #define FOR_ADDRESSES(at, mirror) FOR_FIRST(at, (mirror)->addresses, (mirror)->end) if ((at)->addr.family != 0)
 #define FOR_ENTRIES_OF(at, mirror, address) \
-    for (const struct mirror_address *at = mirror_find(mirror, address); at; at = mirror_next((at)->next, address)) // NOLINT(bugprone-macro-parentheses)
+    for (const struct mirror_address *at = mirror_find(mirror, address); at; at = mirror_next(mirror, (at)->next, address)) // NOLINT(bugprone-macro-parentheses)
 
 /* Outcome of a put that changed something. */
 #define MIRROR_CHANGED 1
@@ -85,8 +87,19 @@ const char *mirror_name(const struct mirror *mirror, int ifindex);
 #define MIRROR_VMAC_PREFIX "vipd."
 bool mirror_is_vmac(const struct mirror_link *link);
 
+/* Returns the interface that has a name with that zone (table/zone.h), or NULL. */
+const struct mirror_link *mirror_link_in_zone(const struct mirror *mirror, uint32_t zone);
+/* Stores the zone of each name of the interface, its own name first. Returns how many there are. */
+int mirror_link_zones(const struct mirror_link *link, uint32_t ret[MIRROR_NAMES_MAX]);
+
+/* Returns whether the entry is an instance of the address.
+ *
+ * For an address with a zone, that is the entry that vipd added for that zone, even if its interface has been renamed
+ * since, or an entry of another program on the interface that has the zone's name. */
+bool mirror_matches(const struct mirror *mirror, const struct mirror_address *entry, const struct addr *addr);
+
 /* An entry of the address; the next one, from that entry on. NULL: there is none. */
 const struct mirror_address *mirror_find(const struct mirror *mirror, const struct addr *addr);
-const struct mirror_address *mirror_next(const struct mirror_address *from, const struct addr *addr);
+const struct mirror_address *mirror_next(const struct mirror *mirror, const struct mirror_address *from, const struct addr *addr);
 
 #endif

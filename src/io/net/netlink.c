@@ -26,12 +26,27 @@
 
 /* ------------------------------------------------------------------ what the kernel tells becomes the mirror */
 
-void netlink_queue_change(struct netlink *nl, const struct mirror_address *address, bool deaf)
+static void queue_change_in_zone(struct netlink *nl, const struct mirror_address *address, uint32_t zone, bool deaf)
 {
     if (nl->n_changes < CHANGES_MAX && HEAP_GROW(nl->changes, nl->n_changes)) {
-        nl->changes[nl->n_changes++] = (struct change){.addr = address->addr, .marked = address->marked, .deaf = deaf};
+        nl->changes[nl->n_changes++] = (struct change){.addr = addr_with_zone(&address->addr, zone), .marked = address->marked, .deaf = deaf};
     } else {
         nl->resynced = true;
+    }
+}
+
+void netlink_queue_change(struct netlink *nl, const struct mirror_address *address, bool deaf)
+{
+    const struct mirror_link *link = mirror_link(&nl->mirror, address->ifindex);
+    uint32_t zones[MIRROR_NAMES_MAX] = {address->zone};
+    int n_zones = 1;
+
+    /* Another program's link-local address may be the address of a VIP under any name of its interface. */
+    if (address->zone == 0 && addr_needs_zone(&address->addr) && link) {
+        n_zones = mirror_link_zones(link, zones);
+    }
+    for (int i = 0; i < n_zones; i++) {
+        queue_change_in_zone(nl, address, zones[i], deaf);
     }
 }
 
@@ -89,10 +104,21 @@ void netlink_take_link(struct netlink *nl, const struct mirror_link *link, bool 
     nl->links_dirty |= has_changed(nl, mirror_put_link(&nl->mirror, &now));
 }
 
+/* Returns the entry whose local route was deleted, or NULL. Each interface has its own route for a link-local address. */
+static const struct mirror_address *find_unrouted(const struct mirror *mirror, const struct mirror_address *route)
+{
+    FOR_ENTRIES_OF(at, mirror, &route->addr) {
+        if (!addr_is_link_local(&at->addr) || at->ifindex == route->ifindex) {
+            return at;
+        }
+    }
+    return NULL;
+}
+
 static void take(void *ud, const struct rtsock_news *news)
 {
     struct netlink *nl = ud;
-    const struct mirror_address *at = news->what == RTSOCK_LOCAL_GONE ? mirror_find(&nl->mirror, &news->address.addr) : NULL;
+    const struct mirror_address *at = news->what == RTSOCK_LOCAL_GONE ? find_unrouted(&nl->mirror, &news->address) : NULL;
 
     if (news->what == RTSOCK_LINK) {
         netlink_take_link(nl, &news->link, news->gone);

@@ -117,8 +117,9 @@ unsigned netlink_index(const struct netlink *netlink, const char *dev);
 /* Whether an interface has that hardware address; as new as the kernel's notifications are. */
 bool netlink_has_mac(struct netlink *netlink, const uint8_t mac[6]);
 
-/* Whether the host has the address, on this interface alone, marked and as a host prefix. */
-bool netlink_is_ours(const struct netlink *netlink, const char *dev, const struct addr *addr);
+/* Returns the index of the interface by which the packets of a link-local VIP pass, or 0 if there is none. That is the interface
+ * that has the address now or, if none has, the one with the zone's name. For a virtual MAC address it is the lower interface. */
+int netlink_zone_ifindex(const struct netlink *netlink, const struct addr *addr);
 
 #define NETLINK_RENEW_MAX 512
 /* Gives valid_s more seconds to what is there of up to NETLINK_RENEW_MAX addresses, beside the loop, however long the kernel has

@@ -202,6 +202,11 @@ static int prepare_add(struct netlink *nl, const struct netlink_item *item, uint
             return NETLINK_FOREIGN;
         }
     }
+    FOR_ENTRIES_OF(at, &nl->mirror, &desired.addr) {
+        if (at->ifindex == link->ifindex && at->zone != desired.zone) {
+            return -EEXIST; /* Another link-local VIP has this address, under another name of the same interface. */
+        }
+    }
     /* An entry that exists is only renewed. If its form is outdated, netlink_convert() corrects that later. */
     const struct mirror_address *current = mirror_find(&nl->mirror, addr);
     bool exists = current && current->ifindex == link->ifindex;
@@ -328,17 +333,23 @@ struct lookup
 static int look_up(void *arg)
 {
     struct lookup *lookup = arg;
-    return rtsock_lookup6(lookup->sock, &lookup->found.addr, &lookup->found);
+    return rtsock_lookup6(lookup->sock, &lookup->found.addr, lookup->found.ifindex, &lookup->found);
 }
 
 /* Makes sure that the mirror knows an address that is to be deleted. For IPv6 the kernel is asked, because it sends the notification of
  * another program's addition only from a work queue. Returns 0 or -errno. */
 static int prepare_delete(struct netlink *nl, const struct addr *addr)
 {
-    struct lookup lookup = {.sock = &nl->requests, .found.addr = *addr};
+    struct lookup lookup = {.sock = &nl->requests, .found.addr = addr_without_zone(addr)};
 
     if (addr->family != 6) {
         return 0;
+    }
+    if (addr_zone(addr) != 0) {
+        lookup.found.ifindex = netlink_zone_ifindex(nl, addr);
+        if (lookup.found.ifindex == 0) {
+            return 0;
+        }
     }
     int err = requester_ask(nl->config.requester, look_up, &lookup, sizeof lookup);
     if (err == 0) {
@@ -384,7 +395,7 @@ static int delete_round(struct netlink *nl, struct netlink_item *items, int n)
             continue;
         }
         FOR_FIRST(item, items, n) {
-            if (addr_equal(&request->address.addr, &item->address.addr)) {
+            if (mirror_matches(&nl->mirror, &request->address, &item->address.addr)) {
                 item->result = request->result;
                 item->reason = request->reason;
             }

@@ -101,8 +101,9 @@ static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_ite
 struct mirror_address netlink_desired_entry(struct netlink *nl, const struct netlink_item *item, const struct mirror_link *link)
 {
     return (struct mirror_address){
-        .addr = item->address.addr,
-        .peer = item->address.addr,
+        .addr = addr_without_zone(&item->address.addr),
+        .peer = addr_without_zone(&item->address.addr),
+        .zone = addr_zone(&item->address.addr),
         .ifindex = link->ifindex,
         .len = choose_prefix_length(nl, item, link),
         .marked = true,
@@ -130,7 +131,7 @@ enum netlink_form netlink_check_form(struct netlink *nl, const struct netlink_it
     if (link == NULL || entry == NULL || !entry->marked || entry->ifindex != link->ifindex) {
         return NETLINK_FORM_NEEDS_REPLACING;
     }
-    if (mirror_next(entry->next, addr) != NULL) {
+    if (mirror_next(&nl->mirror, entry->next, addr) != NULL) {
         return NETLINK_FORM_NEEDS_REPLACING;
     }
     const struct mirror_address desired = netlink_desired_entry(nl, item, link);

@@ -121,6 +121,10 @@ static bool looks_like_old_vip(const struct ifaddrmsg *info, uint32_t flags)
 
 static bool is_marked(const struct rtsock *rt, const struct parsed_address *address)
 {
+    if (addr_needs_zone(&address->local)) {
+        bool looks_like_vip = (address->flags & (IFA_F_NODAD | IFA_F_DEPRECATED | IFA_F_PERMANENT)) == (IFA_F_NODAD | IFA_F_DEPRECATED);
+        return address->metric != 0 && (address->protocol == RTSOCK_MARK || (rt->markless && looks_like_vip));
+    }
     if (address->protocol == RTSOCK_MARK) {
         return true;
     }
@@ -152,6 +156,9 @@ static bool read_address(struct rtsock *rt, const struct nlmsghdr *message, stru
         .duplicate = v6 && (flags & IFA_F_DADFAILED) != 0,
         .tentative = v6 && (flags & (IFA_F_TENTATIVE | IFA_F_OPTIMISTIC)) == IFA_F_TENTATIVE,
     };
+    if (ret->marked && addr_needs_zone(&ret->addr)) {
+        ret->zone = parsed.metric;
+    }
     return true;
 }
 
@@ -176,6 +183,7 @@ static bool read_deleted_route(const struct nlmsghdr *message, struct rtsock_new
     }
     ret->what = RTSOCK_LOCAL_GONE;
     ret->address.addr = route.destination.addr;
+    ret->address.ifindex = route.hops[0].ifindex;
     return route.header.rtm_type == RTN_LOCAL && route.destination.addr.family != 0;
 }
 
@@ -252,8 +260,12 @@ static int put_address(struct nl_msg *message, const struct rtsock_request *requ
     struct ifa_cacheinfo lifetime = {.ifa_prefered = address->deprecated ? 0 : request->valid_s, .ifa_valid = request->valid_s};
     /* The kernel adds without NLM_F_CREATE, too. But to IFA_F_MCAUTOJOIN it joins the group of an address that it adds, and refuses it
      * where the address is no group's; for one that is there it does nothing, only `ip` shows it ("autojoin", of IPv6). */
-    uint32_t flags = IFA_F_NOPREFIXROUTE | (v4 ? 0 : IFA_F_NODAD) | (request->act == RTSOCK_RENEW ? IFA_F_MCAUTOJOIN : 0);
+    uint32_t flags = (v4 ? 0 : IFA_F_NODAD) | (request->act == RTSOCK_RENEW ? IFA_F_MCAUTOJOIN : 0);
 
+    /* A link-local VIP keeps the kernel's route to fe80::/64, which its interface may lack. The daemon routes other subnets itself. */
+    if (address->zone == 0) {
+        flags |= IFA_F_NOPREFIXROUTE;
+    }
     if (v4) {
         NLA_PUT(message, IFA_LOCAL, size, address->addr.bytes);
     }
@@ -263,10 +275,13 @@ static int put_address(struct nl_msg *message, const struct rtsock_request *requ
     }
     NLA_PUT(message, IFA_CACHEINFO, sizeof lifetime, &lifetime);
     NLA_PUT_U32(message, IFA_FLAGS, flags);
-    if (markless) {
-        NLA_PUT_U32(message, IFA_RT_PRIORITY, ROUTE_METRIC); /* Without a prefix route, the metric has no effect. */
-    } else {
+    if (!markless) {
         NLA_PUT_U8(message, NLPARSE_IFA_PROTO, RTSOCK_MARK);
+    }
+    if (address->zone != 0) {
+        NLA_PUT_U32(message, IFA_RT_PRIORITY, address->zone); /* The kernel keeps the zone, so that the next run can read it. */
+    } else if (markless) {
+        NLA_PUT_U32(message, IFA_RT_PRIORITY, ROUTE_METRIC); /* Without a prefix route, the metric has no effect. */
     }
     return 0;
 
@@ -328,9 +343,9 @@ static void keep_address(void *found, const struct rtsock_news *news)
     *(struct mirror_address *)found = news->address;
 }
 
-int rtsock_lookup6(struct rtsock *rt, const struct addr *addr, struct mirror_address *ret)
+int rtsock_lookup6(struct rtsock *rt, const struct addr *addr, int ifindex, struct mirror_address *ret)
 {
-    const struct ifaddrmsg header = {.ifa_family = AF_INET6};
+    const struct ifaddrmsg header = {.ifa_family = AF_INET6, .ifa_index = (uint32_t)ifindex};
     AUTO_NLMSG struct nl_msg *question = nlsock_new_message(RTM_GETADDR, 0, &header, sizeof header);
     struct mirror_address found = {.ifindex = 0};
     if (question == NULL || nlsock_put_addr(question, IFA_ADDRESS, addr) < 0) {
@@ -338,7 +353,7 @@ int rtsock_lookup6(struct rtsock *rt, const struct addr *addr, struct mirror_add
     }
     int err = nlsock_request(rt->sock, question, tell, &(struct reader){.rt = rt, .cb = keep_address, .ud = &found});
     if (err != 0 || found.ifindex == 0) {
-        return err == -EADDRNOTAVAIL ? RTSOCK_NONE : err != 0 ? err : -EPROTO;
+        return err == -EADDRNOTAVAIL || err == -ENODEV ? RTSOCK_NONE : err != 0 ? err : -EPROTO;
     }
     *ret = found;
     return 0;

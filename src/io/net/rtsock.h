@@ -79,8 +79,8 @@ NODISCARD int rtsock_dump(struct rtsock *sock, uint16_t type, rtsock_cb *cb, voi
 #define RTSOCK_BATCH NLSOCK_BATCH_MAX
 NODISCARD int rtsock_submit(struct rtsock *sock, struct rtsock_request *requests, int n);
 
-/* Request socket: whether and where the kernel has an IPv6 address. 0, RTSOCK_NONE or -errno. (For IPv4 the kernel has
+/* Request socket: whether and where the kernel has an IPv6 address, on that interface or, with 0, on any. 0, RTSOCK_NONE or -errno. (For IPv4 the kernel has
  * no such question.) */
-NODISCARD int rtsock_lookup6(struct rtsock *sock, const struct addr *addr, struct mirror_address *ret);
+NODISCARD int rtsock_lookup6(struct rtsock *sock, const struct addr *addr, int ifindex, struct mirror_address *ret);
 
 #endif

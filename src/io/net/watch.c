@@ -205,7 +205,7 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
     }
     bool seeks = claims && (message.kind == ARP_ND_ARP_REQUEST || message.kind == ARP_ND_SOLICITATION) && !addr_equal(&message.target, &message.sender);
     if (seeks && !uv_is_closing((uv_handle_t *)&port->poll)) {
-        watch->ops.sought(watch->ud, &message.target, &message.sender, message.mac);
+        watch->ops.sought(watch->ud, &message.target, &message.sender, message.mac, dev);
     }
 }
 

@@ -18,7 +18,7 @@ struct watch_ops
      * functions. probes: it claims nothing yet, but is about to, and asks whether somebody has it (ARP from 0.0.0.0, DAD). */
     void (*foreign)(void *ud, const struct addr *addr, const uint8_t mac[6], const char *dev, bool probes);
     /* A host that has the address `user` looks for addr, VIP or not, to send something there. mac: where it is. */
-    void (*sought)(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6]);
+    void (*sought)(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6], const char *dev);
     /* A router of VRRP or CARP says by multicast that it is there, from that hardware address: a virtual one, unless it does without. */
     void (*router)(void *ud, const uint8_t mac[6]);
     /* Whether that is the hardware address of an interface of this host. Asked before foreign() is called. */
