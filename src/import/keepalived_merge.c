@@ -3,11 +3,13 @@
 
 #include "import/keepalived_unit.h"
 #include "table/route.h"
+#include "table/zone.h"
 
 struct holding /* an address of a member */
 {
     const struct ka_address *address;
     size_t member;
+    struct addr identity; /* equal for the holdings of one VIP; a link-local address has the zone of its interface */
 };
 
 struct merge
@@ -37,9 +39,15 @@ static void join(struct merge *merge, size_t a, size_t b)
 static int compare_holdings(const void *a, const void *b)
 {
     const struct holding *one = a, *other = b;
-    int differ = addr_compare(&one->address->prefix.addr, &other->address->prefix.addr);
+    int differ = addr_compare(&one->identity, &other->identity);
 
     return differ != 0 ? differ : one->member < other->member ? -1 : one->member > other->member;
+}
+
+/* Returns the interface of an address, or NULL if the file names none. */
+static const char *interface_of(const struct ka_instance *instance, const struct ka_address *address)
+{
+    return address->dev != NULL ? address->dev : instance->interface;
 }
 
 static void collect(struct merge *merge)
@@ -47,7 +55,10 @@ static void collect(struct merge *merge)
     FOR_FIRST(config, merge->configs, merge->n_configs) {
         FOR_FIRST(instance, config->instances, config->n_instances) {
             FOR_FIRST(address, instance->addresses, instance->n_addresses) {
-                APPEND(merge->import, merge->holdings, merge->n_holdings, (struct holding){address, merge->n_members});
+                const char *dev = interface_of(instance, address);
+                const struct addr identity = addr_with_zone(&address->prefix.addr, dev != NULL ? zone_of_interface(dev) : 0);
+
+                APPEND(merge->import, merge->holdings, merge->n_holdings, (struct holding){address, merge->n_members, identity});
             }
             APPEND(merge->import, merge->members, merge->n_members, (struct unit_member){config, instance, merge->n_members});
         }
@@ -56,11 +67,59 @@ static void collect(struct merge *merge)
 
 static bool same_address(const struct holding *a, const struct holding *b)
 {
-    return addr_equal(&a->address->prefix.addr, &b->address->prefix.addr);
+    return addr_equal(&a->identity, &b->identity);
+}
+
+static const struct ka_config *config_of(const struct merge *merge, const struct holding *holding)
+{
+    return merge->members[holding->member].config;
+}
+
+/* Returns whether another node's file has the same VIP. */
+static bool has_counterpart(const struct merge *merge, const struct holding *holding)
+{
+    FOR_FIRST(other, merge->holdings, merge->n_holdings) {
+        if (same_address(holding, other) && config_of(merge, other) != config_of(merge, holding)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_in_config(const struct merge *merge, const struct holding *holding, const struct ka_config *config)
+{
+    FOR_FIRST(other, merge->holdings, merge->n_holdings) {
+        if (same_address(holding, other) && config_of(merge, other) == config) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The nodes may have different names for the interface of a link-local address. An address without a counterpart then
+ * takes the identity of the same address of the same virtual router in an earlier file. */
+static void pair_link_local_address(struct merge *merge, struct holding *holding)
+{
+    const struct unit_member *member = &merge->members[holding->member];
+
+    if (addr_zone(&holding->identity) == 0 || member->config == merge->configs || has_counterpart(merge, holding)) {
+        return;
+    }
+    for (const struct holding *earlier = merge->holdings; config_of(merge, earlier) != member->config; earlier++) {
+        bool is_same_router = merge->members[earlier->member].instance->virtual_router_id == member->instance->virtual_router_id;
+
+        if (is_same_router && addr_equal(&earlier->address->prefix.addr, &holding->address->prefix.addr) && !is_in_config(merge, earlier, member->config)) {
+            holding->identity = earlier->identity;
+            return;
+        }
+    }
 }
 
 static void join_by_address(struct merge *merge)
 {
+    FOR_FIRST(holding, merge->holdings, merge->n_holdings) {
+        pair_link_local_address(merge, holding);
+    }
     if (merge->n_holdings > 0) {
         qsort(merge->holdings, merge->n_holdings, sizeof *merge->holdings, compare_holdings);
     }
@@ -94,6 +153,30 @@ static void join_by_name(struct merge *merge)
 
 /* ------------------------------------------------------------------ VIPs */
 
+static bool is_interface_name(const char *name)
+{
+    return name != NULL && name[0] != '\0' && strlen(name) < DEV_SIZE && strpbrk(name, "/:,;=$") == NULL;
+}
+
+/* Returns the interface of a link-local VIP, which is the one that the first file names, or NULL. */
+static const char *link_local_dev(const struct merge *merge, const struct holding *holding, size_t n)
+{
+    const char *dev = interface_of(merge->members[holding->member].instance, holding->address);
+
+    if (!is_interface_name(dev)) {
+        return NULL;
+    }
+    for (size_t i = 1; i < n; i++) {
+        const char *own = interface_of(merge->members[holding[i].member].instance, holding[i].address);
+
+        if (!text_is(own, dev)) {
+            note(merge->import, IMPORT_WARNING, holding[i].address->at, own,
+                 "a link-local VIP has one interface name for all nodes, so this node can hold it only after `ip link property add dev %s altname %s`", own, dev);
+        }
+    }
+    return dev;
+}
+
 /* The interface that every node names for the address, or NULL. */
 static const char *dev_of(const struct merge *merge, const struct holding *holding, size_t n)
 {
@@ -101,9 +184,9 @@ static const char *dev_of(const struct merge *merge, const struct holding *holdi
 
     for (size_t i = 0; i < n; i++) {
         const struct ka_instance *instance = merge->members[holding[i].member].instance;
-        const char *own = holding[i].address->dev != NULL ? holding[i].address->dev : instance->interface;
+        const char *own = interface_of(instance, holding[i].address);
 
-        if (own == NULL || strlen(own) >= DEV_SIZE || own[0] == '\0' || strpbrk(own, "/:,;=$") != NULL || (dev != NULL && !text_is(own, dev))) {
+        if (!is_interface_name(own) || (dev != NULL && !text_is(own, dev))) {
             if (own != NULL) {
                 note(merge->import, IMPORT_NOTE, holding[i].address->at, own, "%s: the document names none, and each node takes the interface whose subnet contains the address",
                      dev != NULL ? "the nodes have different interfaces for this address" : "this is no interface's name");
@@ -179,11 +262,18 @@ static void add_vip(struct merge *merge, const struct holding *holding, size_t n
     const char *name = instance->name[0] != '\0' ? instance->name : "vip";
     uint64_t with = 0;
 
-    if (!prefix_is_host(&address->prefix)) {
-        note(import, IMPORT_LOST, address->at, address->word, "this cannot be a VIP: it is a network, broadcast, multicast, loopback or link-local address");
+    bool is_link_local = zone_can_be_vip(&address->prefix);
+    if (!is_link_local && !prefix_is_host(&address->prefix)) {
+        note(import, IMPORT_LOST, address->at, address->word,
+             "this cannot be a VIP: it is a network, broadcast, multicast or loopback address, or a link-local one outside fe80::/64");
         return;
     }
-    vip.dev = dev_of(merge, holding, n);
+    vip.dev = is_link_local ? link_local_dev(merge, holding, n) : dev_of(merge, holding, n);
+    if (is_link_local && vip.dev == NULL) {
+        note(import, IMPORT_LOST, address->at, address->word, "a link-local VIP needs an interface, and the file names none");
+        return;
+    }
+    vip.address.addr = holding->identity;
     bool is_elsewhere = address->dev != NULL && instance->interface != NULL && !text_is(address->dev, instance->interface); /* not on the instance's vrrp.NN */
     vip.vmac = instance->has_vmac && !is_elsewhere ? vmac_of(merge, &vip, instance->virtual_router_id) : 0;
     vip.name = NEW_NAME(import, vips, instance->n_addresses > 1 ? IMPORT_PRINT(import, "%s-%zu", name, (size_t)(address - instance->addresses) + 1) : name);

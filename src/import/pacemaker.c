@@ -2,10 +2,11 @@
  * for good, move together; what must not be on one node is apart; scores are preferences. */
 
 #include "import/xml.h"
+#include "table/zone.h"
 
 #define SCORE_INFINITY 1000000
 #define ADDRESSES_MAX 1024
-#define NOT_A_VIP "%s cannot be a VIP: it is a network, broadcast, multicast, loopback or link-local address"
+#define NOT_A_VIP "%s cannot be a VIP: it is a network, broadcast, multicast or loopback address, or a link-local one without `nic`"
 
 struct address /* a resource that is one */
 {
@@ -150,7 +151,12 @@ static void read_address(struct cib *cib, const struct xml_element *element, con
     if (length != NULL && !read_length(length, addr_bits(&address.prefix.addr), &address.prefix.len)) {
         note(import, IMPORT_WARNING, at, address.name, "'%s' is no length of a subnet: /%u is taken", length, address.prefix.len);
     }
-    if (!prefix_is_host(&address.prefix)) {
+    const char *nic = setting(cib, element, "instance_attributes", "nic");
+    bool is_link_local = zone_can_be_vip(&address.prefix) && nic != NULL && nic[0] != '\0' && strlen(nic) < DEV_SIZE;
+    if (is_link_local) {
+        address.prefix.addr = addr_with_zone(&address.prefix.addr, zone_of_interface(nic));
+    }
+    if (!is_link_local && !prefix_is_host(&address.prefix)) {
         note(import, IMPORT_LOST, at, address.name, NOT_A_VIP, ip);
     } else if (cib->n_addresses == ADDRESSES_MAX) {
         note(import, IMPORT_ERROR, at, "", "more than %d addresses of Pacemaker: import it in parts", ADDRESSES_MAX);
