@@ -269,7 +269,6 @@ static void deliver(struct netlink *nl)
 {
     AUTO_FREE struct change *changes = nl->changes;
     int n = nl->n_changes;
-    struct link now[LINKS_MAX];
 
     nl->changes = NULL;
     nl->n_changes = 0;
@@ -284,7 +283,8 @@ static void deliver(struct netlink *nl)
     /* An interface that is new, or has another name, is told of even where the ones that carry VIPs look as before: it may be none of those, or have
      * taken the place of one. */
     if (take_due(nl, &nl->links_dirty)) {
-        n = netlink_links(nl, now, LINKS_MAX);
+        struct link *now = nl->current_links;
+        n = netlink_links(nl, now, LINK_NAMES_MAX);
         nl->links_new |= n != nl->n_last || memcmp(now, nl->last, (size_t)n * sizeof *now) != 0;
         memcpy(nl->last, now, (size_t)n * sizeof *now);
         nl->n_last = n;
@@ -437,7 +437,7 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
     }
     nl->n_changes = 0; /* what is there at the start is no change */
     nl->links_dirty = nl->links_new = nl->resynced = false;
-    nl->n_last = netlink_links(nl, nl->last, LINKS_MAX);
+    nl->n_last = netlink_links(nl, nl->last, LINK_NAMES_MAX);
     return handles_opened(nl, err, ret);
 }
 

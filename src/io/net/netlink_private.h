@@ -56,7 +56,8 @@ struct netlink
     bool macs_dirty;     /* a link of the mirror has mac_changed */
     bool filter_gone, path_gone, resynced; /* these ops are due */
     bool stale;                  /* a dump failed */
-    struct link last[LINKS_MAX]; /* as delivered */
+    struct link last[LINK_NAMES_MAX]; /* as delivered */
+    struct link current_links[LINK_NAMES_MAX]; /* deliver() compares these with `last`. They are too large for the stack. */
     int n_last;
 
     struct submission submission; /* being put together, or late */
