@@ -212,6 +212,24 @@ build_programs() {
     cmake --preset release && cmake --build build/release -j "$(nproc)" --target vipd vipctl && take build/release
 }
 
+# require_packages LIST...: fails unless the packages of these lists of tests/install are installed. The package vipd-examples does not
+# contain tests/install.
+require_packages() {
+    local list package packages
+    for list in "$@"; do
+        case $list in
+            bgp) packages=(bird2 frr) ;;
+            from-keepalived) packages=(keepalived haproxy curl) ;;
+            monitoring) packages=(prometheus prometheus-alertmanager openssl) ;;
+            routers) packages=(nftables conntrackd conntrack dnsmasq-base radvd busybox procps python3) ;;
+            *) packages=("$list") ;;
+        esac
+        for package in "${packages[@]}"; do
+            dpkg -s "$package" >/dev/null 2>&1 || fail "this example needs $package: sudo apt install ${packages[*]}"
+        done
+    done
+}
+
 # shellcheck disable=SC2120
 # build [LIST...]: installs what building needs and those lists of tests/install, and builds. VIPD_BIN, a folder with vipd and vipctl,
 # is taken as it is; so is what is installed, where these examples are (package vipd-examples).
@@ -219,7 +237,7 @@ build() {
     local list
     title 'Packages and build'
     if [ ! -e "$top/CMakeLists.txt" ]; then
-        for list in "$@"; do dpkg -s "$list" >/dev/null 2>&1 || fail "this example needs $list: sudo apt install $list"; done
+        require_packages "$@"
         mkdir "$folder/bin"
         cp "$(command -v vipd)" "$(command -v vipctl)" "$(dirname "$(command -v vipctl)")/../libexec/vipd/vipd-"{web,notify} "$folder/bin/"
         return
