@@ -309,6 +309,8 @@ configure() {
         sed -e "s|/var/lib/vipd|$folder/$1/data|" -e "s|/etc/vipd/cluster.key|$folder/cluster.key|" "$here/nodes/$1.yaml"
         echo "control: $folder/$1/control.sock"
         echo "checks-dir: $folder/$1/checks.d"
+        # A test sets TOUR_TIMING where no VIP may move because the machine is busy.
+        [ -z "${TOUR_TIMING:-}" ] || echo "timing: $TOUR_TIMING"
     } >"$folder/$1/vipd.yaml"
     write_shell "$1"
 }
@@ -387,7 +389,7 @@ leave_running() {
     title 'Left running'
     cat <<END
    enter a node:       sudo ip netns exec $tag-$node bash --rcfile $folder/$node/shell
-   and there:          vipctl status;  vipctl vip list;  ip addr show eth0
+   and there:          vipctl status;  vipctl vip list;  ip addr
    enter the client:   sudo ip netns exec $tag-client bash
    logs:               $folder/$node/vipd.log
 END
