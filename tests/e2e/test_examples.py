@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from cluster import TOP, VIPCTL, VIPD, run
+from cluster import CALM, TOP, VIPCTL, VIPD, run
 from tour import EXAMPLES, Tour
 
 # What a tour must say, besides ending well; it checks itself what it claims.
@@ -24,6 +24,10 @@ SAYS = {
                       "can be switched off now"],
     "postgresql": ["db went from a to b; nobody could write for", "db went from b to a; nobody could write for",
                    "pg-failover on a: started PostgreSQL as a standby", "acknowledged rows 0 are missing", "| streaming | sync"],
+    "routers": ["gateway 10.0.0.254, name server 10.0.0.254", "default via fe80::1 dev eth0 proto ra",
+                "20 of 20 NAT connections and 20 of 20 IPv6 connections survived the drain", "kept its IPv6 router through the drain",
+                "20 of 20 NAT connections and 20 of 20 IPv6 connections survived the power loss",
+                "kept its IPv6 router through the power loss", "has fetched all 40 connections"],
     "three-nodes": ["nothing to change", "took web over; the client missed it for", "no quorum: this node holds nothing",
                     "the longest time between two answers was", "done: 3 nodes", "done, and real", "every VIP is held again"],
     "two-nodes-witness": ["has everything; the client missed web for", "it is a witness: it votes and never holds a VIP",
@@ -32,6 +36,8 @@ SAYS = {
 TOURS = sorted(SAYS)
 LONG = ["load-balancer", "postgresql"]  # whose pages let readers begin what goes on for long: a server's drain, a switch of databases
 ELSEWHERE = ["container", "monitoring"]  # test_container.py and so on
+# A router that loses its lease on a busy machine also loses the connections that it has masqueraded.
+ENVIRONMENTS = {"routers": {"TOUR_TIMING": CALM}}
 
 
 def text_of(tour):
@@ -56,7 +62,8 @@ def test_two_at_a_time(example, say):
     """One goes on to its end, while another one of its kind is interrupted. Neither disturbs the other, and nothing stays of them."""
     steps = len(re.findall(r"^title ", (EXAMPLES / example / "run").read_text(), re.MULTILINE))
     step = min(random.randint(4, steps) for _ in range(2))  # any, and more often an early one, which takes less time
-    with Tour(example, "--keep") as whole, Tour(example) as interrupted:
+    environment = ENVIRONMENTS.get(example, {})
+    with Tour(example, "--keep", **environment) as whole, Tour(example, **environment) as interrupted:
         interrupted.read_until(rf"^{step}\. ")
         interrupted.signal(signal.SIGINT)
         assert interrupted.ended_by(signal.SIGINT), f"interrupted at step {step}\n{interrupted.text}"

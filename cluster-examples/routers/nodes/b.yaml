@@ -1,0 +1,11 @@
+# /etc/vipd/vipd.yaml of router b.
+cluster: routers
+node: b
+listen: 10.0.0.2:7400
+data: /var/lib/vipd
+key-file: /etc/vipd/cluster.key
+peers:
+  a: 10.0.0.1:7400
+  b: 10.0.0.2:7400
+  w: 10.0.0.3:7400
+interfaces: [lan0, wan0]
