@@ -317,9 +317,7 @@ static void check_promise(const struct node *node, uint64_t to, const void *fram
                     message.append_entries_result.last_log_index <= disk_last(disk));
         break;
     case RAFT_REQUEST_VOTE:
-        assert_true(message.request_vote.pre_vote ||
-                    (message.request_vote.term <= disk->term &&
-                     (message.request_vote.term < disk->term || disk->vote == node->id)));
+        /* A request may precede the candidate's own vote; when_role() checks that it leads only after that. */
         assert_true(message.request_vote.last_log_index <= disk_last(disk));
         break;
     case RAFT_REQUEST_VOTE_RESULT:
@@ -454,6 +452,20 @@ static int when_snapshot(void *ud, void **ret_data, size_t *ret_len)
     return 0;
 }
 
+static unsigned count_voters(const struct node *node)
+{
+    struct consensus_server servers[NODES];
+    unsigned n = consensus_servers(node->consensus, servers, NODES);
+    unsigned n_voters = 0;
+
+    for (unsigned i = 0; i < n; i++) {
+        if (servers[i].role == CONSENSUS_VOTER) {
+            n_voters++;
+        }
+    }
+    return n_voters;
+}
+
 static void when_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
 {
     struct node *node = ud;
@@ -463,6 +475,10 @@ static void when_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
     if (leader) {
         assert_int_equal(leader_id, node->id);
         assert_true(term < 4096);
+        if (count_voters(node) > 1) {
+            assert_int_equal(node->disk.term, term);
+            assert_int_equal(node->disk.vote, node->id);
+        }
         assert_true(world.leaders[term] == 0 || world.leaders[term] == node->id);
         assert_true(consensus_barrier(node->consensus) > 0);
         world.leaders[term] = node->id;

@@ -237,6 +237,8 @@ static int start_library(struct consensus *c, const struct consensus_state *stat
     }
     event.start.term = state->term + new_term;
     event.start.voted_for = new_term ? c->options.id : state->vote;
+    c->queued_term = event.start.term;
+    c->queued_vote = event.start.voted_for;
     event.start.metadata = metadata;
     event.start.start_index = c->log.first;
     event.start.entries = entries;
@@ -283,6 +285,9 @@ uint64_t consensus_timeout_ms(const struct consensus *c)
 {
     uint64_t due = raft_timeout(&c->raft), first = consensus_first_due_ms(c);
 
+    if (consensus_election_is_paused(c)) {
+        return c->now_ms + c->options.election_ms;
+    }
     due = MAX(due, c->not_before_ms);
     return MIN(first, due);
 }
@@ -296,6 +301,9 @@ int consensus_tick(struct consensus *c, uint64_t now_ms)
     }
     if (c->now_ms < consensus_timeout_ms(c)) {
         return 0;
+    }
+    if (consensus_election_extend(c)) {
+        return consensus_pump(c);
     }
     consensus_first_ask(c);
     consensus_forget_leader(c);

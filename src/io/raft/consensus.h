@@ -101,7 +101,8 @@ struct consensus_ops
     void (*persist)(void *ud, struct consensus_job *job);
 
     /* Send a message to a server; it may be lost, repeated and overtaken. Messages that rest on a term or a vote are
-     * given only once these are on disk. False: there is no connection to it, and it gets heartbeats alone until consensus_connected(). */
+     * given only once these are on disk, except for requests for votes.
+     * False: there is no connection to it, and it gets heartbeats alone until consensus_connected(). */
     bool (*send)(void *ud, uint64_t to, const void *frame, size_t len);
 
     /* A command that is committed and on this node's own disk (V2), in the order of the log. Others may not know yet that it is: consensus_tell(). */
@@ -253,8 +254,7 @@ uint64_t consensus_applied(const struct consensus *c);
 uint64_t consensus_last_index(const struct consensus *c);     /* of the log, on disk or not */
 uint64_t consensus_disk_index(const struct consensus *c);     /* of the log on this node's disk */
 uint64_t consensus_snapshot_index(const struct consensus *c); /* 0 = none */
-/* Since when the oldest job that was given out and is not completed has been at the disk, in the owner's milliseconds; 0: none
- * is. */
+/* Returns since when the disk has had jobs without completing one, in the owner's milliseconds, or 0 if it has none. */
 uint64_t consensus_writing_since_ms(const struct consensus *c);
 /* The first entry of the leader's own term: it knows all that is committed once this is applied (L6). 0: no leader. */
 uint64_t consensus_barrier(const struct consensus *c);

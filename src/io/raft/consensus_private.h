@@ -60,6 +60,24 @@ struct consensus_first
     bool asked;
 };
 
+struct consensus_vote_reply
+{
+    uint64_t from;
+    struct raft_request_vote_result result;
+};
+
+/* The last term in which this server was a candidate (consensus_election.c). */
+struct consensus_election
+{
+    struct raft_request_vote request; /* Its term is 0 before the first candidacy. */
+    uint64_t started_ms;
+    uint64_t n_won_before; /* stats.elections when the term started */
+    unsigned n_lost;       /* consecutive earlier terms of this candidate that had no leader */
+    struct consensus_vote_reply replies[CONSENSUS_SERVERS_MAX];
+    unsigned n_replies;
+    unsigned n_counted; /* replies that the library has received */
+};
+
 #define RARE_MS 1000 /* between heartbeats to a follower that is heard otherwise */
 
 /* What the leader has sent to a server, beyond what the library keeps. */
@@ -101,6 +119,8 @@ struct consensus
     struct consensus_work *works, *works_last, *works_due; /* not completed, oldest first; the first not yet given out */
     uint64_t job_number, job_done;
     uint64_t held_job; /* the last one that messages wait for: it sets term or vote */
+    uint64_t queued_term, queued_vote; /* what the disk has when all jobs are done */
+    uint64_t job_done_ms;              /* when the last job was completed */
     bool taking;       /* a snapshot taken here is being written */
     uint64_t take_after; /* no snapshot before this index is applied: the last try failed */
 
@@ -114,6 +134,7 @@ struct consensus
     struct consensus_follower followers[CONSENSUS_SERVERS_MAX]; /* of the leader; in no order */
 
     struct consensus_first first;
+    struct consensus_election election;
 
     uint64_t disk_index, disk_term;
     uint64_t low_index, low_term; /* what was left after a truncation that the owner has not been told */
@@ -178,6 +199,21 @@ NODISCARD int consensus_step(struct consensus *c, struct raft_event *event);
 NODISCARD int consensus_step_or_die(struct consensus *c, struct raft_event *event, const char *what);
 /* Appends an entry; 0 or the library's error. */
 NODISCARD int consensus_append(struct consensus *c, enum raft_entry_type type, const void *data, size_t len);
+
+/* consensus_election.c */
+/* Returns whether the election timer is stopped because the term or the vote is being written. */
+bool consensus_election_is_paused(const struct consensus *c);
+/* Restarts the election timer after the term and the vote have reached the disk. */
+void consensus_election_vote_written(struct consensus *c);
+/* Records a vote request that this server sends. */
+void consensus_election_note_request(struct consensus *c, const struct raft_request_vote *request);
+/* Keeps a vote for consensus_election_count_vote(), or drops a pre-vote request. Returns false if the library is to
+ * receive the message now. */
+bool consensus_election_intercept(struct consensus *c, uint64_t from, const struct raft_message *message);
+/* Passes one kept vote to the library, if this server's own vote is on disk. Returns whether it did. */
+bool consensus_election_count_vote(struct consensus *c);
+/* Handles an expired election timer by repeating the vote request. Returns false if the library is to handle it. */
+bool consensus_election_extend(struct consensus *c);
 
 /* consensus_snapshot.c */
 struct consensus_work *consensus_work_new(struct consensus *c); /* queued; NULL: dead, no memory */

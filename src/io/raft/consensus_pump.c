@@ -59,6 +59,10 @@ int consensus_persisted(struct consensus *c, struct consensus_job *job, int stat
     }
     c->works = work->next;
     c->job_done = job->number;
+    c->job_done_ms = c->now_ms;
+    if (job->number == c->held_job) {
+        consensus_election_vote_written(c);
+    }
     if (work->image != NULL && work->install) {
         consensus_installed(c, work);
     } else if (work->image != NULL) {
@@ -236,8 +240,8 @@ void consensus_tell(struct consensus *c)
 int consensus_pump(struct consensus *c)
 {
     static bool (*const duties[])(struct consensus *) = {
-        barrier_if_due, give_out_jobs, consensus_deliver, tell_role, tell_disk, restore_if_due, apply_one,
-        consensus_post_commit, consensus_tell_read, consensus_take_if_due,
+        consensus_election_count_vote, barrier_if_due, give_out_jobs, consensus_deliver, tell_role, tell_disk,
+        restore_if_due, apply_one, consensus_post_commit, consensus_tell_read, consensus_take_if_due,
     };
 
     if (c->pumping) {

@@ -206,6 +206,9 @@ int consensus_receive(struct consensus *c, uint64_t from, const void *frame, siz
         c->stats.impossible++;
         return 0;
     }
+    if (consensus_election_intercept(c, from, &message)) {
+        return consensus_pump(c);
+    }
     uint64_t leads = consensus_leader_term(&message);
     if (leads != 0 && leads < raft_current_term(&c->raft)) {
         consensus_refuse(c, from);

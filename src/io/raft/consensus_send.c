@@ -297,6 +297,25 @@ static void post_vote_result(struct consensus *c, const struct raft_message *mes
     post_frame(c, &result, NULL);
 }
 
+/* A vote request promises nothing, so it overtakes the messages that wait for the disk (consensus_election.c). */
+static void post_vote_request(struct consensus *c, const struct raft_message *message)
+{
+    size_t len = raft_message_size(message, NULL);
+    struct consensus_letter *letter = malloc(sizeof *letter + len);
+
+    consensus_election_note_request(c, &message->request_vote);
+    if (letter == NULL) {
+        return; /* The candidate repeats a request that is lost. */
+    }
+    *letter = (struct consensus_letter){.next = c->letters, .to = message->server_id, .len = len};
+    raft_message_encode(message, NULL, letter->frame);
+    if (c->letters == NULL) {
+        c->letters_last = letter;
+    }
+    c->letters = letter;
+    c->letters_bytes += len;
+}
+
 /* The library sends it after any acknowledgement, and once. A server that still writes ignores it. */
 static void post_timeout_now(struct consensus *c, const struct raft_message *message)
 {
@@ -328,6 +347,8 @@ void consensus_post(struct consensus *c, const struct raft_message *message)
         post_timeout_now(c, message);
         return;
     case RAFT_REQUEST_VOTE:
+        post_vote_request(c, message);
+        return;
     default:
         post_frame(c, message, NULL);
     }

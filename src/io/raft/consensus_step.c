@@ -61,7 +61,10 @@ uint64_t consensus_disk_index(const struct consensus *c)
 
 uint64_t consensus_writing_since_ms(const struct consensus *c)
 {
-    return c->works == NULL || c->works == c->works_due ? 0 : c->works->since_ms;
+    if (c->works == NULL || c->works == c->works_due) {
+        return 0;
+    }
+    return MAX(c->works->since_ms, c->job_done_ms);
 }
 
 uint64_t consensus_snapshot_index(const struct consensus *c)
@@ -165,6 +168,12 @@ static int take_entries(struct consensus *c, struct consensus_work *work, struct
     return r;
 }
 
+/* The library also reports an update when it grants the same vote again, which needs no second sync. */
+static bool vote_has_changed(const struct consensus *c)
+{
+    return raft_current_term(&c->raft) != c->queued_term || raft_voted_for(&c->raft) != c->queued_vote;
+}
+
 static int take_writes(struct consensus *c, struct raft_update *update)
 {
     struct consensus_work *work = consensus_work_new(c);
@@ -172,10 +181,12 @@ static int take_writes(struct consensus *c, struct raft_update *update)
     if (work == NULL) {
         return -EIO;
     }
-    if (update->flags & ((RAFT_UPDATE_CURRENT_TERM) | (RAFT_UPDATE_VOTED_FOR))) {
+    if (vote_has_changed(c)) {
         work->job.set_vote = true;
         work->job.term = raft_current_term(&c->raft);
         work->job.vote = raft_voted_for(&c->raft);
+        c->queued_term = work->job.term;
+        c->queued_vote = work->job.vote;
         c->held_job = work->job.number;
     }
     if (update->flags & (RAFT_UPDATE_SNAPSHOT)) {
@@ -219,10 +230,9 @@ static bool was_answered(const struct consensus *c, const struct raft_event *eve
 
 static void take_update(struct consensus *c, const struct raft_event *event, struct raft_update *update)
 {
-    unsigned writes = (RAFT_UPDATE_CURRENT_TERM) | (RAFT_UPDATE_VOTED_FOR) | (RAFT_UPDATE_ENTRIES) |
-                      (RAFT_UPDATE_SNAPSHOT);
+    bool writes = vote_has_changed(c) || (update->flags & ((RAFT_UPDATE_ENTRIES) | (RAFT_UPDATE_SNAPSHOT))) != 0;
 
-    if ((update->flags & writes) != 0 && take_writes(c, update) < 0) {
+    if (writes && take_writes(c, update) < 0) {
         return;
     }
     if (update->flags & (RAFT_UPDATE_STATE)) {
