@@ -13,6 +13,17 @@ static const char *delay_text(const struct api_call *call, const struct delay *d
                       api_node_name(call->table, delay->node), delay->ms, more);
 }
 
+/* Returns the delay that keeps the timing slow: a pause that is remembered, or else the one for which it was slowed down. */
+static struct delay limiting_delay(const struct api_call *call)
+{
+    struct delay pause = core_pause(call->core, call->now);
+
+    if (pause.cause != DELAY_NONE && call->table->tuned.delay.cause != DELAY_NONE) {
+        return pause;
+    }
+    return call->table->tuned.delay;
+}
+
 /* Why the timing that the leader chose is what it is. */
 static const char *why_timing(const struct api_call *call)
 {
@@ -21,8 +32,15 @@ static const char *why_timing(const struct api_call *call)
     struct delay delay;
 
     core_delay(call->core, call->now, &delay);
+    struct delay pause = core_pause(call->core, call->now);
+    if (pause.cause != DELAY_NONE && tuned->delay.cause != DELAY_NONE) {
+        return delay_text(call, &pause, api_phrase(call, ", for which it stays slow for %d days", PAUSE_MEMORY_DAYS));
+    }
     if (tuned->delay.cause != DELAY_NONE) {
         return delay_text(call, &tuned->delay, ", for which it was slowed down");
+    }
+    if (pause.cause != DELAY_NONE) {
+        return delay_text(call, &pause, api_phrase(call, " within the last %d days", PAUSE_MEMORY_DAYS));
     }
     if (table->timing.interval_ms <= table->settings.range.fastest_ms) {
         return api_phrase(call, "it is as fast as it may be, and no node was late by more than %u ms within a minute", delay.ms);
@@ -39,15 +57,17 @@ static const char *limited_by(const struct api_call *call)
     const struct table *table = call->table;
     bool any = timing_is_auto(&table->settings) && table->tuned.delay.cause != DELAY_NONE;
 
-    return any ? api_node_name(table, table->tuned.delay.node) : NULL;
+    return any ? api_node_name(table, limiting_delay(call).node) : NULL;
 }
 
 const char *api_timing_of_node(const struct api_call *call, int node)
 {
-    if (limited_by(call) == NULL || call->table->tuned.delay.node != node) {
+    struct delay delay = limiting_delay(call);
+
+    if (limited_by(call) == NULL || delay.node != node) {
         return NULL;
     }
-    return delay_text(call, &call->table->tuned.delay, ": the cluster's timing was slowed down for it");
+    return delay_text(call, &delay, ": the cluster's timing was slowed down for it");
 }
 
 #define STRAINED 3 /* times within a minute: once is an accident */

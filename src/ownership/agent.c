@@ -174,6 +174,9 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
         if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
             continue;
         }
+        if (handover_waits(core, vip, now)) {
+            continue;
+        }
         if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
             core_deadline(actions, core->agent.retry_at);
             continue;
@@ -351,7 +354,8 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
     if (!core->agent.shutdown || core->agent.exited) {
         return;
     }
-    if (core->agent.n_present < core->agent.n_leaving) { /* it is getting on */
+    bool waits_for_disk = core->handover.waits || disk_any_voter_writes(core, now);
+    if (core->agent.n_present < core->agent.n_leaving || waits_for_disk) { /* it is getting on */
         time_ns by = now + 4 * core_promise(core), last = core->agent.shutdown_since + SHUTDOWN_MAX;
         core->agent.n_leaving = core->agent.n_present;
         core->agent.shutdown_by = MIN(by, last);
@@ -378,7 +382,11 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
 
 static void hold_and_drop(struct core *core, time_ns now, struct actions *actions)
 {
+    handover_update(core, now);
     hook_look(core, now);
+    if (core->handover.waits) {
+        core->hook.due = now + core_interval(core); /* The next owner may fall silent, which is no event. */
+    }
     if ((drop_forbidden(core, now, actions) || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
         if (announce_kept(core, now, actions)) {
             add_permitted(core, now, actions);

@@ -121,6 +121,10 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .last_term = core->agent.last_term,
         .last_index = core->agent.last_index,
         .format = FORMAT_LAST,
+        .sync_ms = core->disk.sync_ms,
+        .disk_error = core->disk.error,
+        .hands_over = core->handover.waits,
+        .restarts = core->restart_announced != 0,
     };
     time_ns gap = news_gap(core, &beat);
     bool freed = beat.released != core->agent.told.released && core->agent.told.released < core->wanted[core->slot];
@@ -145,7 +149,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     core->agent.beat_last = now;
     core->agent.beat_at = in_phase(core, now + core_interval(core) + known_rest(core));
     core->hearing[core->slot].last = beat;
-    uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0);
+    uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0) | handover_previous_owners(core);
     for (int i = 0; i < core->nodes_end; i++) {
         if (in_set(to, i) && i != core->slot && core->table->nodes[i].used) {
             struct heartbeat *told = &core_act(actions, ACT_HEARTBEAT, core->table->nodes[i].id)->heartbeat;

@@ -128,8 +128,28 @@ uint32_t core_node_lease_ms(const struct core *core, int node, time_ns now);
 /* For how long the node's disk has not answered, by its last heartbeat, where that is longer than it should be; else 0. */
 uint32_t core_disk_late_ms(const struct core *core, int node, time_ns now);
 
+/* The state of a node's disk. */
+struct core_disk
+{
+    uint32_t sync_ms; /* the shortest of its last three syncs */
+    uint16_t error;   /* the errno of its last test write, or 0 */
+};
+/* Sets the state of this node's disk, which the next heartbeat reports. */
+void core_set_disk(struct core *core, struct core_disk disk);
+/* Returns the state of the node's disk by its last heartbeat, or zeros if the node is silent. */
+struct core_disk core_get_disk(const struct core *core, int node, time_ns now);
+
+/* Has the next heartbeats report that this daemon is about to be restarted. */
+void core_announce_restart(struct core *core, time_ns now);
+/* Withdraws that announcement. */
+void core_cancel_restart(struct core *core);
+/* Returns whether the leader and a majority have acknowledged the announcement, or no ack is to be expected. */
+bool core_restart_is_known(const struct core *core, time_ns now);
+
 /* The longest delay of the last minute that any node tells of, and whose it is; cause DELAY_NONE: there was none. */
 void core_delay(const struct core *core, time_ns now, struct delay *ret);
+/* Returns the longest pause that any node remembers for `timing: auto`. Its cause is DELAY_NONE if there is none. */
+struct delay core_pause(const struct core *core, time_ns now);
 
 /* The own clock as it counts now: the worst of the last few seconds at most. */
 struct core_clock
@@ -179,7 +199,7 @@ void core_stages(const struct core *core, uint64_t number, struct core_stages *r
 /* How long the VIPs that this node took had been without a holder. */
 const struct histogram *core_outages(const struct core *core);
 
-/* How many of the voters would be left without the nodes of the set, and without those that are not heard now. */
+/* How many of the voters would be left without the nodes of the set, and without those that are not heard now or cannot write. */
 int core_voters_left(const struct core *core, uint64_t without, time_ns now);
 /* Whether those are a majority. */
 bool core_keeps_quorum(const struct core *core, uint64_t without, time_ns now);
@@ -191,7 +211,7 @@ bool core_vip_by_all(const struct core *core, int vip);
 const struct link *core_link_for(const struct core *core, int vip);
 /* Whether this node has a lease: it may hold VIPs, and forward for those of others that every node announces. */
 bool core_is_leased(const struct core *core, time_ns now);
-/* Whether this node may hold the VIP now (N2); asked again before each announcement and renewal. */
+/* Whether this node may hold the VIP now (N2), or keep it until its next owner is ready; asked again before each announcement and renewal. */
 bool core_may_hold(const struct core *core, int vip, time_ns now);
 /* Whether it leaves this node as planned, and its address still answers here: nobody takes it before that is gone. */
 bool core_still_has(const struct core *core, int vip, time_ns now);

@@ -64,10 +64,33 @@ time_ns slew_true(const struct core *core, time_ns own); /* what is at least lef
 /* disk.c */
 void disk_note(struct core *core, time_ns writing_since, time_ns now, struct actions *actions);
 bool disk_late(const struct core *core, int node, time_ns now); /* it leads nobody and is given nothing */
-bool disk_good(const struct core *core, int node, time_ns now); /* it answers in half the time that makes it late */
+/* Returns whether the node's disk is so much better than the leader's that an election is worth its syncs. */
+bool disk_good(const struct core *core, int node, int leader, time_ns now);
 bool disk_replaces(const struct core *core, int leader, time_ns now, struct actions *actions); /* elect another one */
 bool disk_dead(const struct core *core, int node, time_ns now); /* it is to hold nothing */
 uint32_t disk_writing_ms(const struct core *core, time_ns now); /* of this node, for its heartbeat */
+/* Returns whether the node's last test write has failed, or its disk is dead. Such a voter can commit nothing. */
+bool disk_cannot_write(const struct core *core, int node, time_ns now);
+/* Returns whether this node or a voter is writing, so that an entry may be about to be applied. */
+bool disk_any_voter_writes(const struct core *core, time_ns now);
+/* Returns whether the node's disk may be the reason why it has not applied an entry of the time `since`. */
+bool disk_excuses(const struct core *core, int node, time_ns since, time_ns now);
+
+/* handover.c */
+#define HANDOVER_FORMAT 6         /* An older leader would fence a node that waits. */
+#define HANDOVER_MAX (12000 * MS) /* two syncs of the slowest disk that is supported, and a margin */
+/* Returns whether this node keeps the VIP because its next owner has not applied the move yet. */
+bool handover_waits(const struct core *core, unsigned vip, time_ns now);
+/* Decides which moves wait. Must be called before hook_look(). */
+void handover_update(struct core *core, time_ns now);
+/* Returns the set of nodes that may be waiting for this node to apply a move. */
+uint64_t handover_previous_owners(const struct core *core);
+
+/* restart.c */
+/* Starts or ends the node's grace period. */
+void restart_note_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now);
+/* Returns how long the node may be silent after its last heartbeat because of an announced restart, or 0. */
+time_ns restart_grace(const struct core *core, int node);
 
 /* voter.c */
 void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_ns now, struct actions *actions);

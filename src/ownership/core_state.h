@@ -26,6 +26,7 @@ struct hearing
     bool missed;       /* not heard for `suspect` */
     time_ns unserved;  /* since when all that it said was that it has had no ack of a majority for `suspect`; 0 = it is served */
     time_ns returned;  /* likewise, that it returns the promises (V4) */
+    time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
 };
 
 /* The first voter's word on what a node has released, beyond what is known: lease.c. */
@@ -106,6 +107,7 @@ struct lag
     uint64_t index; /* the first such move */
     uint32_t n_held;
     bool learning;  /* it had yet to hear of that */
+    bool excused;   /* It had a reason for the lag when the leader last checked. */
     time_ns more;   /* it may take longer: it asks for what it lacks first, or runs hooks */
     time_ns told;   /* the move was made, or the node got on, then */
     time_ns since;  /* it has not got on */
@@ -156,6 +158,8 @@ struct core
     {
         struct delay own[2], seen[2]; /* the longest since the last turn, and of the time before that */
         time_ns turn_at;
+        struct delay pause;  /* the last long pause of this or another node */
+        time_ns pause_until; /* when that pause is forgotten */
         time_ns outages[2]; /* when the last two delays ended that were taken for failures, the later one first */
         time_ns awake; /* this node stood still until then: it says nothing of others who seemed to be silent */
     } delays;
@@ -172,9 +176,20 @@ struct core
     struct /* disk.c */
     {
         time_ns writing_since; /* 0 = nothing is being written */
+        uint32_t sync_ms;      /* as in struct heartbeat */
+        uint16_t error;
         bool late;             /* as told to people and in heartbeats */
         time_ns leave_at;      /* the leader: whether VIPs can leave a dead disk is not asked before */
     } disk;
+
+    struct /* handover.c */
+    {
+        uint64_t cleared; /* Moves up to this index do not wait. */
+        bool waits;       /* A later move does. */
+        time_ns until;    /* when the wait ends in any case */
+    } handover;
+
+    time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
 
     struct /* voter.c */
     {

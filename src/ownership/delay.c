@@ -3,7 +3,9 @@
  *
  * A message that was lost is no delay: a shorter or longer interval is none the better for it. So what counts is how late the own event loop
  * is; the time between two heartbeats of which none was lost between them; the round trip of the newest heartbeat that a majority acked; and, as
- * a burst of losses takes its time, whatever the interval is, how long there was no ack at all once that is too long for chance. */
+ * a burst of losses takes its time, whatever the interval is, how long there was no ack at all once that is too long for chance.
+ *
+ * With `timing: auto`, a long pause after which the same process went on is remembered for days, as it is likely to come again. */
 
 #include "ownership/core_private.h"
 
@@ -12,9 +14,11 @@
 #define LATE_MAX (10000 * MS) /* ... but a host that stands still for seconds does so for less, too */
 #define OUTAGE (500 * MS)     /* a single delay of more than this, and than `suspect`, is a failure ... */
 #define OUTAGES (10000 * MS)  /* ... unless it is the third in this time */
+#define PAUSE_MIN (500 * MS)  /* A longer delay of a process is remembered for PAUSE_MEMORY_DAYS. */
+#define PAUSE_MEMORY (PAUSE_MEMORY_DAYS * 86400000ull * MS)
 #define BURST 3               /* intervals without an ack: after 2.25 a node asks four times as often (beat.c) */
 
-/* A node that hangs or is cut off once must not make every later failover slow. Hosts that are overloaded are late for shorter times, too. */
+/* A network that fails once must not make every later failover slow. */
 static bool is_single_failure(struct core *core, time_ns took)
 {
     time_ns *at = core->delays.outages, now = core->last_now, first = at[1];
@@ -38,7 +42,11 @@ static void note(struct core *core, struct delay kept[2], time_ns took, enum del
         core->delays.own[0] = core->delays.seen[0] = (struct delay){0};
         core->delays.turn_at = now + DELAY_KEEP;
     }
-    if (took > (cause == DELAY_LOOP ? LATE_MAX : DELAY_MAX) || is_single_failure(core, took)) {
+    if (cause != DELAY_NETWORK && took > PAUSE_MIN && timing_is_auto(&core->table->settings)) {
+        took = MIN(took, TIMING_MAX_MS * MS);
+        core->delays.pause = (struct delay){.ms = (uint32_t)(took / MS), .cause = (uint8_t)cause, .node = (int8_t)node};
+        core->delays.pause_until = now + PAUSE_MEMORY;
+    } else if (took > (cause == DELAY_LOOP ? LATE_MAX : DELAY_MAX) || is_single_failure(core, took)) {
         return;
     }
     if (took / MS > timing_limit_ms(&core->table->timing) && kept[0].times < UINT8_MAX) {
@@ -51,6 +59,9 @@ static void note(struct core *core, struct delay kept[2], time_ns took, enum del
 
 void delay_loop(struct core *core, time_ns late)
 {
+    if (core->last_now >= core->delays.pause_until || !timing_is_auto(&core->table->settings)) {
+        core->delays.pause = (struct delay){0};
+    }
     if (!core->agent.running || core->slot == SLOT_NONE) {
         return;
     }
@@ -98,6 +109,7 @@ void delay_tell(const struct core *core, struct heartbeat *beat)
 {
     beat->own_delay = longer(core->delays.own);
     beat->seen_delay = longer(core->delays.seen);
+    beat->pause = core->delays.pause;
 }
 
 /* A node whose loop was late is not heard meanwhile, either, and others may miss its acks: of delays that are about as long, that is the cause. */
@@ -127,4 +139,17 @@ void core_delay(const struct core *core, time_ns now, struct delay *ret)
             take(ret, &h->last.seen_delay, core);
         }
     }
+}
+
+struct delay core_pause(const struct core *core, time_ns now)
+{
+    struct delay pause = {0};
+
+    for (int i = 0; i < core->nodes_end; i++) {
+        const struct hearing *h = &core->hearing[i];
+        if (core->table->nodes[i].used && (i == core->slot || (h->heard != 0 && !core_silent(core, i, now)))) {
+            take(&pause, &h->last.pause, core);
+        }
+    }
+    return pause;
 }

@@ -5,15 +5,46 @@
 
 #define LATE_LEAST (500 * MS)
 #define DEAD_LEAST (10000 * MS)
+#define SYNCS_PER_WRITE_MAX 5 /* A write that includes a checkpoint of the database takes several syncs. */
+#define SYNC_MAX (5000 * MS)  /* of the slowest disk that is supported */
+
+void core_set_disk(struct core *core, struct core_disk disk)
+{
+    core->disk.sync_ms = disk.sync_ms;
+    core->disk.error = disk.error;
+}
+
+struct core_disk core_get_disk(const struct core *core, int node, time_ns now)
+{
+    const struct hearing *hearing = &core->hearing[node];
+
+    if (node == core->slot) {
+        return (struct core_disk){.sync_ms = core->disk.sync_ms, .error = core->disk.error};
+    }
+    if (hearing->heard == 0 || core_silent(core, node, now)) {
+        return (struct core_disk){0};
+    }
+    return (struct core_disk){.sync_ms = hearing->last.sync_ms, .error = hearing->last.disk_error};
+}
+
+/* Returns how long a write may take on the node's disk at its usual speed. */
+static time_ns usual_write_max(const struct core *core, int node, time_ns now)
+{
+    time_ns sync = core_get_disk(core, node, now).sync_ms * MS;
+
+    return SYNCS_PER_WRITE_MAX * MIN(sync, SYNC_MAX);
+}
 
 static time_ns late_after(const struct core *core)
 {
     return 2 * core_suspect(core) > LATE_LEAST ? 2 * core_suspect(core) : LATE_LEAST;
 }
 
-static time_ns dead_after(const struct core *core)
+static time_ns dead_after(const struct core *core, int node, time_ns now)
 {
-    return 4 * core_promise(core) > DEAD_LEAST ? 4 * core_promise(core) : DEAD_LEAST;
+    time_ns by_timing = MAX(4 * core_promise(core), DEAD_LEAST);
+
+    return MAX(by_timing, usual_write_max(core, node, now));
 }
 
 /* How old the oldest unfinished write of the node is: for another one by its last heartbeat, and not older than that said. */
@@ -32,9 +63,10 @@ bool disk_late(const struct core *core, int node, time_ns now)
 }
 
 /* A disk that is no better than one that is late is no reason for anything. */
-bool disk_good(const struct core *core, int node, time_ns now)
+bool disk_good(const struct core *core, int node, int leader, time_ns now)
 {
-    return writing(core, node, now) < late_after(core) / 2;
+    return writing(core, node, now) < late_after(core) / 2 && usual_write_max(core, node, now) <= writing(core, leader, now) &&
+           !disk_cannot_write(core, node, now);
 }
 
 /* Where all disks are slow a leader must get the time to commit something: changing it again and again would keep everybody from
@@ -51,7 +83,29 @@ bool disk_replaces(const struct core *core, int leader, time_ns now, struct acti
 
 bool disk_dead(const struct core *core, int node, time_ns now)
 {
-    return core->table->cluster_id && writing(core, node, now) >= dead_after(core);
+    return core->table->cluster_id && writing(core, node, now) >= dead_after(core, node, now);
+}
+
+bool disk_cannot_write(const struct core *core, int node, time_ns now)
+{
+    return core_get_disk(core, node, now).error != 0 || disk_dead(core, node, now);
+}
+
+bool disk_any_voter_writes(const struct core *core, time_ns now)
+{
+    for (int i = 0; i < core->nodes_end; i++) {
+        bool counts = i == core->slot || (in_set(core->table->voters, i) && !core_silent(core, i, now));
+        if (counts && writing(core, i, now) > 0 && !disk_dead(core, i, now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The entry may have waited for one write before its own began. */
+bool disk_excuses(const struct core *core, int node, time_ns since, time_ns now)
+{
+    return writing(core, node, now) > 0 && !disk_dead(core, node, now) && now < since + 2 * dead_after(core, node, now);
 }
 
 uint32_t disk_writing_ms(const struct core *core, time_ns now)

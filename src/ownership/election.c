@@ -47,7 +47,7 @@ void election_step(struct core *core, time_ns now, struct actions *actions)
         !in_set(core->table->voters, core->slot) || disk_late(core, core->slot, now)) {
         return;
     }
-    bool late = disk_replaces(core, leader, now, actions) && disk_good(core, core->slot, now);
+    bool late = disk_replaces(core, leader, now, actions) && disk_good(core, core->slot, leader, now);
     bool told = late || core->lead.restarted || is_deaf(core, leader, now, actions); /* everybody hears that: none is asked */
     if (!told && !in_set(core->agent.missing, leader)) {
         return;
@@ -57,7 +57,7 @@ void election_step(struct core *core, time_ns now, struct actions *actions)
     for (int i = 0; i < core->nodes_end; i++) {
         const struct hearing *h = &core->hearing[i];
         if (i == core->slot || !in_set(core->table->voters, i) || !h->heard || core_silent(core, i, now) ||
-            (late ? !disk_good(core, i, now) : disk_late(core, i, now))) {
+            (late ? !disk_good(core, i, leader, now) : disk_late(core, i, now))) {
             continue;
         }
         if (told ? core_deaf(core, i) : !in_set(h->last.missing, leader)) {

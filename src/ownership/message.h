@@ -10,6 +10,7 @@
 #include "table/table.h"
 
 #define LACKS_MAX 16
+#define PAUSE_MEMORY_DAYS 3 /* Backups come nightly, and may skip a weekend. */
 #define REST_INTERVALS 3 /* from one heartbeat to the next of a node that rests */
 
 /* VIPs by slot of the sender's own table. */
@@ -91,6 +92,12 @@ struct heartbeat
     struct delay own_delay;  /* since format 2, both the longest of the last minute: what delayed it ... */
     struct delay seen_delay; /* ... and another node, as it saw it; slots of its own table */
     struct ack ack;          /* since format 3: of the receiver's last one */
+    /* Since format 6: */
+    uint32_t sync_ms;    /* the shortest of its last three syncs */
+    uint16_t disk_error; /* the errno of its last test write, or 0 */
+    bool hands_over;     /* It keeps a VIP until the next owner has applied the move (handover.c). */
+    bool restarts;       /* Its daemon is about to be restarted (restart.c). */
+    struct delay pause;  /* the last long pause of any node that it has seen within PAUSE_MEMORY_DAYS (delay.c) */
 };
 
 #define ANSWER_REPORTS_MAX 64

@@ -18,6 +18,20 @@ static bool is_learning(const struct core *core, int node, uint64_t index)
     return h->applied < index && h->last.lease_ms > 0;
 }
 
+/* Returns whether the node has reported a reason for its lag, and the time limit of that reason has not passed. */
+static bool is_excused(const struct core *core, int node, const struct lag *lag, time_ns now)
+{
+    const struct hearing *hearing = &core->hearing[node];
+
+    if (hearing->last.waits && now < lag->told + WAITS_LATE) {
+        return true;
+    }
+    if (now < hearing->restart_until && now < lag->told + WAITS_LATE) {
+        return true;
+    }
+    return is_learning(core, node, lag->index) && disk_excuses(core, node, lag->told, now);
+}
+
 /* `late`: how long it may take to learn of it. Who has learned by now did so at any moment since the leader looked last: its time begins here. */
 static void follow(const struct core *core, int node, struct lag *lag, uint64_t index, bool got_on, time_ns late, time_ns now)
 {
@@ -27,10 +41,11 @@ static void follow(const struct core *core, int node, struct lag *lag, uint64_t 
         lag->told = now;
     }
     bool learning = is_learning(core, node, index);
-    bool waits = core->hearing[node].last.waits && now < lag->told + WAITS_LATE;
-    if (lag->told == now || waits || ((learning || lag->learning) && now < lag->told + late)) {
+    bool excused = is_excused(core, node, lag, now);
+    if (lag->told == now || excused || lag->excused || ((learning || lag->learning) && now < lag->told + late)) {
         lag->since = now;
     }
+    lag->excused = excused;
     lag->learning = learning;
 }
 
@@ -57,6 +72,11 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
     for (int i = 0; i < core->nodes_end; i++) {
         struct lag *lag = &core->lead.unreleased[i];
         follow(core, i, lag, least[i], core->hearing[i].last.n_held < lag->n_held, RELEASES_LATE, now);
+        /* The node's wait began when it applied the move, which its own disk may have delayed. */
+        if (core->hearing[i].last.hands_over && now < lag->told + 2 * HANDOVER_MAX) {
+            lag->since = now;
+            lag->excused = true;
+        }
         if (least[i] != NEVER && core->table->nodes[i].status == NODE_ADMITTED) {
             core_deadline(actions, lag->since + pace_release(core, now) + 1);
         }
@@ -156,7 +176,9 @@ uint64_t core_usable(const struct core *core, time_ns now)
         bool lease = i == core->slot ? core->agent.running : h->heard && h->last.lease_ms > 0 && h->last.gen == n->gen;
         if (lease && !core_stuck(core, i, now)) {
             usable |= 1ull << i;
-            late |= (uint64_t)disk_late(core, i, now) << i;
+            if (disk_late(core, i, now) || disk_cannot_write(core, i, now) || now < h->restart_until) {
+                late |= 1ull << i;
+            }
         }
     }
     return usable & ~late ? usable & ~late : usable; /* where all disks are slow it must do with them */
@@ -174,13 +196,13 @@ void overview_plan_input(const struct core *core, time_ns now, struct plan_input
     ret->homes = core_homes(core);
 }
 
-/* Admitted a moment ago: it has its lease with the next heartbeat, or is fenced for not hearing (L1). */
+/* Admitted a moment ago: it has its lease with the next heartbeat, or is fenced for not hearing (L1). A slow write ends, too. */
 static uint64_t usable_soon(const struct core *core, time_ns now)
 {
     uint64_t soon = 0;
     FOR_MEMBERS_OF(i, n, core) {
         bool there = n->status == NODE_ADMITTED && !core_silent(core, i, now) && !core_stuck(core, i, now);
-        soon |= (uint64_t)(there && !disk_late(core, i, now)) << i;
+        soon |= (uint64_t)(there && !disk_cannot_write(core, i, now)) << i;
     }
     return soon;
 }

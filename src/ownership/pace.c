@@ -64,7 +64,10 @@ static bool has_yet_to_learn(const struct core *core, int node)
 time_ns pace_suspect(const struct core *core, int node)
 {
     time_ns suspect = has_yet_to_learn(core, node) ? change_of(core)->lenient.suspect_ms * MS : core_suspect(core);
-    return core->hearing[node].last.rests ? REST_INTERVALS * suspect : suspect; /* as many heartbeats may be lost */
+    if (core->hearing[node].last.rests) {
+        suspect *= REST_INTERVALS; /* as many heartbeats may be lost */
+    }
+    return MAX(suspect, restart_grace(core, node));
 }
 
 time_ns pace_promise(const struct core *core, int node, time_ns now)

@@ -45,5 +45,8 @@ const struct link *core_link_for(const struct core *core, int vip)
 
 bool core_may_hold(const struct core *core, int vip, time_ns now)
 {
-    return vip >= 0 && core_is_leased(core, now) && now < core->agent.gate && right_allowed(core, (unsigned)vip, now);
+    if (vip < 0 || !core_is_leased(core, now) || now >= core->agent.gate) {
+        return false;
+    }
+    return right_allowed(core, (unsigned)vip, now) || handover_waits(core, (unsigned)vip, now);
 }

@@ -44,7 +44,7 @@ int core_voters_left(const struct core *core, uint64_t without, time_ns now)
     uint64_t left = core->table->voters & ~without;
     for (int node = 0; node < NODES_MAX; node++) {
         bool lost = core_silent(core, node, now) || core_node_state(core, node, now) == NODE_STATE_DOWN;
-        if (in_set(left, node) && lost) {
+        if (in_set(left, node) && (lost || disk_cannot_write(core, node, now))) {
             left &= ~(1ull << node);
         }
     }

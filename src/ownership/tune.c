@@ -72,6 +72,10 @@ bool tune_lead(struct core *core, time_ns now, struct actions *actions)
     }
     core->tune.looked = now;
     core_delay(core, now, &input.delay);
+    struct delay pause = core_pause(core, now);
+    if (pause.ms > input.delay.ms) {
+        input.delay = pause;
+    }
     for (int i = 0; i < TIMING_STEPS_N; i++) {
         if (was_away || input.delay.ms > timing_bears_ms(timing_step(i))) {
             core->tune.calm[i] = now;

@@ -79,6 +79,7 @@ static void hear(struct core *core, int node, const struct heartbeat *heartbeat,
         h->unserved = now;
     }
     h->returned = !heartbeat->returns ? 0 : h->returned && !core_silent(core, node, now) ? h->returned : now;
+    restart_note_heartbeat(core, node, heartbeat, now);
     h->last = *heartbeat;
     h->heard = now;
     if (heartbeat->released > h->released) {
@@ -87,6 +88,7 @@ static void hear(struct core *core, int node, const struct heartbeat *heartbeat,
     }
     if (heartbeat->applied > h->applied) {
         h->applied = heartbeat->applied;
+        core->agent.dirty |= core->handover.waits;
     }
 }
 
@@ -125,7 +127,7 @@ static bool may_wait(const struct core *core, int node, const struct heartbeat *
     time_ns interval = core_interval(core);
     const struct answer *answer = &core->answer;
     return answer->acked && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
-           core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
+           !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
 
 void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)

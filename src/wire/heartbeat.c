@@ -80,6 +80,11 @@ static const struct field HEARTBEAT[] = {
     BOOL(heartbeat, rests, .since = 2),
     BOOL(heartbeat, waits, .since = 2),
     PART(heartbeat, ack, ACK, .since = 3),
+    UINT(heartbeat, sync_ms, .since = 6),
+    UINT(heartbeat, disk_error, .since = 6),
+    BOOL(heartbeat, hands_over, .since = 6),
+    BOOL(heartbeat, restarts, .since = 6),
+    PART(heartbeat, pause, DELAY, .since = 6),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

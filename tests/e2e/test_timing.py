@@ -1,5 +1,7 @@
 """The timing is changed under way: nobody holds a VIP twice, and nothing moves that need not."""
 
+import time
+
 import pytest
 
 from cluster import DONE, USAGE, Cluster, wait_until
@@ -111,16 +113,14 @@ def test_the_cluster_chooses(cluster, tmp_path):
     # of the node's own table
     wait_until(lambda: "timing is auto" in node.vipctl_raw("doctor").stdout, 10, "doctor says so")
     with cluster.witness(cluster.vip4(1)) as witness:
-
-        def slower_after_a_stop():
-            """A single one is a failure, and changes nothing."""
-            late.stop()
-            cluster.wait_fenced(late, node)
-            late.cont()
-            cluster.wait_formed()
-            return slowed(node)
-
-        timing = wait_until(slower_after_a_stop, 20, "it is slower")
+        late.stop()
+        stopped = time.monotonic()
+        cluster.wait_fenced(late, node)
+        wait_until(lambda: time.monotonic() > stopped + 1, 5, "the pause has lasted a second")
+        late.cont()
+        cluster.wait_formed()
+        wait_until(lambda: "stays slow for 3 days" in node.vipctl("settings")["timing"]["why"], 20, "a single pause is remembered")
+        timing = wait_until(lambda: slowed(node), 20, "it is slower")
         witness.assert_single()
     assert timing["mode"] == "auto" and timing["limited_by"] in ("a", "b", "c") and timing["limited_by"] in timing["why"], timing
     assert "timing auto, now" in node.vipctl_raw("status").stdout

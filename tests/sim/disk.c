@@ -127,6 +127,11 @@ static void schedule_job(struct sim_node *node)
     if (!world.calm && node->disk_ns > 0) {
         ns += chance_below(&world.disk, node->disk_ns);
     }
+    if (node->sync_ns > 0) {
+        ns += chance_span(&world.disk, node->sync_ns * 4 / 5, node->sync_ns);
+    }
+    node->write_began = world.now;
+    node->jobs_begun = node->jobs_n;
     node->job_due = true;
     if (node->disk_hangs) {
         return;
@@ -154,6 +159,11 @@ void disk_timer(struct sim_node *node)
     unsigned n = 1 + (unsigned)chance_below(&world.disk, node->jobs_n);
     int status = node->disk_fails ? -5 : 0;
 
+    if (world.slow_disks) {
+        n = node->jobs_begun; /* The bounds of that mode count syncs, so jobs are grouped exactly as in the daemon. */
+    }
+    memmove(node->syncs_ns + 1, node->syncs_ns, sizeof node->syncs_ns - sizeof node->syncs_ns[0]);
+    node->syncs_ns[0] = world.now - node->write_began;
     node->job_due = false;
     for (unsigned i = 0; i < n; i++) {
         if (status == 0) {
@@ -187,4 +197,15 @@ void disk_crash(struct sim_node *node)
     }
     node->jobs_n = 0;
     node->job_due = false;
+    memset(node->syncs_ns, 0, sizeof node->syncs_ns);
+}
+
+uint32_t disk_sync_ms(const struct sim_node *node)
+{
+    uint64_t shortest_ns = UINT64_MAX;
+
+    for (size_t i = 0; i < LENGTH(node->syncs_ns); i++) {
+        shortest_ns = MIN(shortest_ns, node->syncs_ns[i]);
+    }
+    return (uint32_t)(shortest_ns / MS);
 }

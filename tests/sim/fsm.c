@@ -39,6 +39,9 @@ static void count(const struct command *command, const struct outcome *outcome, 
     if (world.all_live && command->type == COMMAND_FENCE) {
         world_violated(VIOLATION_LIVENESS, "%c is fenced though everybody lives", 'a' + command->fence.node);
     }
+    if (world.slow_disks && command->type == COMMAND_FENCE) {
+        slow_disks_check_fence(command->fence.node); /* Members do not change in that mode, so slots are hosts. */
+    }
     world.stats->clears += command->type == COMMAND_CLEAR;
     world.stats->admits += command->type == COMMAND_ADMIT;
     world.stats->moves += command->type == COMMAND_MOVE ? command->move.n_moves : 0;

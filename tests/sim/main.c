@@ -31,6 +31,7 @@ static const char *USAGE =
     "  --break RULE       the rule is not kept\n"
     "  --maintenance      somebody maintains the nodes, one after the other, all the while\n"
     "  --slow-kernel      some additions of addresses come late\n"
+    "  --slow-disks       syncs take up to 5 s; one event at a time, and each recovery has a bound\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
     "  --faulty           one member tells wrong things; a seed ends with its faults\n"
@@ -288,7 +289,7 @@ int main(int argc, char **argv)
         {"maintenance", no_argument, NULL, 'm'},   {"brief", no_argument, NULL, 'q'},
         {"luck", required_argument, NULL, 'l'},    {"like", required_argument, NULL, 'L'},
         {"choose", no_argument, NULL, 'c'},        {"help", no_argument, NULL, 'h'},
-        {"slow-kernel", no_argument, NULL, 'k'},
+        {"slow-kernel", no_argument, NULL, 'k'},   {"slow-disks", no_argument, NULL, 'D'},
         {"loss", required_argument, NULL, 'P'},    {"faulty", no_argument, NULL, 'F'},
         {NULL, 0, NULL, 0},
     };
@@ -343,6 +344,9 @@ int main(int argc, char **argv)
             break;
         case 'k':
             options.slow_kernel = true;
+            break;
+        case 'D':
+            options.slow_disks = true;
             break;
         case 'R':
             options.reach = true;

@@ -113,6 +113,7 @@ static void step(struct sim_node *node, struct event *event)
     if (event->type == EV_DISK && event->disk.caught_up && !core_caught_up(node->core)) {
         kernel_adopt_take(node, event);
     }
+    core_set_disk(node->core, (struct core_disk){.sync_ms = disk_sync_ms(node)});
     foreign_step(node, event);
     core_step(node->core, event, node->actions);
     node->next_action = 0;
@@ -665,6 +666,7 @@ void node_open(struct sim_node *node, int slot)
     node->slot = slot;
     node->name[0] = (char)('a' + slot);
     node->out = false;
+    node->sync_ns = 0;
     node->kernel.link_up = true;
     node->slew = node->slew_told = node->slew_seen = 0;
     node->run_at = UINT64_MAX;

@@ -50,10 +50,12 @@ void run_choose_timing(struct chance *c, struct timing *t)
 
 static void choose_timing(struct chance *c)
 {
-    world.pace = !world.all_live && world.seed % 4 == 2; /* for some timings so much loss is too much */
+    world.pace = !world.all_live && !world.slow_disks && world.seed % 4 == 2; /* for some timings so much loss is too much */
     if (world.all_live) {
         (void)chance_below(c, 10);
         world.timing = TIMINGS[world.seed % 2];
+    } else if (world.slow_disks) {
+        world.timing = TIMINGS[chance_below(c, 2)];
     } else {
         run_choose_timing(c, &world.timing);
     }
@@ -71,7 +73,7 @@ static void choose_nodes(struct chance *c)
     struct consensus_server servers[SIM_NODES];
 
     members = (unsigned)(SHAPES[shape].voters + SHAPES[shape].others);
-    world.roster = chance_below(c, 2) == 0 && !world.all_live;
+    world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.slow_disks;
     world.n = (int)members + (world.roster && members < SIM_NODES ? (int)chance_below(c, 2) : 0); /* one that may join */
     for (int i = 0; i < world.n; i++) {
         struct sim_node *node = &world.nodes[i];
@@ -150,6 +152,9 @@ static void dispatch(struct timer *timer)
     case TIMER_READER:
         reader_timer();
         break;
+    case TIMER_SLOW_DISKS:
+        slow_disks_timer();
+        break;
     case TIMER_STRANGER:
         foreign_timer((int)timer->a, timer->b);
         break;
@@ -221,7 +226,7 @@ static void loop(uint64_t calm_at, bool no_calm)
     struct timer timer;
     struct calm calm = {.why = ""};
 
-    while (world.violation == VIOLATION_NONE && world_take(&timer)) {
+    while (world.violation == VIOLATION_NONE && !world.slow_disks_done && world_take(&timer)) {
         world.stats->events++;
         if (!world.calm && (world.now >= calm_at || faulty_over())) {
             if (no_calm) {
@@ -257,6 +262,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world_open(seed, options->luck, options->trace, stats);
     world.maintenance = options->maintenance;
     world.slow_kernel = options->slow_kernel;
+    world.slow_disks = options->slow_disks;
+    world.slow_disks_done = false;
     world.reach = options->reach || sim_broken[SIM_RULE_R1];
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
     world.all_live = options->loss != 0;
@@ -269,7 +276,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     plan_of_run = world.schedule = schedule;
     if (world.all_live) {
         plan_loss(schedule, options);
-    } else if (world.faulty_votes) {
+    } else if (world.faulty_votes || world.slow_disks) {
         schedule->n = 0;
     } else if (!planned) {
         faults_plan(schedule, seed, options->faults, world.n, world.unit);
@@ -283,7 +290,12 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
         world_at(schedule->list[i].at, TIMER_FAULT, -1)->a = i;
         calm_at = schedule->list[i].at + (world.all_live ? schedule->list[i].for_ns : 2 * world.unit);
     }
-    client_open();
+    if (world.slow_disks) {
+        calm_at = UINT64_MAX;
+        slow_disks_open();
+    } else {
+        client_open();
+    }
     prober_open();
     reader_open();
     world_say(-1, "seed %llu: %d nodes, interval %u suspect %u promise %u margin %u election %u",

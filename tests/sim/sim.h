@@ -289,6 +289,10 @@ struct sim_node
 
     bool disk_fails;
     uint64_t disk_ns;       /* of a write, at most */
+    uint64_t sync_ns;       /* with --slow-disks: each write takes 80 to 100 % of this */
+    uint64_t syncs_ns[3];   /* what the last writes of this run took, the newest first */
+    uint64_t write_began;
+    unsigned jobs_begun;    /* with --slow-disks: the jobs of the write under way */
     unsigned add_fails, del_fails; /* permille */
 
     /* the process */
@@ -395,6 +399,7 @@ struct world
     uint32_t *free; /* of `timers`: the slots from heap_n on */
     size_t heap_n, heap_size;
     struct chance net, disk, work, client, keeper, prober, reader, liar, slow;
+    bool slow_disks, slow_disks_done; /* slow_disks.c runs the seed, and has finished */
     bool slow_kernel; /* it keeps some additions waiting */
     bool maintenance; /* somebody maintains the nodes (keeper.c) */
     bool answers;     /* what clients are told is one history (reader.c) */
@@ -468,6 +473,7 @@ enum timer_kind
     TIMER_MEMBER,
     TIMER_PROBER,
     TIMER_READER,
+    TIMER_SLOW_DISKS,
 };
 struct timer
 {
@@ -515,6 +521,14 @@ uint64_t disk_last(const struct sim_disk *disk);
 void disk_job(struct sim_node *node, struct consensus_job *job);
 void disk_timer(struct sim_node *node);
 void disk_crash(struct sim_node *node);
+/* Returns the shortest of the last three syncs, as the daemon's store measures it. */
+uint32_t disk_sync_ms(const struct sim_node *node);
+
+/* slow_disks.c */
+void slow_disks_open(void);
+void slow_disks_timer(void);
+/* Reports a violation if the host is fenced though it was not killed. */
+void slow_disks_check_fence(int host);
 
 /* kernel.c */
 bool kernel_holds(const struct sim_node *node, int address);
@@ -670,7 +684,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel;
+    bool maintenance, reach, answers, slow_kernel, slow_disks;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
     unsigned loss; /* percent, and no other fault: a fence is a false alarm; 0 = faults */

@@ -93,6 +93,26 @@ static void heartbeat_of_the_first_format(void **state)
     assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
 }
 
+static void fields_of_format_6_are_not_sent_to_older_nodes(void **state)
+{
+    uint8_t bytes[DATAGRAM_MAX];
+    struct datagram_message got;
+    struct heartbeat beat;
+
+    memcpy(&beat, &BEAT, sizeof beat);
+    beat.sync_ms = 5000;
+    beat.disk_error = EROFS;
+    beat.hands_over = true;
+    beat.restarts = true;
+    beat.pause.ms = 1500;
+    beat.pause.cause = DELAY_LOOP;
+
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 6, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 5, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
+}
+
 static void answer_round_trip(void **state)
 {
     struct answer answer;
@@ -258,6 +278,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(heartbeat_round_trip),
         cmocka_unit_test(heartbeat_of_the_first_format),
+        cmocka_unit_test(fields_of_format_6_are_not_sent_to_older_nodes),
         cmocka_unit_test(answer_round_trip),
         cmocka_unit_test(answer_too_large_is_cut_in_turns),
         cmocka_unit_test(strangers_are_told_apart),

@@ -172,20 +172,40 @@ static void stand_still(struct bed *bed, time_ns how_long)
     serve(bed, 10);
 }
 
-static void test_a_single_failure_is_no_delay(void **state)
+static void test_a_single_pause_is_remembered_for_days(void **state)
 {
     struct bed *bed = *state;
 
     serve(bed, 20);
     set_auto(bed);
-    for (int i = 0; i < 4; i++) { /* each six seconds */
-        stand_still(bed, 1000 * MS);
-        serve(bed, 300);
-        assert_in_range(longest(bed).ms, 0, 100);
-    }
-    stand_still(bed, 1000 * MS);
-    stand_still(bed, 1000 * MS);
-    assert_in_range(longest(bed).ms, 1000, 1020);
+    stand_still(bed, 30000 * MS);
+    assert_in_range(longest(bed).ms, 30000, 30020);
+    assert_int_equal(core_pause(bed->core, bed->now).cause, DELAY_LOOP);
+    assert_true(bed->core->delays.pause_until > bed->now + 2 * 86400000ull * MS);
+
+    serve(bed, 4000);
+    assert_in_range(longest(bed).ms, 0, 100);
+    assert_in_range(core_pause(bed->core, bed->now).ms, 30000, 30020);
+
+    bed->core->delays.pause_until = bed->now;
+    serve(bed, 20);
+    assert_int_equal(core_pause(bed->core, bed->now).cause, DELAY_NONE);
+}
+
+static void test_a_remembered_pause_slows_the_timing(void **state)
+{
+    struct bed *bed = *state;
+
+    bed_lead(bed);
+    serve(bed, 20);
+    set_auto(bed);
+    serve(bed, 5);
+    settle(bed);
+    struct heartbeat beat = bed_beat(bed, 2);
+    beat.pause = (struct delay){.ms = 1500, .cause = DELAY_SILENCE, .node = 1};
+    bed_hear(bed, &beat);
+    assert_int_equal(bed->command.type, COMMAND_TUNE);
+    assert_int_equal(bed->command.tune.timing.interval_ms, WAN);
 }
 
 static void test_the_leader_changes_it(void **state)
@@ -294,7 +314,8 @@ int main(void)
         cmocka_unit_test(test_within_the_bounds),
         cmocka_unit_test(test_it_does_not_oscillate),
         cmocka_unit_test_setup_teardown(test_what_is_measured, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_single_failure_is_no_delay, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_single_pause_is_remembered_for_days, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_remembered_pause_slows_the_timing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_leader_changes_it, setup, teardown),
         cmocka_unit_test_setup_teardown(test_one_calm_is_for_all_steps, setup, teardown),
         cmocka_unit_test(test_the_steps),

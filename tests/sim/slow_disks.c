@@ -1,0 +1,367 @@
+/* The mode --slow-disks: disks with a steady latency of up to five seconds, and a bound for each recovery.
+ *
+ * A seed chooses the latency of each disk, and then runs rounds with one event each. A slow disk may make a recovery
+ * slow and nothing else: every VIP is held again within a number of syncs, only nodes that were killed are fenced, and
+ * a planned move has no outage. */
+
+#include <string.h>
+
+#include "sim.h"
+
+#define VIPS_N 6
+#define ROUNDS_N 8
+#define POLL_NS (2 * MS)
+#define PLANNED_OUTAGE_MAX_NS (30 * MS) /* a few messages of this network */
+#define RESTART_NS (400 * MS)           /* longer than any lease of the timing `fast` */
+#define SIGTERM_SYNC_MAX_NS (1000 * MS) /* With slower disks the daemon may reach its time limit and just exit. */
+#define SETTLE_MAX_NS (300000 * MS)
+
+enum round_kind
+{
+    ROUND_KILL_LEADER = 0,
+    ROUND_KILL_FOLLOWER,
+    ROUND_COLD_START, /* All hosts lose power, and a bare majority returns. */
+    ROUND_DRAIN,
+    ROUND_RESTART,
+    ROUND_SIGTERM,
+};
+#define ROUND_KINDS_N 6
+
+static const struct
+{
+    const char *name;
+    unsigned syncs_max; /* until every VIP is held again */
+} ROUNDS[ROUND_KINDS_N] = {
+    [ROUND_KILL_LEADER] = {"the leader's death", 5},
+    [ROUND_KILL_FOLLOWER] = {"a follower's death", 2},
+    [ROUND_COLD_START] = {"a cold start", 11}, /* Each of up to three absent nodes is fenced and cleared. */
+    [ROUND_DRAIN] = {"a drain", 8},
+    [ROUND_RESTART] = {"an announced restart", 0},
+    [ROUND_SIGTERM] = {"a SIGTERM", 8},
+};
+
+enum phase
+{
+    PHASE_ADDING = 0, /* The cluster forms and gets its VIPs. */
+    PHASE_SETTLING,   /* All nodes return, and the log comes to rest. */
+    PHASE_ANNOUNCING, /* The victim waits until its restart is known. */
+    PHASE_RECOVERING,
+};
+
+static struct
+{
+    struct chance chance;
+    enum phase phase;
+    enum round_kind kind;
+    unsigned n_rounds;
+    int victim;
+    unsigned killed;   /* the set of hosts that may be fenced */
+    uint64_t sync_ns;  /* of the slowest disk */
+    uint64_t phase_at; /* when the phase began */
+    uint64_t busy_at;  /* when the cluster last had something to do */
+    uint64_t held_at[VIPS_N];
+    uint64_t request_at;
+    struct command command;
+    struct vip_spec spec;
+} state;
+
+static void choose_latencies(void)
+{
+    static const uint64_t SYNC_MS[] = {50, 160, 300, 1000, 2000, 5000};
+    uint64_t pattern = world.seed / LENGTH(SYNC_MS) % 3;
+    int slow = (int)chance_below(&state.chance, 3);
+
+    state.sync_ns = SYNC_MS[world.seed % LENGTH(SYNC_MS)] * MS;
+    for (int i = 0; i < world.n; i++) {
+        if (pattern == 0 || i == slow) {
+            world.nodes[i].sync_ns = state.sync_ns;
+        } else if (pattern == 1) {
+            world.nodes[i].sync_ns = chance_below(&state.chance, state.sync_ns);
+        }
+        world_say(i, "a sync takes up to %llu ms", (unsigned long long)(world.nodes[i].sync_ns / MS));
+    }
+}
+
+void slow_disks_open(void)
+{
+    memset(&state, 0, sizeof state);
+    state.chance = (struct chance){world.seed * 131 + 5};
+    state.phase_at = world.now;
+    state.killed = ~0u; /* Founders are fenced if they start late. */
+    choose_latencies();
+    world_at(world.now + POLL_NS, TIMER_SLOW_DISKS, -1);
+}
+
+static void enter_phase(enum phase phase)
+{
+    state.phase = phase;
+    state.phase_at = world.now;
+    state.busy_at = world.now;
+}
+
+/* Sends state.command to the leader, unless an earlier request may still be under way. */
+static void send_request(const struct sim_node *leader)
+{
+    struct sim_node *node = &world.nodes[leader->slot];
+    struct event event = {.type = EV_REQUEST, .request = {.token = UINT64_MAX, .command = &state.command, .force = true}};
+
+    if (world.now < state.request_at || consensus_last_index(node->consensus) > node->table->applied) {
+        return;
+    }
+    state.request_at = world.now + 50 * MS;
+    state.command.request = chance_next(&state.chance) | 1;
+    node_event(node, &event);
+    node_wake(node, world.now);
+}
+
+static void request_vip(const struct sim_node *leader, int address)
+{
+    state.spec = (struct vip_spec){
+        .address = {address_of(address), 24},
+        .settings = {.enabled = true, .pinned = SLOT_NONE, .no_reset = true},
+    };
+    snprintf(state.spec.name, sizeof state.spec.name, "v%d", address);
+    state.command = (struct command){.type = COMMAND_VIP_ADD, .who = "sim", .vip_add = {.n_vips = 1, .vips = &state.spec}};
+    send_request(leader);
+}
+
+/* Returns whether the leader's table has the victim drained or undrained as wanted, and requests that otherwise. */
+static bool ensure_drained(const struct sim_node *leader, bool on)
+{
+    int slot = members_slot(leader->table, state.victim);
+    const struct node *node = &leader->table->nodes[slot];
+
+    if (node->draining == on) {
+        return true;
+    }
+    state.command = (struct command){.type = COMMAND_DRAIN, .who = "sim", .drain = {.node = (int8_t)slot, .id = node->id, .on = on}};
+    send_request(leader);
+    return false;
+}
+
+/* Returns the host that holds the address, or -1. */
+static int find_holder(int address)
+{
+    for (int i = 0; i < world.n; i++) {
+        if (kernel_holds(&world.nodes[i], address)) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+static bool all_held_without(int host)
+{
+    for (int address = 0; address < VIPS_N; address++) {
+        int holder = find_holder(address);
+        if (holder < 0 || holder == host) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void check_no_outage(void)
+{
+    for (int address = 0; address < VIPS_N; address++) {
+        if (find_holder(address) >= 0) {
+            state.held_at[address] = world.now;
+        } else if (world.now - state.held_at[address] > PLANNED_OUTAGE_MAX_NS) {
+            world_violated(VIOLATION_LIVENESS, "10.0.0.%d is unheld during a planned move", 100 + address);
+        }
+    }
+}
+
+static bool is_at_rest(const struct sim_node *leader)
+{
+    for (int i = 0; i < world.n; i++) {
+        const struct sim_node *node = &world.nodes[i];
+        if (!node->alive || node->leaving || node->jobs_n > 0 || node->table->applied != leader->table->applied ||
+            !core_is_leased(node->core, clock_own(node))) {
+            return false;
+        }
+    }
+    return all_held_without(-1);
+}
+
+static void cut_power(int host)
+{
+    node_crash(&world.nodes[host]);
+    kernel_reboot(&world.nodes[host]);
+    state.killed |= 1u << host;
+}
+
+static void begin_cold_start(const struct table *table)
+{
+    int n_voters = __builtin_popcountll(table->voters);
+    int first = (int)chance_below(&state.chance, (uint64_t)n_voters);
+
+    for (int i = 0; i < world.n; i++) {
+        cut_power(i);
+    }
+    for (int i = 0; i <= n_voters / 2; i++) { /* The voters are the first hosts. */
+        faults_restart(&world.nodes[(first + i) % n_voters], chance_below(&state.chance, world.unit));
+    }
+}
+
+static void begin_round(const struct sim_node *leader)
+{
+    int follower = (leader->slot + 1 + (int)chance_below(&state.chance, (uint64_t)world.n - 1)) % world.n;
+
+    state.kind = (enum round_kind)chance_below(&state.chance, ROUND_KINDS_N);
+    if (state.kind == ROUND_SIGTERM && state.sync_ns > SIGTERM_SYNC_MAX_NS) {
+        state.kind = ROUND_DRAIN;
+    }
+    state.killed = 0;
+    state.victim = follower;
+    enter_phase(PHASE_RECOVERING);
+    switch (state.kind) {
+    case ROUND_KILL_LEADER:
+        state.victim = leader->slot;
+        cut_power(state.victim);
+        break;
+    case ROUND_KILL_FOLLOWER:
+        cut_power(state.victim);
+        break;
+    case ROUND_COLD_START:
+        begin_cold_start(leader->table);
+        break;
+    case ROUND_DRAIN:
+        state.victim = find_holder((int)chance_below(&state.chance, VIPS_N));
+        break;
+    case ROUND_RESTART:
+        core_announce_restart(world.nodes[follower].core, clock_own(&world.nodes[follower]));
+        enter_phase(PHASE_ANNOUNCING);
+        break;
+    case ROUND_SIGTERM:
+        state.victim = find_holder((int)chance_below(&state.chance, VIPS_N));
+        state.killed = 1u << state.victim;
+        node_input(&world.nodes[state.victim], &(struct input){.kind = INPUT_TERM});
+        break;
+    }
+    for (int address = 0; address < VIPS_N; address++) {
+        state.held_at[address] = world.now;
+    }
+    world_say(state.victim, "round %u: %s", state.n_rounds, ROUNDS[state.kind].name);
+}
+
+static void poll_adding(const struct sim_node *leader)
+{
+    if (leader == NULL) {
+        return;
+    }
+    if (leader->table->n_vips < VIPS_N) {
+        request_vip(leader, (int)leader->table->n_vips);
+        return;
+    }
+    enter_phase(PHASE_SETTLING);
+}
+
+static void poll_settling(const struct sim_node *leader)
+{
+    if (state.n_rounds > 0 && state.kind == ROUND_DRAIN) {
+        check_no_outage();
+    }
+    if (leader == NULL || !ensure_drained(leader, false) || !is_at_rest(leader)) {
+        state.busy_at = world.now;
+        return;
+    }
+    if (world.now - state.busy_at < 3 * world.timing.promise_ms * MS) { /* Rebalancing waits for two promises. */
+        return;
+    }
+    if (state.n_rounds == ROUNDS_N) {
+        world.slow_disks_done = true;
+        return;
+    }
+    state.n_rounds++;
+    begin_round(leader);
+}
+
+static void poll_announcing(void)
+{
+    struct sim_node *node = &world.nodes[state.victim];
+
+    if (core_restart_is_known(node->core, clock_own(node))) {
+        node_crash(node);
+        faults_restart(node, RESTART_NS);
+        enter_phase(PHASE_RECOVERING);
+    }
+}
+
+static bool has_recovered(const struct sim_node *leader)
+{
+    if (leader == NULL) {
+        return false;
+    }
+    switch (state.kind) {
+    case ROUND_KILL_LEADER:
+    case ROUND_KILL_FOLLOWER:
+    case ROUND_SIGTERM:
+        return all_held_without(state.victim);
+    case ROUND_COLD_START:
+        return all_held_without(-1);
+    case ROUND_DRAIN:
+        return ensure_drained(leader, true) && all_held_without(state.victim);
+    case ROUND_RESTART:
+        return world.now > state.phase_at + RESTART_NS && all_held_without(-1);
+    }
+    return false;
+}
+
+static void poll_recovering(const struct sim_node *leader)
+{
+    uint64_t timers_ns = (1000 + 6ull * world.timing.election_ms) * MS;
+    uint64_t bound_ns = timers_ns + ROUNDS[state.kind].syncs_max * state.sync_ns;
+
+    if (state.kind == ROUND_DRAIN || state.kind == ROUND_SIGTERM) {
+        check_no_outage();
+    }
+    if (!has_recovered(leader)) {
+        if (world.now - state.phase_at > bound_ns) {
+            world_violated(VIOLATION_LIVENESS, "no recovery within %.1f s of %s, with syncs of %llu ms", (double)bound_ns / 1e9,
+                           ROUNDS[state.kind].name, (unsigned long long)(state.sync_ns / MS));
+        }
+        return;
+    }
+    world_say(-1, "recovered from %s after %llu ms, with syncs of %llu ms", ROUNDS[state.kind].name,
+              (unsigned long long)((world.now - state.phase_at) / MS), (unsigned long long)(state.sync_ns / MS));
+    for (int i = 0; i < world.n; i++) {
+        if (!world.nodes[i].alive) {
+            faults_restart(&world.nodes[i], 0);
+        }
+    }
+    enter_phase(PHASE_SETTLING);
+}
+
+void slow_disks_timer(void)
+{
+    const struct sim_node *leader = oracle_leader();
+
+    switch (state.phase) {
+    case PHASE_ADDING:
+        poll_adding(leader);
+        break;
+    case PHASE_SETTLING:
+        poll_settling(leader);
+        break;
+    case PHASE_ANNOUNCING:
+        poll_announcing();
+        break;
+    case PHASE_RECOVERING:
+        poll_recovering(leader);
+        break;
+    }
+    if (world.now - state.phase_at > SETTLE_MAX_NS) {
+        world_violated(VIOLATION_LIVENESS, "the cluster does not come to rest, with syncs of %llu ms",
+                       (unsigned long long)(state.sync_ns / MS));
+    }
+    world_at(world.now + POLL_NS, TIMER_SLOW_DISKS, -1);
+}
+
+void slow_disks_check_fence(int host)
+{
+    if ((state.killed >> host & 1) == 0) {
+        world_violated(VIOLATION_LIVENESS, "%c is fenced after %s, though only its disk is slow", 'a' + host,
+                       ROUNDS[state.kind].name);
+    }
+}
