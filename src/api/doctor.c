@@ -42,11 +42,18 @@ static void find_slow(const struct api_call *call, int slot)
 {
     const char *name = call->table->nodes[slot].name;
     uint32_t late_ms = core_disk_late_ms(call->core, slot, call->now);
+    struct core_disk disk = core_get_disk(call->core, slot, call->now);
     struct core_slew clock;
 
     if (late_ms > 0) {
         api_find(call, api_phrase(call, "node %s: its disk has not answered for %.1f s", name, late_ms / 1000.0),
                  "disk", .node = name, .effect = "it cannot lead, and is given no VIP", .command = "dmesg, there");
+    }
+    if (disk.error != 0) {
+        api_find(call, api_phrase(call, "node %s cannot write to its disk: %s", name, strerror(disk.error)), "disk", .node = name,
+                 .effect = "the next change or failover will end its daemon", .command = "dmesg, there");
+    } else if (late_ms == 0 && disk.sync_ms >= API_SLOW_SYNC_MS) {
+        api_well(call, "disk", "node %s: its disk is slow, with %u ms for a sync", name, disk.sync_ms);
     }
     core_node_slew(call->core, slot, call->now, &clock);
     uint32_t ppm = MAX(clock.slow_ppm, clock.fast_ppm);
@@ -81,6 +88,19 @@ static void find_reported(const struct api_call *call, int asked)
 
 /* ------------------------------------------------------------------------------------------------------- the cluster */
 
+/* Returns the voters that an election has to wait for, because they are writing to a slow disk. */
+static uint64_t slow_voters(const struct api_call *call)
+{
+    uint64_t nodes = 0;
+
+    FOR_BITS(slot, call->table->voters) {
+        if (core_disk_late_ms(call->core, slot, call->now) > 0) {
+            nodes |= 1ull << slot;
+        }
+    }
+    return nodes;
+}
+
 static void find_leader(const struct api_call *call)
 {
     uint64_t unreached = core_leader_of_others(call->core, call->now);
@@ -88,6 +108,9 @@ static void find_leader(const struct api_call *call)
     if (unreached != 0) {
         api_wrong(call, "leader", "check TCP between the two: heartbeats come by UDP, and changes do not", "%s does not reach the leader, %s",
                   call->daemon->node, api_node_name(call->table, table_node_by_id(call->table, unreached)));
+    } else if (core_leader(call->core) == 0 && core_has_quorum(call->core, call->now) && slow_voters(call) != 0) {
+        api_wrong(call, "leader", api_phrase(call, "the election waits for the disk of %s", api_names(call, slow_voters(call), NAMED)),
+                  "there is no leader: nothing can be changed or moved now");
     } else if (core_leader(call->core) == 0) {
         api_wrong(call, "leader", "a majority of the voters must reach each other", "there is no leader: nothing can be changed or moved now");
     }

@@ -100,6 +100,8 @@ static void put_cluster(struct writing *to, const struct api_metrics *metrics)
     histogram(to, "loop_work_seconds", "Processor time of the event loop between two times that it waits.", &metrics->work);
     family(to, "loop_work_longest_seconds", "gauge", "The longest of these times since the start.");
     api_push(to->call, to->samples, api_row(to->call, "us %ju", metrics->work_longest_us));
+    histogram(to, "disk_sync_seconds", "How long writes to the data directory took, with their syncs.", &metrics->syncs);
+    single(to, "disk_writable", "gauge", "Whether the last write to the data directory succeeded.", metrics->disk_error == 0);
     single(to, "announcements_total", "counter", "Announcements of VIPs, by ARP or neighbour advertisements.", metrics->announcements);
     single(to, "announcements_failed_total", "counter", "Announcements that could not be sent.", metrics->announcements_failed);
 }

@@ -7,6 +7,8 @@
 #include "base/histogram.h"
 #include "table/table.h"
 
+#define API_SLOW_SYNC_MS 100 /* `status` names disks whose syncs take this long. */
+
 /* Why the kernel dropped a packet of a service. */
 enum api_drop
 {
@@ -38,6 +40,9 @@ struct api_metrics
     struct histogram delays; /* of the event loop */
     struct histogram work;   /* its processor time between two waits */
     uint64_t work_longest_us;
+    struct histogram syncs; /* of the disk with the data directory */
+    uint32_t sync_ms;       /* the shortest of the last three */
+    uint16_t disk_error;    /* the errno of the last test write, or 0 */
     uint64_t packets, flows, flows_moved, flows_forgotten; /* of services; the table was full for the last ones */
     uint64_t flows_known, flows_open;                      /* ... now */
     uint64_t flows_max;

@@ -94,6 +94,20 @@ static void put_problems(const struct api_call *call, struct value *result)
     api_fill(call, result, "problems %p, warnings %p", problems, warnings);
 }
 
+/* A slow disk is no problem: it makes changes and failovers slower, and nothing else. */
+static void put_slow_disks(const struct api_call *call, struct value *result)
+{
+    struct value *disks = api_list(call);
+
+    FOR_NODES(slot, call->table) {
+        struct core_disk disk = core_get_disk(call->core, slot, call->now);
+        if (disk.sync_ms >= API_SLOW_SYNC_MS) {
+            api_push(call, disks, api_row(call, "node %s, sync_ms %u", call->table->nodes[slot].name, disk.sync_ms));
+        }
+    }
+    api_fill(call, result, "slow_disks %p", disks);
+}
+
 struct value *api_status(const struct api_call *call)
 {
     struct value *result = api_row(call, "cluster %s, quorum %d, leader %s, index %ju",
@@ -106,6 +120,7 @@ struct value *api_status(const struct api_call *call)
     api_put_timing(call, result);
     struct value *maintenance = api_maintenance_line(call);
     api_fill(call, result, "maintenance %p?", maintenance);
+    put_slow_disks(call, result);
     put_problems(call, result);
     api_put_survey(call, result);
     return result;

@@ -35,6 +35,8 @@ X(BACKEND_FAILS, LOG_WARN, "the backend of a service fails its check on this nod
 X(BACKEND_PASSES, LOG_NOTE, "the backend of a service passes its check on this node", "")
 X(DISK_LATE, LOG_WARN, "this node's disk does not answer: it cannot lead, and is given no VIP", "look at the kernel's log and at what is below the data directory")
 X(DISK_WELL, LOG_NOTE, "this node's disk answers again", "")
+X(DISK_UNWRITABLE, LOG_WARN, "this node cannot write to its data directory: the next change or failover will end it", "look at the kernel's log and at what is below the data directory")
+X(MEMORY_UNLOCKED, LOG_NOTE, "not all of the daemon's code is locked in memory: memory pressure may cost this node its VIPs", "raise the limit of locked memory: LimitMEMLOCK=infinity, ulimit -l")
 X(DISK_DEAD, LOG_WARN, "the disk of a node does not answer: its VIPs go to others", "look at that node's kernel log and at what is below its data directory")
 X(MAINTENANCE, LOG_NOTE, "maintenance of a node goes on", "")
 X(MAINTENANCE_FAILED, LOG_WARN, "the maintenance stops at a node, which stays drained", "vipctl maintenance status tells why")

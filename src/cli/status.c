@@ -139,6 +139,30 @@ static unsigned show_services(struct cli *cli, const struct vipd_value *services
     return 1;
 }
 
+#define SLOW_DISKS_SHOWN 3
+
+/* Prints "slow disks: a sync takes 310 ms on a, 1200 ms on c". Returns the number of lines. */
+static unsigned show_slow_disks(struct cli *cli, const struct vipd_value *disks)
+{
+    const char *separator = "";
+    unsigned n = 0;
+
+    if (vipd_count(disks) == 0) {
+        return 0;
+    }
+    say(cli, "%s: a sync takes", COLOURED("slow disks", COLOUR_WARN));
+    for (const struct vipd_value *disk = vipd_first(disks); disk != NULL && n < SLOW_DISKS_SHOWN; disk = vipd_next(disk)) {
+        say(cli, "%s %ju ms on %s", separator, get_uint(disk, "sync_ms"), get_text(disk, "node"));
+        separator = ",";
+        n++;
+    }
+    if (vipd_count(disks) > n) {
+        say(cli, "; and %u more", vipd_count(disks) - n);
+    }
+    say(cli, "\n");
+    return 1;
+}
+
 static const char *unheld_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
 {
     *ret = streq(key, "name") ? COLOUR_BAD : COLOUR_NONE;
@@ -349,9 +373,10 @@ static void status_show(struct cli *cli, const struct vipd_value *status, const 
     show_head(cli, status, own);
     unsigned problems = status_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
     unsigned services = show_services(cli, vipd_get(status, "services"));
+    unsigned disks = show_slow_disks(cli, vipd_get(status, "slow_disks"));
     show_survives(cli, status);
     unsigned listed = many ? MIN(odd, NODES_ALL) + 3 : vipd_count(nodes);
-    unsigned used = 10 + services + problems + listed, room = rows > used + VIPS_MIN ? rows - used : VIPS_MIN;
+    unsigned used = 10 + services + disks + problems + listed, room = rows > used + VIPS_MIN ? rows - used : VIPS_MIN;
     show_maintenance(cli, vipd_get(status, "maintenance"));
     show_unheld(cli, status, wide ? UINT32_MAX : room);
     show_vips(cli, vips, total, wide ? UINT32_MAX : room);

@@ -248,7 +248,7 @@ int admission_judge(void *ud, const struct hello *hello, const struct addr *from
     if (!credentials_at_home(d, hello, from, &at)) {
         return REFUSE("node %.30s is new, and heard from its address %s alone", hello->name, ADDR_TEXT(&at.addr));
     }
-    if (!known && store_pin(d->store, hello->from, hello->identity)) {
+    if (!known && storage_pin(d, hello->from, hello->identity)) {
         text_copy(reason, HELLO_REASON_SIZE, "the data directory failed");
         return -EIO;
     }

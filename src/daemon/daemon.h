@@ -81,7 +81,8 @@ enum worker_role
     WORKER_RENEWALS,  /* of addresses, and ... */
     WORKER_FENCE,     /* ... its attachment: safety rests on when these are done, so they wait for no other job */
     WORKER_DOCUMENTS,
-    WORKER_TABLES,    /* of connections and flows: these take the processor for long, so it has the ordinary priority */
+    WORKER_RESETS,    /* A VIP that moves waits for its resets only briefly, so they wait for no other job. */
+    WORKER_TABLES,    /* of flows: these take the processor for long, so it has the ordinary priority */
     WORKERS_N,
 };
 
@@ -345,6 +346,11 @@ bool format_fits(struct daemon *d, const struct hello *hello, char reason[HELLO_
 bool format_outgrown(struct daemon *d, const struct hello *hello);
 NODISCARD int storage_open(struct daemon *d); /* and loads it, if it is in a format that is read. -errno, told in the log */
 daemon_fn storage_look; /* at the disk, and leaves a trace there while there is a majority */
+/* Returns since when the disk has kept a write waiting, or 0. */
+time_ns storage_writing_since(const struct daemon *d);
+/* Records the identity of a peer that this node meets for the first time. Returns 0 or -errno. Once Raft runs, it does
+ * not wait for the disk: Raft then sends nothing to that peer until the record is written. */
+NODISCARD int storage_pin(struct daemon *d, uint64_t peer, uint64_t identity);
 daemon_fn storage_close;
 void storage_check(struct daemon *d, int result); /* of a write: an error ends the node */
 

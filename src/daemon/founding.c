@@ -26,6 +26,7 @@ static void write_founding(struct daemon *d)
     }
     int rv = consensus_founding(servers, (unsigned)d->config->n_peers, &data, &len);
     rv = rv ? rv : store_set_u64(d->store, "node-id", d->self); /* the file's peers may change later, the id must not */
+    rv = rv ? rv : store_thread_flush(d->writer);
     rv = rv ? rv : store_found(d->store, data, len);
     d->founded = !rv;
     struct consensus_entry entry = {.index = 1, .term = 1, .type = CONSENSUS_CHANGE, .data = data, .len = len};
@@ -136,6 +137,9 @@ const char *founding_waits(const struct daemon *d, char *ret, size_t size)
                      ENDPOINT_TEXT(&d->config->listen));
     } else if (d->founded) {
         buffer_put(&text, "this node reaches no majority of the voters yet, and knows nothing of the VIPs until it does: others may hold them");
+        if (d->metrics.sync_ms >= API_SLOW_SYNC_MS || storage_writing_since(d) != 0) {
+            buffer_put(&text, "; it is waiting for its disk, which delays an election");
+        }
     } else {
         const char *comma = "";
         buffer_print(&text, "the cluster is not founded yet: %d of its %d voters must have met, and this node waits for", voters / 2 + 1, voters);

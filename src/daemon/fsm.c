@@ -388,6 +388,9 @@ static void on_persist(void *d, struct consensus_job *job)
 static bool on_send(void *ud, uint64_t to, const void *frame, size_t len)
 {
     struct daemon *d = ud;
+    if (d->store && store_pin_is_pending(d->store, to)) {
+        return true; /* The message is lost: no vote or entry may rest on a peer that this node could forget. */
+    }
     return d->peers && peers_send(d->peers, to, CHANNEL_RAFT, frame, len) != -ENOTCONN; /* whatever is lost, Raft repeats */
 }
 

@@ -223,7 +223,7 @@ static void step(struct daemon *d, struct event *event)
     uint32_t interval_ms = d->table->timing.interval_ms;
     clock_look(&d->clock, daemon_now(), &event->slew);
     event->now = daemon_now();
-    event->writing_since = d->consensus ? consensus_writing_since_ms(d->consensus) * MS : 0;
+    event->writing_since = storage_writing_since(d);
     event->waits = requester_is_late(d->requester);
     event->wall_ms = daemon_wall_ms();
     event->phase = interval_ms ? (uint64_t)event->wall_ms % interval_ms * MS : 0;

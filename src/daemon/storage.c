@@ -12,6 +12,10 @@ void storage_check(struct daemon *d, int result)
 static void on_written(void *ud, struct consensus_job *job, int status)
 {
     struct daemon *d = ud;
+    if (job == NULL) {
+        storage_check(d, log_error(LOG_STORE, "a write failed", status));
+        return;
+    }
     storage_check(d, consensus_persisted(d->consensus, job, status, daemon_now_ms()));
 }
 
@@ -54,11 +58,49 @@ int storage_open(struct daemon *d)
 void storage_look(struct daemon *d)
 {
     store_thread_look(d->writer, core_has_quorum(d->core, daemon_now()), &d->disk);
+
+    struct sync_meter meter = store_thread_meter(d->writer);
+    d->metrics.syncs = meter.histogram;
+    d->metrics.sync_ms = sync_meter_sync_ms(&meter);
+    if (meter.error != 0 && d->metrics.disk_error == 0) {
+        log_write(LOG_DISK_UNWRITABLE, "data=%s error=\"%s\"", d->config->data, strerror(meter.error));
+    } else if (meter.error == 0 && d->metrics.disk_error != 0) {
+        log_write(LOG_DISK_WELL, "node=%s", d->name);
+    }
+    d->metrics.disk_error = (uint16_t)meter.error;
+    core_set_disk(d->core, (struct core_disk){.sync_ms = d->metrics.sync_ms, .error = d->metrics.disk_error});
+}
+
+/* A slow test write delays nothing, and is no reason to replace a leader. It counts when it takes longer than any disk
+ * that is supported. */
+#define IDLE_WORK_HANGS_MS 6000
+
+time_ns storage_writing_since(const struct daemon *d)
+{
+    uint64_t since_ms = d->consensus ? consensus_writing_since_ms(d->consensus) : 0;
+    uint64_t idle_since_ms = d->writer ? store_thread_idle_work_since_ms(d->writer) : 0;
+
+    if (idle_since_ms != 0 && daemon_now_ms() >= idle_since_ms + IDLE_WORK_HANGS_MS) {
+        return idle_since_ms * MS;
+    }
+    return since_ms * MS;
+}
+
+int storage_pin(struct daemon *d, uint64_t peer, uint64_t identity)
+{
+    int err = store_pin(d->store, peer, identity);
+
+    if (err < 0) {
+        return err;
+    }
+    /* A founder decides on the founding by whom it has met, and has no lease that the wait could cost. */
+    return d->consensus ? 0 : store_thread_flush(d->writer);
 }
 
 void storage_close(struct daemon *d)
 {
     store_thread_stop(d->writer);
+    d->writer = NULL;
     store_close(d->store);
     d->store = NULL;
 }

@@ -688,6 +688,59 @@ static void test_the_disk_does_not_wait_for_the_loop(void **state)
     all_are_written(8192, JOBS, JOBS * 8192ull);
 }
 
+static void expect_written(void *ud, struct consensus_job *job, int status)
+{
+    struct store *store = ud;
+
+    assert_int_equal(status, 0);
+    assert_false(store_pin_is_pending(store, 7));
+}
+
+/* Another connection holds the write lock of the database, so that a synchronous write would fail. */
+static void test_values_are_deferred_while_the_thread_runs(void **state)
+{
+    struct consensus_job job = {.number = 1, .set_vote = true, .term = 2};
+    struct store_thread *thread = NULL;
+    sqlite3 *other = NULL;
+    uint64_t value = 0;
+    uv_loop_t loop;
+
+    clear_dir();
+    struct store *store = opened();
+    assert_int_equal(store_set_u64(store, "before", 1), 0);
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(store_thread_start(&loop, store, expect_written, store, &thread), 0);
+    assert_int_equal(sqlite3_open(path_of("d/vipd.db"), &other), SQLITE_OK);
+    assert_int_equal(sqlite3_exec(other, "BEGIN IMMEDIATE", NULL, NULL, NULL), SQLITE_OK);
+
+    assert_int_equal(store_pin(store, 7, 4711), 0);
+    store_thread_write(thread, &job);
+    assert_true(store_pin_is_pending(store, 7));
+    assert_false(store_pin_is_pending(store, 8));
+    assert_int_equal(store_pinned(store, 7, &value), 0);
+    assert_int_equal(value, 4711);
+    assert_int_equal(store_get_u64(store, "before", &value), 0);
+    assert_int_equal(value, 1);
+    assert_int_equal(sqlite3_close(other), SQLITE_OK);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+
+    /* What is still queued at the end is written, too. */
+    for (uint64_t i = 1; i <= 3; i++) {
+        assert_int_equal(store_set_u64(store, "last", i), 0);
+    }
+    store_thread_stop(thread);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    store_close(store);
+
+    store = opened();
+    assert_int_equal(store_pinned(store, 7, &value), 0);
+    assert_int_equal(value, 4711);
+    assert_int_equal(store_get_u64(store, "last", &value), 0);
+    assert_int_equal(value, 3);
+    store_close(store);
+}
+
 /* A disk that takes no more: jobs fail from there on, in order, and what was said to be done is there. */
 static void test_full_disk(void **state)
 {
@@ -849,6 +902,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_killed),
         cmocka_unit_test(test_thread),
         cmocka_unit_test(test_the_disk_does_not_wait_for_the_loop),
+        cmocka_unit_test(test_values_are_deferred_while_the_thread_runs),
         cmocka_unit_test(test_full_disk),
         cmocka_unit_test(test_space),
         cmocka_unit_test(test_room),

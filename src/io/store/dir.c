@@ -80,6 +80,18 @@ static void write_owner(int fd)
     }
 }
 
+/* The lock file has its block already, so this also works on a disk that others have filled. */
+int store_dir_rewrite_lock(int fd)
+{
+    char text[16];
+    int len = TEXT_PRINT(text, "%d\n", getpid());
+
+    if (pwrite(fd, text, (size_t)len, 0) < 0 || fdatasync(fd) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
 int store_dir_lock(const char *path, int *ret_fd, char text[STORE_TEXT_SIZE])
 {
     char owner[16];

@@ -30,4 +30,7 @@ void store_dir_room(const char *path, uint64_t *ret_free, uint64_t *ret_all);
 /* Whether the disk has so many bytes left. */
 bool store_dir_has_room(const char *path, size_t size);
 
+/* Writes the lock file's content again and syncs it. Returns 0 or -errno. */
+NODISCARD int store_dir_rewrite_lock(int fd);
+
 #endif

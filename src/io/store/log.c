@@ -130,12 +130,13 @@ static int write_job(struct store *store, const struct consensus_job *job, struc
 
 int store_write(struct store *store, struct consensus_job *const *jobs, size_t n)
 {
-    struct state state = store->state;
-
     int r = store_begin(store);
     if (r < 0) {
         return r;
     }
+    struct state state = store->state;
+    uint64_t n_values_written = 0;
+    r = store_defer_write(store, &n_values_written);
     for (size_t i = 0; i < n && r == 0; i++) {
         r = write_job(store, jobs[i], &state);
     }
@@ -143,6 +144,7 @@ int store_write(struct store *store, struct consensus_job *const *jobs, size_t n
     r = store_end(store, r);
     if (r == 0) {
         store->state = state;
+        store->deferred.n_written = n_values_written;
     }
     return r;
 }

@@ -9,8 +9,6 @@
 #include "io/store/sql.h"
 #include "io/store/store.h"
 
-#define PINS_N 128 /* a power of two, twice the nodes of a cluster */
-
 enum statement
 {
     SQL_BEGIN,
@@ -27,6 +25,7 @@ enum statement
     SQL_GET_SNAPSHOT,
     SQL_SET_META,
     SQL_GET_META,
+    SQL_GET_ALL_META,
     SQL_N,
 };
 
@@ -37,9 +36,26 @@ struct state
     uint64_t term, vote, first, last;
 };
 
-struct pin
+/* One of the daemon's own values, in the cache or in the queue of deferred.c. */
+struct store_value
 {
-    uint64_t peer, identity; /* peer 0: free */
+    struct store_value *next;
+    uint64_t number; /* its position in the sequence of all queued values, or 0 if it was read from the disk */
+    bool damaged;
+    char key[STORE_KEY_MAX + 1];
+    size_t len;
+    uint8_t data[];
+};
+
+struct store_deferred
+{
+    void (*wake)(void *ud); /* NULL while values are not deferred */
+    void *ud;
+    struct store_value *cache; /* Only the loop uses it. */
+    pthread_mutex_t mutex;     /* It protects `queue`, and is never held during I/O. */
+    struct store_value *queue;
+    _Atomic uint64_t n_queued;
+    _Atomic uint64_t n_written;
 };
 
 /* What store_load() gives out. */
@@ -63,12 +79,11 @@ struct store
     uint64_t identity;
     size_t room; /* that the database is to take yet, bytes; 0 = none */
     struct loaded loaded;
-    struct pin pins[PINS_N]; /* those that were asked for */
+    struct store_deferred deferred;
 };
 
 /* sql.c */
-/* A write holds the mutex from BEGIN to COMMIT: the daemon may set one of its own values while the writing thread is at
- * work. */
+/* A write holds the mutex from BEGIN to COMMIT. */
 NODISCARD int store_begin(struct store *store);
 /* Commits when r is 0, else rolls back. */
 NODISCARD int store_end(struct store *store, int r);
@@ -84,5 +99,23 @@ NODISCARD int store_load_state(struct store *store, char text[STORE_TEXT_SIZE]);
 /* values.c */
 /* As store_set(), within a transaction. */
 NODISCARD int store_write_value(struct store *store, const char *key, const void *value, size_t len);
+/* Returns the checksum that is stored with a value. */
+uint32_t store_value_crc(const char *key, const void *value, size_t len);
+
+/* deferred.c */
+/* Loads all values, and defers writes from now on. store_set() calls `wake` when it has queued one. Returns 0 or -errno. */
+NODISCARD int store_defer_begin(struct store *store, void (*wake)(void *ud), void *ud);
+/* Makes store_set() synchronous again, and drops what is still queued. No thread may be writing. */
+void store_defer_end(struct store *store);
+/* These two implement store_get() and store_set() while values are deferred. Only the loop may call them. */
+NODISCARD int store_defer_get(struct store *store, const char *key, void *ret_value, size_t size, size_t *ret_len);
+NODISCARD int store_defer_set(struct store *store, const char *key, const void *data, size_t len);
+/* Writes the queued values within a transaction. Returns 0 or -errno. After the commit, the caller stores
+ * *ret_n_written in deferred.n_written. */
+NODISCARD int store_defer_write(struct store *store, uint64_t *ret_n_written);
+/* Returns whether some value is not on disk yet. Any thread may call it. */
+bool store_has_deferred(const struct store *store);
+/* Returns whether the key's value is not on disk yet. Only the loop may call it. */
+bool store_defer_is_pending(struct store *store, const char *key);
 
 #endif

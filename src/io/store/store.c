@@ -25,6 +25,7 @@ static const char *const texts[SQL_N] = {
     [SQL_GET_SNAPSHOT] = "SELECT idx, term, configuration_idx, configuration, data, crc FROM snapshot",
     [SQL_SET_META] = "REPLACE INTO meta(key, value, crc) VALUES(?1, ?2, ?3)",
     [SQL_GET_META] = "SELECT value, crc FROM meta WHERE key = ?1",
+    [SQL_GET_ALL_META] = "SELECT key, value, crc FROM meta",
 };
 
 static const char schema[] = "CREATE TABLE meta(key TEXT PRIMARY KEY, value BLOB NOT NULL, crc INTEGER NOT NULL);"
@@ -209,6 +210,7 @@ int store_open(const struct store_options *options, struct store **ret, char tex
     }
     store->lock_fd = -1;
     (void)lock_init(&store->mutex);
+    (void)lock_init(&store->deferred.mutex);
     store->path = strdup(options->path);
     int r = store->path == NULL ? -ENOMEM : store_dir_lock(store->path, &store->lock_fd, text);
     r = r ? r : open_locked(store, options, text);
@@ -235,6 +237,7 @@ void store_close(struct store *store)
         close(store->lock_fd);
     }
     pthread_mutex_destroy(&store->mutex);
+    pthread_mutex_destroy(&store->deferred.mutex);
     free(store->path);
     free(store);
 }
@@ -255,6 +258,11 @@ void store_look(const struct store *store, bool alive, struct store_room *ret)
         store_dir_touch(store->path);
     }
     store_dir_room(store->path, &ret->free, &ret->all);
+}
+
+int store_test_write(const struct store *store)
+{
+    return store_dir_rewrite_lock(store->lock_fd);
 }
 
 int64_t store_alive_ms(const struct store *store)

@@ -42,7 +42,8 @@ void store_unload(struct store *store);
 /* Writes the entry at index 1 (see consensus_founding()) and term 1. -EEXIST: there is a log or a term already. */
 NODISCARD int store_found(struct store *store, const void *configuration, size_t len);
 
-/* Carries out the jobs in one transaction. -ENOSPC, -EIO, ...: they may be written, all, or none; nothing may be written
+/* Writes the deferred values and carries out the jobs, of which there may be none, in one transaction.
+ * -ENOSPC, -EIO, ...: they may be written, all, or none; nothing may be written
  * after them. Any thread. */
 NODISCARD int store_write(struct store *store, struct consensus_job *const *jobs, size_t n);
 
@@ -57,6 +58,8 @@ struct store_room
     uint64_t free, all; /* bytes; 0 = not known */
 };
 void store_look(const struct store *store, bool alive, struct store_room *ret);
+/* Tests the disk by a small write and a sync, outside the database. Returns 0 or -errno. Any thread may call it. */
+NODISCARD int store_test_write(const struct store *store);
 int64_t store_alive_ms(const struct store *store); /* when there was the last such trace, Unix; 0 = never */
 
 /* What the last error of this store was, for a person. */
@@ -65,15 +68,21 @@ const char *store_error(const struct store *store);
 /* Drawn at random when the directory was made; not 0. A node with another disk is another node. */
 uint64_t store_identity(const struct store *store);
 
-/* The daemon's own values. Synchronous, one transaction each. -EINVAL (key or value too long), -EBADMSG (damaged),
+/* The daemon's own values. Without the store's thread, each write is a synchronous transaction. While the thread runs
+ * (thread.h), only the loop may call these functions, and they do not wait for the disk: a value can be read at once, and is
+ * on disk no later than any job that is queued after it.
+ *
+ * -EINVAL (key or value too long), -EBADMSG (damaged),
  * -ENOBUFS (get: `size` is too small), other -errno. */
 NODISCARD int store_set(struct store *store, const char *key, const void *value, size_t len);
 NODISCARD int store_get(struct store *store, const char *key, void *ret_value, size_t size, size_t *ret_len);
 NODISCARD int store_set_u64(struct store *store, const char *key, uint64_t value);
 NODISCARD int store_get_u64(struct store *store, const char *key, uint64_t *ret);
 
-/* The identity by which a peer was known first; remembered, so that only the first question reads the disk. One thread. */
+/* The identity by which a peer was known first, as one of these values. */
 NODISCARD int store_pin(struct store *store, uint64_t peer, uint64_t identity);
 NODISCARD int store_pinned(struct store *store, uint64_t peer, uint64_t *ret_identity); /* STORE_ABSENT */
+/* Returns whether the peer's identity was pinned and is not on disk yet. */
+bool store_pin_is_pending(struct store *store, uint64_t peer);
 
 #endif

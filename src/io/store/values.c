@@ -2,7 +2,7 @@
 
 #include "io/store/crc32c.h"
 
-static uint32_t meta_crc(const char *key, const void *value, size_t len)
+uint32_t store_value_crc(const char *key, const void *value, size_t len)
 {
     return crc32c(crc32c(0, key, strlen(key) + 1), value, len);
 }
@@ -13,7 +13,7 @@ int store_write_value(struct store *store, const char *key, const void *value, s
 
     sql_bind_text(statement, 1, key);
     sql_bind_blob(statement, 2, value, len);
-    sql_bind_u64(statement, 3, meta_crc(key, value, len));
+    sql_bind_u64(statement, 3, store_value_crc(key, value, len));
     return sql_run(&store->sql, statement);
 }
 
@@ -21,6 +21,9 @@ int store_set(struct store *store, const char *key, const void *value, size_t le
 {
     if (strlen(key) > STORE_KEY_MAX || len > STORE_VALUE_MAX) {
         return -EINVAL;
+    }
+    if (store->deferred.wake != NULL) {
+        return store_defer_set(store, key, value, len);
     }
     int r = store_begin(store);
     return r < 0 ? r : store_end(store, store_write_value(store, key, value, len));
@@ -38,7 +41,7 @@ static int get_locked(struct store *store, const char *key, void *ret_value, siz
     }
     size_t len = sql_column_blob(statement, 0, &value);
     r = 0;
-    if (sql_column_u64(statement, 1) != meta_crc(key, value, len)) {
+    if (sql_column_u64(statement, 1) != store_value_crc(key, value, len)) {
         TEXT_PRINT(store->sql.error, "the checksum of %s is wrong", key);
         r = -EBADMSG;
     } else if (len > size) {
@@ -57,6 +60,9 @@ int store_get(struct store *store, const char *key, void *ret_value, size_t size
 {
     if (strlen(key) > STORE_KEY_MAX) {
         return -EINVAL;
+    }
+    if (store->deferred.wake != NULL) {
+        return store_defer_get(store, key, ret_value, size, ret_len);
     }
     pthread_mutex_lock(&store->mutex);
     int r = get_locked(store, key, ret_value, size, ret_len);
@@ -99,45 +105,29 @@ static void pin_key(uint64_t peer, char key[STORE_KEY_MAX])
     snprintf(key, STORE_KEY_MAX, "peer.%ju", peer);
 }
 
-/* Where the pin is, or would be: peers connect while the disk may be slow, and the loop must not wait for it then. */
-static struct pin *find_pin(struct store *store, uint64_t peer)
-{
-    for (size_t i = 0; i < PINS_N; i++) {
-        struct pin *pin = &store->pins[(peer + i) & (PINS_N - 1)];
-        if (pin->peer == peer || pin->peer == 0) {
-            return pin;
-        }
-    }
-    return &store->pins[peer & (PINS_N - 1)]; /* full: another is asked for again */
-}
-
 int store_pin(struct store *store, uint64_t peer, uint64_t identity)
 {
     char key[STORE_KEY_MAX];
 
     pin_key(peer, key);
-    int r = store_set_u64(store, key, identity);
-    if (r == 0 && peer != 0) {
-        *find_pin(store, peer) = (struct pin){peer, identity};
-    }
-    return r;
+    return store_set_u64(store, key, identity);
 }
 
 int store_pinned(struct store *store, uint64_t peer, uint64_t *ret_identity)
 {
-    struct pin *pin = find_pin(store, peer);
     char key[STORE_KEY_MAX];
-    uint64_t identity;
 
-    if (peer != 0 && pin->peer == peer) {
-        *ret_identity = pin->identity;
-        return 0;
+    pin_key(peer, key);
+    return store_get_u64(store, key, ret_identity);
+}
+
+bool store_pin_is_pending(struct store *store, uint64_t peer)
+{
+    char key[STORE_KEY_MAX];
+
+    if (!store_has_deferred(store)) {
+        return false;
     }
     pin_key(peer, key);
-    int r = store_get_u64(store, key, &identity);
-    if (r == 0) {
-        *pin = (struct pin){peer, identity};
-        *ret_identity = identity;
-    }
-    return r;
+    return store_defer_is_pending(store, key);
 }

@@ -1,0 +1,47 @@
+/* The times of a disk's syncs; see sync_meter.h. */
+
+#include "io/store/sync_meter.h"
+
+#include "base/base.h"
+
+#define IDLE_MIN_MS 10000 /* between two test writes */
+#define IDLE_MAX_MS 45000 /* A failure is to be known within a minute. */
+#define IDLE_SYNCS 20     /* A failover would wait for a test write, so a slow disk is tested less often. */
+#define CONFIRM_MS 100    /* A sync that takes this long is repeated soon, until all samples agree. */
+#define CONFIRM_IDLE_MS 500 /* But the next write of an election or a failover must not find the disk busy. */
+
+void sync_meter_record(struct sync_meter *meter, uint64_t took_us, int error, uint64_t now_ms)
+{
+    meter->sampled_ms = now_ms;
+    meter->error = error;
+    if (error != 0) {
+        return;
+    }
+    memmove(meter->samples_ms + 1, meter->samples_ms, sizeof meter->samples_ms - sizeof meter->samples_ms[0]);
+    meter->samples_ms[0] = (uint32_t)MIN(took_us / 1000, UINT32_MAX);
+    histogram_note(&meter->histogram, took_us);
+}
+
+uint32_t sync_meter_sync_ms(const struct sync_meter *meter)
+{
+    uint32_t shortest_ms = UINT32_MAX;
+
+    for (size_t i = 0; i < SYNC_METER_SAMPLES; i++) {
+        shortest_ms = MIN(shortest_ms, meter->samples_ms[i]);
+    }
+    return shortest_ms;
+}
+
+bool sync_meter_is_due(const struct sync_meter *meter, uint64_t now_ms)
+{
+    uint32_t sync_ms = sync_meter_sync_ms(meter);
+
+    if (meter->sampled_ms == 0 || meter->error != 0) {
+        return true;
+    }
+    if (meter->samples_ms[0] >= CONFIRM_MS && sync_ms < CONFIRM_MS) {
+        return now_ms - meter->sampled_ms >= (uint64_t)meter->samples_ms[0] + CONFIRM_IDLE_MS;
+    }
+    uint64_t idle_ms = MAX((uint64_t)sync_ms * IDLE_SYNCS, IDLE_MIN_MS);
+    return now_ms - meter->sampled_ms >= MIN(idle_ms, IDLE_MAX_MS);
+}

@@ -1,0 +1,31 @@
+#ifndef VIPD_IO_STORE_SYNC_METER_H
+#define VIPD_IO_STORE_SYNC_METER_H
+
+/* Keeps the times of a disk's last syncs, and decides when an idle disk is tested by a write. It does no I/O. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/histogram.h"
+
+#define SYNC_METER_SAMPLES 3
+
+/* A meter starts as zeros. */
+struct sync_meter
+{
+    uint32_t samples_ms[SYNC_METER_SAMPLES]; /* the newest first */
+    uint64_t sampled_ms;                     /* when the last sync ended, or 0 */
+    int error;                               /* the errno of the last sync, or 0 */
+    struct histogram histogram;
+};
+
+/* Records a sync that ended at `now_ms`. `error` is its errno, or 0. */
+void sync_meter_record(struct sync_meter *meter, uint64_t took_us, int error, uint64_t now_ms);
+
+/* Returns the shortest of the last syncs, so that a single slow one does not count as the disk's speed. */
+uint32_t sync_meter_sync_ms(const struct sync_meter *meter);
+
+/* Returns whether it is time for a test write. */
+bool sync_meter_is_due(const struct sync_meter *meter, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,152 @@
+"""A slow disk makes changes slow, and nothing else. A disk that cannot be written is reported."""
+
+import errno
+import os
+import pathlib
+import re
+import struct
+import time
+
+import pytest
+
+import control
+import witness as witnesses
+from cluster import CALM, TOP, Cluster, wait_until
+
+# An election timeout that is much shorter than the syncs of these tests.
+SHORT = "{interval: 50ms, suspect: 200ms, promise: 260ms, margin: 4ms, election: 300ms}"
+# A lease of 1.2 s: longer than the stalls of a busy machine, and shorter than LONG_SYNC_MS.
+STEADY = "{interval: 100ms, suspect: 1000ms, promise: 1250ms, margin: 20ms, election: 1100ms}"
+LONG_SYNC_MS = 3500  # also longer than the lifetime of an address that is not renewed
+
+
+class Disk:
+    """Controls the syncs of one node (steady_disk.c)."""
+
+    def __init__(self, node):
+        self.node = node
+        self.path = node.folder / "disk"
+        self.path.touch()
+        self.set()
+
+    def set(self, sync_ms=0, error=0):
+        with open(self.path, "r+b", buffering=0) as file:
+            file.write(struct.pack("=II", sync_ms, error))
+
+    def start_node(self):
+        source = pathlib.Path(__file__).with_name("steady_disk.c")
+        library = witnesses.compiled(TOP / "build" / "e2e", source, ["-shared", "-fPIC"])
+        self.node.start(before=("env", f"LD_PRELOAD={library}", f"STEADY_DISK={self.path}"))
+
+
+def start(cluster):
+    """Starts all nodes with fast disks, and returns the disks by node."""
+    disks = {node: Disk(node) for node in cluster}
+    for disk in disks.values():
+        disk.start_node()
+    cluster.wait_formed()
+    return disks
+
+
+def count_fences(node):
+    return sum(row["kind"] == "fence" for row in node.vipctl("history"))
+
+
+def applied(node):
+    return wait_until(lambda: control.ask(node.control, "daemon", {}), 30, f"{node.name} answers")["index"]
+
+
+def metric(node, name):
+    return float(re.search(rf"^vipd_{name} (\S+)$", node.vipctl_raw("metrics").stdout, re.MULTILINE)[1])
+
+
+@pytest.mark.parametrize("n_slow", [1, 2])
+def test_a_leader_is_elected_on_slow_disks(say, n_slow):
+    with Cluster(3, profile=SHORT) as cluster:
+        disks = start(cluster)
+        leader = cluster.leader()
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip, "--prefer", f"{leader.name}=100")
+        survivors = [node for node in cluster if node is not leader]
+        for node in survivors[:n_slow]:
+            disks[node].set(sync_ms=1000)
+        leader.kill()
+        killed = time.monotonic()
+        cluster.wait_held(vip, but=[leader.name])
+        say(f"held again after {time.monotonic() - killed:.1f} s, with syncs of 1 s on {n_slow} of the survivors")
+
+
+def test_a_bare_majority_starts_on_slow_disks():
+    with Cluster(3, profile=SHORT) as cluster:
+        disks = start(cluster)
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip, "--prefer", "a=100")
+        for node in cluster:
+            node.kill()
+        for name in "ab":
+            disks[cluster[name]].set(sync_ms=700)
+            disks[cluster[name]].start_node()
+        cluster.wait_held(vip, but=["c"])
+
+
+def test_a_move_to_a_slow_disk_has_no_outage(say):
+    with Cluster(3, profile=STEADY) as cluster:
+        disks = start(cluster)
+        old, new = cluster["a"], cluster["c"]
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip, "--name", "web", "--prefer", "a=100")
+        old.vipctl("leader", "transfer", "b", "--wait")
+        fences = count_fences(old)
+        with cluster.witness(vip) as witness:
+            assert cluster.wait_served(witness, vip) is old
+            disks[new].set(sync_ms=LONG_SYNC_MS)
+            old.vipctl("vip", "move", "web", "--to", new.name)
+            wait_until(lambda: witness.answering(vip) == [new.name], 30, "the new owner answers")
+            outage_ms = witness.of(vip).ping_outage_ms()
+            say(f"outage {outage_ms:.0f} ms, with syncs of {LONG_SYNC_MS} ms")
+            witness.assert_single()
+        disks[new].set()
+        assert count_fences(old) == fences
+        assert outage_ms < 700  # Without the wait it is at least the time until the slow node is fenced.
+
+
+def test_the_loop_does_not_wait_for_the_list_of_members():
+    """Every node stores the members' addresses when it applies `node add`."""
+    with Cluster(3, profile=STEADY) as cluster:
+        disks = start(cluster)
+        leases_lost = [metric(node, "leases_lost_total") for node in cluster]
+        for disk in disks.values():
+            disk.set(sync_ms=2000)
+        cluster["a"].vipctl("node", "add", "d", "10.77.0.4:7400")
+        index = max(applied(node) for node in cluster)
+        wait_until(lambda: all(applied(node) >= index for node in cluster), 30, "all nodes have applied the entry")
+        for disk in disks.values():
+            disk.set()
+        cluster.wait_formed()
+        assert [metric(node, "leases_lost_total") for node in cluster] == leases_lost
+
+
+def test_an_idle_cluster_reports_its_disks():
+    with Cluster(3, profile=CALM) as cluster:
+        disks = start(cluster)
+        a, slow, broken = cluster
+        cluster.add_vip(cluster.vip4(0))
+        wait_until(lambda: a.vipctl("status")["survives"], 30, "the loss of a node is survived")
+        assert a.vipctl("status")["slow_disks"] == []
+        syncs = metric(slow, "disk_sync_seconds_count")
+        disks[slow].set(sync_ms=200)
+        disks[broken].set(error=errno.EROFS)
+
+        problem = f"node {broken.name} cannot write to its disk: {os.strerror(errno.EROFS)}"
+        wait_until(lambda: problem in a.vipctl("status")["warnings"], 60, "the disk that cannot be written is reported")
+        assert wait_until(lambda: a.vipctl("status")["losses"], 10, "the losses are known")[0]["quorum"] is False
+        assert metric(broken, "disk_writable") == 0
+
+        (row,) = wait_until(lambda: a.vipctl("status")["slow_disks"], 60, "the slow disk is reported")
+        assert row["node"] == slow.name and row["sync_ms"] >= 200
+        assert re.search(rf"slow disks: a sync takes \d+ ms on {slow.name}\n", a.vipctl_raw("status").stdout)
+        assert metric(slow, "disk_sync_seconds_count") > syncs
+
+        disks[broken].set()
+        wait_until(lambda: a.vipctl("status")["survives"], 30, "the loss of a node is survived again")
+        assert broken.running
