@@ -41,6 +41,17 @@ static void reset(void *ud)
     connections_reset(r->addrs, r->n_at_work, &r->result);
 }
 
+/* A reset cannot be sent from an address that the kernel no longer has. */
+static bool is_too_late(const struct resets *r)
+{
+    for (uint32_t i = 0; i < r->n_at_work; i++) {
+        if (!netlink_has(r->d->netlink, &r->addrs[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_done(void *ud)
 {
     struct resets *r = ud;
@@ -53,6 +64,8 @@ static void on_done(void *ud)
     if (result->err || result->failed || result->left) {
         log_write(LOG_RESET_FAILED, "vips=%u failed=%u left=%u error=\"%s\"", n, result->failed, result->left,
                   result->err ? strerror(-result->err) : "");
+    } else if (result->reset > 0 && is_too_late(r)) {
+        log_write(LOG_RESET_FAILED, "vips=%u failed=0 left=0 error=\"an address was removed before the resets were done\"", n);
     }
     report(r);
     resets_poll(r->d);
@@ -82,7 +95,7 @@ void resets_poll(struct daemon *d)
         if (d->no_reset || d->closed) {
             report(r);
         } else {
-            worker_run(d->workers[WORKER_TABLES], reset, on_done, r);
+            worker_run(d->workers[WORKER_RESETS], reset, on_done, r);
         }
     }
 }
@@ -99,5 +112,5 @@ void resets_open(struct daemon *d)
 
 void resets_close(struct daemon *d)
 {
-    worker_forget(d->workers[WORKER_TABLES], d->resets);
+    worker_forget(d->workers[WORKER_RESETS], d->resets);
 }
