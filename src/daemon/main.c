@@ -11,6 +11,7 @@
 #include "io/process/confine.h"
 #include "io/process/priority.h"
 #include "io/process/privilege.h"
+#include "io/process/resident.h"
 
 #define OWN_PAGES (128 * 1024) /* bytes from which an allocation has pages of its own, which its end gives back */
 #define DEFAULT_CONFIG "/etc/vipd/vipd.yaml"
@@ -62,9 +63,14 @@ static bool others_can_write(const char *path)
 static int confine(const struct config *config)
 {
     const char *missing = NULL;
+    gid_t group = access_group(config->control_group); /* This may load libraries, which are to be locked, too. */
 
+    int err = resident_lock_program();
+    if (err < 0) {
+        log_write(LOG_MEMORY_UNLOCKED, "error=\"%s\"", strerror(-err));
+    }
     priority_raise();
-    int rv = privilege_drop(config->fence == CONFIG_FENCE_KERNEL, access_group(config->control_group), &missing);
+    int rv = privilege_drop(config->fence == CONFIG_FENCE_KERNEL, group, &missing);
     if (rv == PRIVILEGE_MISSING) {
         log_write(LOG_FATAL, "what=\"%s is missing\" advice=\"start vipd as root, or by its systemd unit\"", missing);
         return rv;
