@@ -80,6 +80,7 @@ static void on_signal(uv_signal_t *handle, int number)
     struct daemon *d = handle->loop->data;
     if (d->handing && !d->stopping) { /* it is to end after all, and no run follows */
         d->handing = false;
+        core_cancel_restart(d->core);
         timer_stop(&d->close_timer);
     }
     if (d->shutting || !d->consensus || !core_caught_up(d->core)) {
@@ -92,12 +93,14 @@ static void on_signal(uv_signal_t *handle, int number)
     TELL_CORE(d, EV_SHUTDOWN);
 }
 
-#define HAND_OVER_MS 10   /* between two looks whether somebody else leads */
+#define HAND_OVER_MS 10   /* between two looks whether somebody else leads, and the restart is known */
 #define HAND_OVER_LOOKS 100
 
 static void on_hand_over(struct daemon *d)
 {
-    if (++d->hand_over_looks >= HAND_OVER_LOOKS || !core_is_leader(d->core)) {
+    bool is_ready = !core_is_leader(d->core) && core_restart_is_known(d->core, daemon_now());
+
+    if (++d->hand_over_looks >= HAND_OVER_LOOKS || is_ready) {
         daemon_stop(d, 0);
     }
 }
@@ -117,6 +120,8 @@ static void on_restart(uv_signal_t *handle, int number)
     d->handing = true;
     log_write(LOG_HANDING, "node=%s", d->name);
     manager_stopping();
+    core_announce_restart(d->core, daemon_now());
+    pump_continue(d);
     timer_repeat(d, &d->close_timer, on_hand_over, 0, HAND_OVER_MS);
     raft_check(d, d->consensus && core_is_leader(d->core) ? consensus_transfer(d->consensus, 0, daemon_now_ms()) : 0, "transfer");
 }

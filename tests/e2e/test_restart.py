@@ -184,3 +184,26 @@ def test_the_fence_knows_the_lifetime_of_addresses_that_this_run_has_not_renewed
         node = cluster.start().wait_formed().any()
         later = time.clock_gettime(time.CLOCK_BOOTTIME) + 6  # beyond what it was told at the start
         wait_until(lambda: lifetime_s(node) > later, 10, "it goes on being told")
+
+
+def test_an_announced_restart_moves_nothing_though_it_outlasts_the_lease():
+    """The new daemon starts only when the lease has ended, as it may with the timing `fast`."""
+    with Cluster(3, profile="default") as cluster:
+        cluster.start().wait_formed()
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        with cluster.witness(vip) as witness:
+
+            def stays_after_a_restart():
+                owner = cluster.wait_served(witness, vip)
+                before = moves(cluster, vip)
+                owner.signal(signal.SIGUSR2)
+                assert owner.process.wait(20) == 0
+                wait_until(lambda: owner.name not in witness.answering(vip), 10, "the lease ends")
+                owner.start()
+                cluster.wait_formed()
+                return cluster.wait_served(witness, vip) is owner and moves(cluster, vip) == before
+
+            # A machine that stands still may move the VIP by itself, but hardly three times.
+            assert any(stays_after_a_restart() for _ in range(3))
+            witness.assert_single()
