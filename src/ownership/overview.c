@@ -29,7 +29,9 @@ static bool is_excused(const struct core *core, int node, const struct lag *lag,
     if (now < hearing->restart_until && now < lag->told + WAITS_LATE) {
         return true;
     }
-    return is_learning(core, node, lag->index) && disk_excuses(core, node, lag->told, now);
+    /* A node that is admitted with VIPs has no lease until it has applied its admission. */
+    bool is_behind = hearing->applied < lag->index || hearing->last.gen != core->table->nodes[node].gen;
+    return is_behind && disk_excuses(core, node, lag->told, now);
 }
 
 /* `late`: how long it may take to learn of it. Who has learned by now did so at any moment since the leader looked last: its time begins here. */

@@ -9,6 +9,7 @@
 #include "sim.h"
 
 #define VIPS_N 6
+#define BOUND_VIP VIPS_N /* One more VIP may be on one host only, and has to be held whenever the cluster is at rest. */
 #define ROUNDS_N 8
 #define POLL_NS (2 * MS)
 #define PLANNED_OUTAGE_MAX_NS (30 * MS) /* a few messages of this network */
@@ -55,6 +56,7 @@ static struct
     enum round_kind kind;
     unsigned n_rounds;
     int victim;
+    int bound_host;    /* of BOUND_VIP; it has the slowest disk unless that is a witness's */
     unsigned killed;   /* the set of hosts that may be fenced */
     uint64_t sync_ns;  /* of the slowest disk */
     uint64_t phase_at; /* when the phase began */
@@ -72,6 +74,7 @@ static void choose_latencies(void)
     int slow = (int)chance_below(&state.chance, 3);
 
     state.sync_ns = SYNC_MS[world.seed % LENGTH(SYNC_MS)] * MS;
+    state.bound_host = world.nodes[slow].founder_witness ? 0 : slow;
     for (int i = 0; i < world.n; i++) {
         if (pattern == 0 || i == slow) {
             world.nodes[i].sync_ns = state.sync_ns;
@@ -120,6 +123,9 @@ static void request_vip(const struct sim_node *leader, int address)
         .address = {address_of(address), 24},
         .settings = {.enabled = true, .pinned = SLOT_NONE, .no_reset = true},
     };
+    if (address == BOUND_VIP) {
+        state.spec.settings.nodes = 1ull << members_slot(leader->table, state.bound_host);
+    }
     snprintf(state.spec.name, sizeof state.spec.name, "v%d", address);
     state.command = (struct command){.type = COMMAND_VIP_ADD, .who = "sim", .vip_add = {.n_vips = 1, .vips = &state.spec}};
     send_request(leader);
@@ -181,7 +187,7 @@ static bool is_at_rest(const struct sim_node *leader)
             return false;
         }
     }
-    return all_held_without(-1);
+    return all_held_without(-1) && find_holder(BOUND_VIP) >= 0;
 }
 
 static void cut_power(int host)
@@ -250,7 +256,7 @@ static void poll_adding(const struct sim_node *leader)
     if (leader == NULL) {
         return;
     }
-    if (leader->table->n_vips < VIPS_N) {
+    if (leader->table->n_vips <= BOUND_VIP) {
         request_vip(leader, (int)leader->table->n_vips);
         return;
     }
