@@ -10,6 +10,7 @@
 #include "daemon/services.h"
 
 #include "daemon/kernel.h"
+#include "io/net/neighbours.h"
 #include "io/process/manager.h"
 #include "table/bgp.h"
 #include "table/service_pool.h"
@@ -93,12 +94,38 @@ void services_look(struct daemon *d)
     transit_look(d);
 }
 
+struct stale_neighbour
+{
+    unsigned ifindex;
+    struct addr addr;
+};
+
+/* Runs in the requester's thread. */
+static int delete_neighbour(void *arg)
+{
+    const struct stale_neighbour *neighbour = arg;
+
+    return neighbours_forget(neighbour->ifindex, &neighbour->addr);
+}
+
+/* Packets for a VIP that leaves are passed on to its next owner. The kernel may still have the hardware address of an earlier one. */
+static void forget_earlier_owner(struct daemon *d, const struct addr *vip)
+{
+    struct stale_neighbour neighbour = {.ifindex = balance_vip_ifindex(d->services->balance, vip), .addr = *vip};
+    int err = neighbour.ifindex != 0 ? requester_ask(d->requester, delete_neighbour, &neighbour, sizeof neighbour) : 0;
+
+    if (!requester_is_unanswered(err)) {
+        (void)log_error(LOG_NETLINK, "deleting the neighbour entry of a VIP that leaves", err);
+    }
+}
+
 void services_leave(struct daemon *d, const struct addr *addr)
 {
     struct services *s = d->services;
 
     FOR_FIRST(vip, s->vips, s->n_vips) {
         if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE && !ends_s(d, vip->slot)) {
+            forget_earlier_owner(d, addr);
             services_check(s, balance_leave(s->balance, addr));
             (void)flows_tell(d, FLOWS_LEAVE_US); /* those of this moment: who takes it has them before it has the VIP */
             vip->state = BALANCE_BETWEEN;

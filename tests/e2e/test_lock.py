@@ -58,3 +58,18 @@ def test_who_has_the_lock_costs_no_lease():
                 wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), 15, "removed everywhere")
             told = "".join(other.log_text()[marks[other.name] :] for other in cluster)
             assert SLOW in told and LOST not in told
+
+
+@pytest.mark.alone
+def test_moving_a_vip_with_a_service_does_not_wait_for_the_lock():
+    with Cluster(3, profile=TIMING) as cluster:
+        cluster.start().wait_formed()
+        vip = cluster.vip4(0)
+        owner = cluster.add_vip(vip, "--name", "web", "--no-probe")
+        successor = next(node for node in cluster if node is not owner)
+        owner.vipctl("service", "add", "site", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.250:9000", "--wait")
+        logged = len(owner.log_text())
+        with held(owner.netns):
+            successor.vipctl("vip", "move", "web", "--to", successor.name)
+        wait_until(lambda: cluster.owner("web") is successor, 15, "the VIP has moved")
+        assert SLOW in owner.log_text()[logged:] and LOST not in owner.log_text()[logged:]

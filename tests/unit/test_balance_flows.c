@@ -14,6 +14,7 @@
 
 #include "balance_scene.h"
 #include "io/balance/private.h"
+#include "io/net/neighbours.h"
 
 static struct fence *other_fence; /* of HEIR, which is a node, too */
 static struct balance *other;
@@ -198,6 +199,7 @@ static void what_comes_for_a_vip_that_left_is_passed_on(void **state)
     }
     assert_balanced(balance_news(balance, hear, &news, 1000000));
     for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(neighbours_forget(balance_vip_ifindex(balance, &vips[i].addr), &vips[i].addr), 0);
         assert_balanced(balance_leave(balance, &vips[i].addr));
     }
     bed_enter(bed_hosts[NODE]);

@@ -155,8 +155,10 @@ bool balance_ends(const struct balance *balance);
 
 /* Another state of one VIP, at once; of one that no service has, nothing. -errno. */
 NODISCARD int balance_hold(struct balance *balance, const struct addr *vip, enum balance_state state);
+/* Returns the interface of a VIP that has services, or 0. */
+unsigned balance_vip_ifindex(const struct balance *balance, const struct addr *vip);
 /* A VIP that is here goes to another node: BALANCE_BETWEEN, and for a second, as long as the lease runs, what still comes for it here is passed on
- * to who has it by then. -errno. */
+ * to who has it by then. The caller first deletes the VIP's neighbour entry on balance_vip_ifindex(), which may name an earlier owner. -errno. */
 NODISCARD int balance_leave(struct balance *balance, const struct addr *vip);
 
 /* A TCP connection from `own`, an address and port of this host, to a backend is going to reach it as the VIP and its port: so a health check

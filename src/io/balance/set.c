@@ -6,7 +6,6 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-#include "io/net/neighbours.h"
 #include "placement/slots.h"
 
 _Static_assert(BALANCE_TABLES_MAX == 2 * BALANCE_SERVICES_MAX, "a table of slots for each address family");
@@ -313,6 +312,14 @@ int balance_set(struct balance *balance, const struct balance_service *services,
     return r ? r : told;
 }
 
+unsigned balance_vip_ifindex(const struct balance *balance, const struct addr *vip)
+{
+    const struct fence_key key = fence_key_of(vip);
+    const struct place *place = mirror_written(&balance->places, &key);
+
+    return place != NULL ? place->ifindex : 0;
+}
+
 int balance_leave(struct balance *balance, const struct addr *vip)
 {
     const struct fence_key key = fence_key_of(vip);
@@ -321,8 +328,7 @@ int balance_leave(struct balance *balance, const struct addr *vip)
         return 0;
     }
     const uint64_t until = clock_ns(CLOCK_BOOTTIME) + LEAVING_NS;
-    int r = neighbours_forget(place->ifindex, vip); /* who had it before this host */
-    r = r ? r : bpf_map_update_elem(MAP_FD(balance, moving), &key, &until, BPF_ANY);
+    int r = bpf_map_update_elem(MAP_FD(balance, moving), &key, &until, BPF_ANY);
     int done = balance_hold(balance, vip, BALANCE_BETWEEN);
     return done ? done : fence_if_failed(r, "packets for a VIP that leaves are lost");
 }
