@@ -118,9 +118,13 @@ static struct value *wait_of(const struct api_call *call, const struct cluster_d
         api_say(call, names, "%s", cluster_vip_name(call->table, document, item->slot));
     }
     FOR_FIRST(delete, document->deletes, document->changes.n_deletes) {
-        const struct prefix *address = &call->table->vips[delete->vip].address;
+        const struct vip *vip = &call->table->vips[delete->vip];
 
-        api_say(call, names, "%s", ADDR_TEXT(&address->addr));
+        if (addr_zone(&vip->address.addr) != 0) {
+            api_say(call, names, "%s%%%s", ADDR_TEXT(&vip->address.addr), vip->settings.dev);
+        } else {
+            api_say(call, names, "%s", ADDR_TEXT(&vip->address.addr));
+        }
     }
     return api_fill(call, wait, "vips %p, until %s", names, "apply");
 }

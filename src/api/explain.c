@@ -143,6 +143,7 @@ static struct value *explain_vip(const struct api_call *call, const char *name)
     struct value *result = api_row(call, "vip %p", api_vip_row(call, slot));
     put_candidates(call, result, slot);
     put_checks(call, result, &call->table->vips[slot]);
+    api_fill(call, result, "kernel_errors %p", api_explain_kernel_errors(call, &call->table->vips[slot]));
     return api_fill(call, result, "hosts %p, asked %p", about_hosts(call, slot), api_explain_reached(call, slot));
 }
 

@@ -350,6 +350,13 @@ struct value *api_problems(const struct api_call *call, const struct receiver *r
 
 typedef void api_examines(const struct api_call *call);
 api_examines api_hook_doctor, api_notify_doctor, api_find_reached, api_find_services, api_find_routed_in_subnets;
+/* kernel_errors.c: Returns what the kernel of the VIP's owner refuses of its routes and rules, or NULL. */
+const char *api_route_error(const struct table *table, const struct vip *vip);
+/* Returns a list of rows, each with a node and what its kernel refuses of the VIP. */
+struct value *api_explain_kernel_errors(const struct api_call *call, const struct vip *vip);
+/* Adds a finding for each VIP of the node whose route or rule the kernel refuses. */
+void api_find_route_errors(const struct api_call *call, int slot);
+
 void api_find_routers(const struct api_call *call, int slot);
 /* Why the node has no session with its i-th router; NULL: it has one, or needs none. */
 const char *api_missing_session(const struct api_call *call, int slot, unsigned i);

@@ -4,8 +4,25 @@
 #include "api/private.h"
 #include "table/zone.h"
 
-#define WHY_SIZE 192
+#define WHY_SIZE 352
 #define not_yet(...) (snprintf(why, WHY_SIZE, __VA_ARGS__), false)
+
+/* Returns whether the request gives VIPs their routes and rules, so that it is not in effect while the kernel refuses those. */
+static bool changes_routes(const struct control_request *request)
+{
+    static const char *const ATTRIBUTES[] = {"route", "rule", "source", "dev"};
+    const struct value *set = value_get(request->args, "set");
+
+    if (!text_is(request->op, "vip.set")) {
+        return text_is(request->op, "vip.add");
+    }
+    for (size_t i = 0; i < LENGTH(ATTRIBUTES); i++) {
+        if (value_get(set, ATTRIBUTES[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
 
 /* The wait for one change: which VIPs or which node, and what of them. */
 struct value *api_wait_for(struct value_arena *arena, const struct control_request *request)
@@ -36,6 +53,9 @@ struct value *api_wait_for(struct value_arena *arena, const struct control_reque
     value_fill(arena, wait, "node %s?", node);
     if (text_is(request->op, "node.set")) {
         value_put_string(arena, wait, "role", value_get_string(request->args, "role", NULL));
+    }
+    if (changes_routes(request)) {
+        value_put_bool(arena, wait, "routes", true);
     }
     value_put_string(arena, wait, "until", request->op);
     return wait;
@@ -112,6 +132,20 @@ static bool is_carried_out(const struct api_view *view, const char *until, uint6
     return (!text_is(until, "vip.set") && !text_is(until, "apply")) || !core_change_pending(view->core, slot, index);
 }
 
+static bool routes_settled(const struct api_view *view, int slot, char why[WHY_SIZE])
+{
+    const struct vip *vip = &view->table->vips[slot];
+    const char *error = api_route_error(view->table, vip);
+
+    if (!vip->settings.enabled || vip->owner == SLOT_NONE) {
+        return true;
+    }
+    if (error != NULL) {
+        return not_yet("%.63s is held, but the kernel of %.63s refuses %s", vip->name, api_node_name(view->table, vip->owner), error);
+    }
+    return true;
+}
+
 static bool vips_settled(const struct api_view *view, const struct value *args, const struct value *vips,
                          char why[WHY_SIZE])
 {
@@ -119,6 +153,7 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
     int to = to_name == NULL ? SLOT_NONE : table_node_find(view->table, to_name);
     const char *until = value_get_string(args, "until", "");
     bool gone = text_is(until, "vip.del");
+    bool awaits_routes = value_get_bool(args, "routes", false) || text_is(until, "apply");
 
     FOR_ITEMS(item, vips) {
         const char *name = value_as_string(item, "");
@@ -128,6 +163,8 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
                 return false;
             }
         } else if (!gone && (!vip_settled(view, slot, to, why) || !is_carried_out(view, until, value_get_uint(args, "index", 0), slot, why))) {
+            return false;
+        } else if (awaits_routes && !routes_settled(view, slot, why)) {
             return false;
         }
     }

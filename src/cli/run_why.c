@@ -81,6 +81,9 @@ static void explain_vip(struct cli *cli, const struct vipd_value *result)
     FOR_EACH (check, vipd_get(result, "checks")) {
         explain_check(cli, check);
     }
+    FOR_EACH (error, vipd_get(result, "kernel_errors")) {
+        say(cli, "the kernel of %s %s %s\n", get_text(error, "node"), COLOURED("refuses", COLOUR_BAD), get_text(error, "text"));
+    }
     for (int i = 0; i < 2; i++) {
         const char *text = get_text_or(result, i == 0 ? "hosts" : "asked", NULL);
         if (text != NULL) {

@@ -69,6 +69,7 @@ struct report
     uint32_t reads_first, reads_last; /* formats */
     uint8_t n_conflicts; /* of its VIPs, as far as the table has them otherwise */
     struct conflict_item conflicts[CONFLICTS_MAX];
+    struct kernel_errors kernel_errors;
     bool links_full; /* The node has no capacity for further interfaces, and may have left some out. */
     /* The links are the last members, and the entries after n_links have no defined value. */
     uint16_t n_links;

@@ -297,6 +297,7 @@ void apply_report(const struct apply *apply)
         node->links_full = command->report.links_full;
         apply_changed(apply);
     }
+    node->kernel_errors = command->report.kernel_errors; /* They are only shown, so no plan becomes outdated. */
     report_links(apply, slot);
     report_tracked(apply, slot);
     report_neighbors(apply, slot);

@@ -276,6 +276,7 @@ struct command
             uint8_t credential[CREDENTIAL_SIZE];
             uint64_t run;
             bool witness;
+            struct kernel_errors kernel_errors;
             bool links_full;
             uint16_t n_links;
             const struct link *links;

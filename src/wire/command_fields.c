@@ -50,7 +50,8 @@ static FIELDS(NODE_REPORT,
     LIST(command, report.tracked, report.n_tracked, TRACKED_MAX, TRACKED_FIELDS, .since = 2),
     OTHER(command, report.credential, credential, .since = 2),
     LIST(command, report.neighbors, report.n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
-    BOOL(command, report.links_full, .since = 6));
+    BOOL(command, report.links_full, .since = 6),
+    LIST(command, report.kernel_errors.items, report.kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6));
 
 static FIELDS(DRAIN,
     NODE(command, drain.node),

@@ -85,7 +85,8 @@ static FIELDS(REPORT,
     LIST(report, tracked, n_tracked, TRACKED_MAX, TRACKED_FIELDS, .since = 2),
     OTHER(report, credential, credential, .since = 2),
     LIST(report, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
-    BOOL(report, links_full, .since = 6));
+    BOOL(report, links_full, .since = 6),
+    LIST(report, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 

@@ -63,7 +63,8 @@ FIELDS(SNAPSHOT_NODE,
     INT64(node, drained_ms, .since = 3),
     TEXT(node, drained_by, .since = 3),
     LIST(node, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
-    BOOL(node, links_full, .since = 6));
+    BOOL(node, links_full, .since = 6),
+    LIST(node, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6));
 
 FIELDS(SNAPSHOT_CHECK,
     STRUCT(check, spec, CHECK_FIELDS),

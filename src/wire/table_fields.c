@@ -89,6 +89,11 @@ FIELDS(NEIGHBOR_FIELDS,
     BOOL(neighbor, up),
     TEXT(neighbor, why));
 
+FIELDS(KERNEL_ERROR_FIELDS,
+    OTHER(kernel_error, vip, hop),
+    BOOL(kernel_error, is_about_address),
+    TEXT(kernel_error, text));
+
 FIELDS(GROUP_FIELDS,
     TEXT(group, name),
     UINT(group, checks),

@@ -22,6 +22,7 @@ extern const struct field VIP_SLOT_FIELDS[]; /* uint16_t: the slot of a VIP */
 extern const struct field HOP_FIELDS[], PREFIX_FIELDS[];
 extern const struct field LINK_ITEM_FIELDS[];
 extern const struct field NEIGHBOR_FIELDS[];
+extern const struct field KERNEL_ERROR_FIELDS[];
 extern const struct field TRACKED_FIELDS[];
 
 /* For FIELD_OTHER: */

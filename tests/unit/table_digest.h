@@ -85,6 +85,11 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
         hash = digest_number(digest_addr(hash, &neighbor->at.addr), (uint64_t)neighbor->at.port << 32 | neighbor->as);
         hash = digest_text(digest_number(digest_text(hash, neighbor->dev), neighbor->up), neighbor->why);
     }
+    for (unsigned i = 0; i < node->kernel_errors.n; i++) { /* since format 6 */
+        const struct kernel_error *error = &node->kernel_errors.items[i];
+
+        hash = digest_text(digest_number(digest_addr(hash, &error->vip), error->is_about_address), error->text);
+    }
     if (node_has_credential(node)) { /* of the second */
         hash = fnv_bytes(hash, node->credential, sizeof node->credential);
     }

@@ -1,0 +1,83 @@
+#include "table/kernel_error.h"
+
+#define NOT_FOUND (-1)
+
+static int index_of(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address)
+{
+    for (int i = 0; i < errors->n; i++) {
+        if (errors->items[i].is_about_address == is_about_address && addr_equal(&errors->items[i].vip, vip)) {
+            return i;
+        }
+    }
+    return NOT_FOUND;
+}
+
+static void remove_at(struct kernel_errors *errors, int index)
+{
+    errors->n--;
+    memmove(&errors->items[index], &errors->items[index + 1], (size_t)(errors->n - index) * sizeof errors->items[0]);
+    memset(&errors->items[errors->n], 0, sizeof errors->items[0]);
+}
+
+const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address)
+{
+    int index = index_of(errors, vip, is_about_address);
+
+    return index == NOT_FOUND ? NULL : errors->items[index].text;
+}
+
+/* The text is shown on terminals, and may quote the name of an interface, which can contain nearly any byte. */
+static void replace_unprintable(char *text)
+{
+    for (unsigned char *byte = (unsigned char *)text; *byte != '\0'; byte++) {
+        if (*byte < ' ' || *byte > '~') {
+            *byte = '?';
+        }
+    }
+}
+
+bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, bool is_about_address, const char *text)
+{
+    struct kernel_error error = {.vip = *vip, .is_about_address = is_about_address};
+    int index = index_of(errors, vip, is_about_address);
+
+    TEXT_COPY(error.text, text);
+    replace_unprintable(error.text);
+    if (index != NOT_FOUND && text_is(errors->items[index].text, error.text)) {
+        return false;
+    }
+    if (index != NOT_FOUND) {
+        remove_at(errors, index);
+    } else if (errors->n == KERNEL_ERRORS_MAX) {
+        remove_at(errors, 0);
+    }
+    errors->items[errors->n++] = error;
+    return true;
+}
+
+bool kernel_errors_remove(struct kernel_errors *errors, const struct addr *vip, bool is_about_address)
+{
+    int index = index_of(errors, vip, is_about_address);
+
+    if (index == NOT_FOUND) {
+        return false;
+    }
+    remove_at(errors, index);
+    return true;
+}
+
+bool kernel_errors_equal(const struct kernel_errors *a, const struct kernel_errors *b)
+{
+    if (a->n != b->n) {
+        return false;
+    }
+    for (int i = 0; i < a->n; i++) {
+        const struct kernel_error *one = &a->items[i];
+        const struct kernel_error *other = &b->items[i];
+
+        if (!addr_equal(&one->vip, &other->vip) || one->is_about_address != other->is_about_address || !text_is(one->text, other->text)) {
+            return false;
+        }
+    }
+    return true;
+}

@@ -1,0 +1,38 @@
+#ifndef VIPD_TABLE_KERNEL_ERROR_H
+#define VIPD_TABLE_KERNEL_ERROR_H
+
+/* What the kernel of a node refused to do for a VIP, in the kernel's own words. Each node reports its newest errors, so that
+ * every node can show them. They are only shown: no decision about a VIP's owner depends on them. */
+
+#include "base/addr.h"
+
+#define KERNEL_ERRORS_FORMAT 6 /* the first format that has them */
+#define KERNEL_ERRORS_MAX 16   /* of one node */
+#define KERNEL_ERROR_TEXT_SIZE 160
+
+struct kernel_error
+{
+    struct addr vip;
+    bool is_about_address;             /* Otherwise the kernel refused a route or a rule of the VIP. */
+    char text[KERNEL_ERROR_TEXT_SIZE]; /* such as "the route to 192.0.2.0/24: Invalid prefsrc address" */
+};
+
+/* A VIP has at most one error about its address, and one about its routes and rules. The oldest error is first. */
+struct kernel_errors
+{
+    uint8_t n;
+    struct kernel_error items[KERNEL_ERRORS_MAX];
+};
+
+/* Returns the text of a VIP's error, or NULL if there is none. */
+const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address);
+
+/* Stores an error as the newest one. In a full list it displaces the oldest. Returns whether the list has changed. */
+bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, bool is_about_address, const char *text);
+
+/* Removes a VIP's error. Returns whether there was one. */
+bool kernel_errors_remove(struct kernel_errors *errors, const struct addr *vip, bool is_about_address);
+
+bool kernel_errors_equal(const struct kernel_errors *a, const struct kernel_errors *b);
+
+#endif
