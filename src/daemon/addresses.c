@@ -2,6 +2,7 @@
  * that they go away by themselves if this process never comes back. What else becomes of them is the pass of brought.c. */
 
 #include "daemon/kernel.h"
+#include "daemon/kernel_errors.h"
 #include "daemon/services.h"
 #include "table/vmac.h"
 
@@ -150,7 +151,7 @@ static void on_renew(struct daemon *d)
 
     if (d->renew_at == 0) {
         d->shortest_s = UINT32_MAX;
-        brought_repair(d); /* the kernel removes some routes without a word */
+        brought_repair_some(d); /* the kernel removes some routes without a word */
     }
     for (time_ns now = daemon_now(); d->renew_at < d->table->vips_end && n < BATCH_MAX; d->renew_at++) {
         const struct vip *vip = &d->table->vips[d->renew_at];
@@ -282,6 +283,9 @@ static void report_result(struct daemon *d, const struct netlink_item *item, boo
     guard_address_changed(d, addr);
     if (wanted && event.kernel.failed && item->result < 0 && item->result != -ETIMEDOUT && item->result != -ESHUTDOWN) {
         event.kernel.error = (uint16_t)-item->result;
+        kernel_errors_record(d, addr, true, kernel_reason_text(&item->reason, item->result));
+    } else if (wanted && item->result == 0) {
+        kernel_errors_clear(d, addr, true);
     }
     if (item->result && !event.kernel.late) {
         log_write(LOG_ADDR_FAILED, "what=%s address=%s dev=%s error=\"%s\"", wanted ? "add" : "remove", PREFIX_TEXT(&item->address), item->dev,

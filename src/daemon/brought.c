@@ -10,19 +10,22 @@
  * A routed VIP has its route for BIRD, and a rule that drops what arrives for it when it is not here: a node that forwards would send it back to the
  * router that has yet to learn of a move. So the rule stays for LET_GO_MS after the VIP.
  *
- * What somebody removes is put back at once, and later each time; all is set again with each round of renewals. Only routes and rules with their mark are
+ * What somebody removes is put back at once, and later each time; a few are set again with each round of renewals. Only routes and rules with their mark are
  * removed.
  *
- * Failure modes: the kernel refuses one, as its gateway is in no subnet of the interface, or an interface is not there: logged, once until
- * something changes; more than PATHS_MAX: the same. A killed daemon leaves them: the next run takes over or removes them, and `vipd --clean` does. */
+ * Failure modes: the kernel refuses one, as its gateway is in no subnet of the interface, or an interface is not there: logged once, and
+ * reported to the cluster until it succeeds; more than PATHS_MAX: the same. A killed daemon leaves them: the next run takes over or removes them, and `vipd --clean` does. */
 
+#include "base/buffer.h"
 #include "daemon/kernel.h"
+#include "daemon/kernel_errors.h"
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 #include "table/vip_texts.h"
 
-#define PATHS_MAX 768 /* routes and rules of VIPs on one node */
-#define PLACING_BUDGET_MS 4 /* One pass corrects addresses for this long, and the next follows SOON_MS later. */
+#define PATHS_MAX 4096 /* routes and rules of VIPs on one node */
+#define REPAIR_BUDGET_MS 4 /* One pass corrects addresses and verifies routes for this long, and the next follows SOON_MS later. */
+#define VERIFIED_PER_ROUND 32 /* routes and rules that brought_repair_some() adds again */
 #define SOON_MS 20
 #define LET_GO_MS 2000
 #define PAUSE_FIRST_MS 10 /* before what was removed is put back once more */
@@ -51,7 +54,11 @@ struct path /* compared as bytes: it is made by path_of() */
 struct brought
 {
     struct timer timer; /* for what has to wait */
-    bool repairs;       /* in this pass all are added again */
+    bool repairs;       /* This pass corrects addresses, and adds the unverified items again. */
+    bool verify_all;    /* The next such pass marks all items as unverified. */
+    time_ns repair_ns;  /* how long this pass has waited for the kernel to do that */
+    int next_verified;  /* the item with which brought_repair_some() goes on */
+    struct addr current_vip; /* the VIP whose routes and rules are being listed; family 0 between VIPs */
     bool full;          /* which was logged */
     int n, last;        /* `last` was found last: VIPs want them in the same order each time */
     char lack[320];
@@ -59,7 +66,9 @@ struct brought
     {
         struct path path;
         bool wanted, there;
+        bool unverified;   /* It was added, but the kernel may have removed it since. */
         int error;         /* the last one that was logged */
+        struct addr error_vip; /* the VIP for which that error was reported */
         uint64_t until_ms; /* it is wanted no more, and goes then; 0 = not so */
         uint64_t back_ms;  /* when it was put back last ... */
         uint16_t removals; /* ... after so many in a row */
@@ -117,6 +126,45 @@ static struct item *item_for(struct brought *brought, const struct path *path)
     return item ? memcpy(item, path, sizeof *path) : NULL;
 }
 
+static void run_repair(struct daemon *d);
+
+/* Returns whether this pass repairs, and has time left for that. If it has none, another pass is scheduled. */
+static bool may_repair(struct daemon *d)
+{
+    struct brought *brought = d->brought;
+
+    if (!brought->repairs) {
+        return false;
+    }
+    if (brought->repair_ns < REPAIR_BUDGET_MS * MS) {
+        return true;
+    }
+    brought->repairs = false;
+    timer_within(d, &brought->timer, run_repair, SOON_MS);
+    return false;
+}
+
+/* Logs why a route or rule could not be added, and reports that to the cluster. `text` has all routes or rules of the VIP. */
+static void report_failure(struct daemon *d, const struct path *path, const char *text, const char *error)
+{
+    const struct prefix *destination = &path->gateway.route.to;
+    const char *owner = path->vip.family ? ADDR_TEXT(&path->vip) : PREFIX_TEXT(destination);
+    char message[KERNEL_ERROR_TEXT_SIZE];
+
+    log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", path->is_rule ? "rule" : "route", owner, text, error);
+    if (d->brought->current_vip.family == 0) {
+        return;
+    }
+    if (path->is_rule) {
+        TEXT_PRINT(message, "a rule: %.140s", error);
+    } else if (destination->len == 0) {
+        TEXT_PRINT(message, "the default route: %.128s", error);
+    } else {
+        TEXT_PRINT(message, "the route to %s: %.90s", PREFIX_TEXT(destination), error);
+    }
+    kernel_errors_record(d, &d->brought->current_vip, false, message);
+}
+
 /* It is wanted, and added unless it is there. */
 static void want(struct daemon *d, const struct path *path, const char *text)
 {
@@ -125,32 +173,39 @@ static void want(struct daemon *d, const struct path *path, const char *text)
     uint64_t now = daemon_now_ms();
     char name[PREFIX_TEXT_MAX];
 
-    if (item && (item->wanted || (item->there && !brought->repairs))) {
-        item->wanted = true;
-        return;
-    }
-    const char *kind = path->is_rule ? "rule" : "route", *of = path->vip.family ? addr_format(&path->vip, name) : prefix_format(&path->gateway.route.to, name);
     if (!item) {
         if (!brought->full) {
-            log_write(LOG_ADDR_FAILED, "what=route of=%s error=\"more than %d routes and rules of VIPs on one node\"", of, PATHS_MAX);
+            report_failure(d, path, text, PHRASE("vipd keeps at most %d routes and rules of VIPs on one node", PATHS_MAX));
         }
         brought->full = true;
         return;
     }
+    bool needs_adding = !item->wanted && (!item->there || (item->unverified && may_repair(d)));
     item->wanted = true;
+    if (!needs_adding) {
+        return;
+    }
+    const char *kind = path->is_rule ? "rule" : "route", *of = path->vip.family ? addr_format(&path->vip, name) : prefix_format(&path->gateway.route.to, name);
     struct backoff rule = {.first_ms = PAUSE_FIRST_MS, .most_ms = PAUSE_MOST_MS};
     uint32_t pause_ms = backoff_ms(rule, item->removals);
     if (now < item->back_ms + pause_ms) {
-        timer_within(d, &brought->timer, brought_repair, item->back_ms + pause_ms - now);
+        timer_within(d, &brought->timer, run_repair, item->back_ms + pause_ms - now);
         return;
     }
     struct kernel_reason reason;
+    time_ns started = daemon_now();
     int err = add_path(d, path, &reason);
+    if (item->there) {
+        brought->repair_ns += daemon_now() - started;
+    }
     if (requester_is_unanswered(err)) {
         return;
     }
     if (err < 0 && err != item->error) {
-        log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", kind, of, text, kernel_reason_text(&reason, err));
+        report_failure(d, path, text, kernel_reason_text(&reason, err));
+        item->error_vip = brought->current_vip;
+        /* The cause may pass at once: an IPv6 source address is tentative for a moment, or the gateway's subnet comes with the next VIP. */
+        timer_within(d, &brought->timer, run_repair, SOON_MS);
     }
     if (err == 0 && item->there) { /* it was gone */
         rule.window_ms = FORGOTTEN * pause_ms;
@@ -162,6 +217,7 @@ static void want(struct daemon *d, const struct path *path, const char *text)
     }
     item->error = err;
     item->there = err >= 0;
+    item->unverified = false;
 }
 
 /* ---------------------------------------------------------------- what a VIP wants */
@@ -296,7 +352,7 @@ static void want_rules(struct daemon *d, const struct vip *vip, const struct lin
 }
 
 /* Of a VIP whose address the kernel has. */
-static void want_all(struct daemon *d, int slot, bool is_held)
+static void want_paths(struct daemon *d, int slot, bool is_held)
 {
     const struct vip *vip = &d->table->vips[slot];
     const struct link *link = links_find(d->report.links, d->report.n_links, vip);
@@ -326,6 +382,13 @@ static void want_all(struct daemon *d, int slot, bool is_held)
     want_rules(d, vip, link);
 }
 
+static void want_all(struct daemon *d, int slot, bool is_held)
+{
+    d->brought->current_vip = *vip_addr(d, slot);
+    want_paths(d, slot, is_held);
+    d->brought->current_vip = (struct addr){0};
+}
+
 void brought_need(struct daemon *d, int slot)
 {
     FOR_FIRST(item, d->brought->items, d->brought->n) { /* what stayed of it may have gone with its address */
@@ -350,7 +413,7 @@ static bool stays(struct daemon *d, struct item *item)
     }
     item->until_ms = item->until_ms ? item->until_ms : now + (path->origin == OF_ROUTED ? LET_GO_MS : 0);
     if (now < item->until_ms) {
-        timer_within(d, &d->brought->timer, brought_repair, item->until_ms - now);
+        timer_within(d, &d->brought->timer, run_repair, item->until_ms - now);
     }
     return now < item->until_ms;
 }
@@ -372,11 +435,13 @@ static void remove_routes_with_source(struct daemon *d, const struct addr *vip)
 /* Corrects the address of a held VIP, and then its routes and rules. Returns whether anything was changed. */
 static bool place_address(struct daemon *d, int slot)
 {
+    time_ns started = daemon_now();
     enum netlink_form correction = addresses_place(d, slot);
 
     if (correction == NETLINK_FORM_CORRECT) {
         return false;
     }
+    d->brought->repair_ns += daemon_now() - started;
     if (correction == NETLINK_FORM_NEEDS_REPLACING && vip_addr(d, slot)->family == 6) {
         remove_routes_with_source(d, vip_addr(d, slot));
     }
@@ -384,13 +449,34 @@ static bool place_address(struct daemon *d, int slot)
     return true;
 }
 
+static bool has_failed_path(const struct brought *brought, const struct addr *vip)
+{
+    FOR_FIRST(item, brought->items, brought->n) {
+        if (item->wanted && item->error < 0 && addr_equal(&item->error_vip, vip)) {
+            return true;
+        }
+    }
+    return brought->full;
+}
+
+/* Withdraws the errors whose route or rule was added or is no longer wanted, and all errors of deleted VIPs. */
+static void clear_resolved_errors(struct daemon *d)
+{
+    for (int i = d->report.kernel_errors.n - 1; i >= 0; i--) {
+        const struct kernel_error error = d->report.kernel_errors.items[i];
+        bool is_deleted = table_vip_by_addr(d->table, &error.vip) == SLOT_NONE;
+
+        if (is_deleted || (!error.is_about_address && !has_failed_path(d->brought, &error.vip))) {
+            kernel_errors_clear(d, &error.vip, error.is_about_address);
+        }
+    }
+}
+
 void brought_follow(struct daemon *d)
 {
     struct brought *brought = d->brought;
     time_ns now = daemon_now();
     int self = own_slot(d);
-    bool may_place = brought->repairs;
-    time_ns first_placed = 0;
     struct path path;
 
     if (d->stopping || d->earlier) { /* of the addresses that an earlier run left it is not known yet what they want */
@@ -404,14 +490,8 @@ void brought_follow(struct daemon *d)
     }
     FOR_USED_VIPS(slot, vip, d->table) {
         bool is_here = host_has_vip(d, vip), is_held = is_here && core_may_hold(d->core, slot, now);
-        if (is_held && may_place && place_address(d, slot)) {
-            if (first_placed == 0) {
-                first_placed = daemon_now();
-            } else if (daemon_now() - first_placed >= PLACING_BUDGET_MS * MS) {
-                may_place = false;
-                brought_soon(d);
-            }
-        } else if (is_here) {
+        bool was_placed = is_held && may_repair(d) && place_address(d, slot);
+        if (is_here && !was_placed) {
             want_all(d, slot, is_held);
         }
         /* Every node announces it with or without its address; one that is disabled, while the ends of its connections are told. */
@@ -429,24 +509,53 @@ void brought_follow(struct daemon *d)
             brought->full = false;
         }
     }
+    clear_resolved_errors(d);
     (void)!netlink_vmac_tidy(d->netlink); /* logged there */
+}
+
+/* Makes a pass that also corrects addresses, and adds the unverified routes and rules again. */
+static void run_repair(struct daemon *d)
+{
+    struct brought *brought = d->brought;
+
+    if (brought->verify_all) {
+        FOR_FIRST(item, brought->items, brought->n) {
+            item->unverified = true;
+        }
+    }
+    brought->verify_all = false;
+    brought->repair_ns = 0;
+    brought->repairs = true;
+    brought_follow(d);
+    brought->repairs = false;
 }
 
 void brought_soon(struct daemon *d)
 {
-    timer_within(d, &d->brought->timer, brought_repair, SOON_MS);
+    d->brought->verify_all = true;
+    timer_within(d, &d->brought->timer, run_repair, SOON_MS);
 }
 
 void brought_repair_next(struct daemon *d)
 {
-    timer_within(d, &d->brought->timer, brought_repair, 0);
+    timer_within(d, &d->brought->timer, run_repair, 0);
 }
 
 void brought_repair(struct daemon *d)
 {
-    d->brought->repairs = true;
-    brought_follow(d);
-    d->brought->repairs = false;
+    d->brought->verify_all = true;
+    run_repair(d);
+}
+
+void brought_repair_some(struct daemon *d)
+{
+    struct brought *brought = d->brought;
+
+    for (int i = 0; i < MIN(brought->n, VERIFIED_PER_ROUND); i++) {
+        brought->next_verified = (brought->next_verified + 1) % brought->n;
+        brought->items[brought->next_verified].unverified = true;
+    }
+    run_repair(d);
 }
 
 const char *brought_lack(const struct daemon *d)

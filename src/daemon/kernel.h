@@ -120,7 +120,9 @@ daemon_fn brought_follow;
 /* Likewise, and what was there before is checked and put right, also the addresses. Not while actions of the core are carried out. */
 daemon_fn brought_repair;
 daemon_fn brought_soon; /* the same in a moment, when the core and the fence know of what has changed */
-/* Schedules brought_repair() for the next iteration of the loop. */
+/* Corrects all addresses as brought_repair() does, but adds only the next few routes and rules again. For the periodic check. */
+void brought_repair_some(struct daemon *d);
+/* Schedules the correction of all addresses for the next iteration of the loop. */
 void brought_repair_next(struct daemon *d);
 /* A rule of the host for an own address that VIPs beside it cannot follow, as it asks for more than the address; NULL: there is none. */
 const char *brought_lack(const struct daemon *d);
@@ -136,6 +138,7 @@ struct host
         struct gateways gateways[2]; /* of its first default route, of IPv4 and IPv6 */
     } routes, next; /* `next` is the worker's */
     bool is_read;
+    struct timer kernel_errors_timer; /* kernel_errors.c */
     char passed_over[LINKS_MAX][DEV_SIZE]; /* interfaces whose routes the kernel was told to pass over */
     struct /* the source of a host that has only link-local addresses of IPv6 */
     {
