@@ -26,7 +26,7 @@ static bool unsafe_voter(const struct core *core, int node, time_ns now, char re
 
     for (int v = 0; v < NODES_MAX; v++) {
         if (in_set(core->table->voters, v) && v != node) {
-            bool well = is_heard(core, v, now) && !core->table->nodes[v].leaving;
+            bool well = is_heard(core, v, now) && !core->table->nodes[v].leaving && !disk_cannot_write(core, v, now);
             left += well;
             missing = well ? missing : v;
         }
@@ -39,6 +39,9 @@ static bool unsafe_voter(const struct core *core, int node, time_ns now, char re
         snprintf(ret_why, 192, "%.63s is the only voter", core->table->nodes[node].name);
     } else if (missing == SLOT_NONE) {
         snprintf(ret_why, 192, "without %.63s no majority of the %d voters would be left", core->table->nodes[node].name, n);
+    } else if (is_heard(core, missing, now) && disk_cannot_write(core, missing, now)) {
+        snprintf(ret_why, 192, "without %.55s no majority of the voters would be left: %.55s cannot write to its disk",
+                 core->table->nodes[node].name, core->table->nodes[missing].name);
     } else {
         snprintf(ret_why, 192, "without %.60s no majority of the voters would be left: %.60s is not there",
                  core->table->nodes[node].name, core->table->nodes[missing].name);

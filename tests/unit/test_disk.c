@@ -1,0 +1,93 @@
+/* ownership/disk.c: a voter that cannot write does not count for the majority that would be left. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+
+#include "core_bed.h"
+
+#define NODE_B 1
+#define NODE_C 2
+#define WHY_SIZE 192
+
+static int setup(void **state)
+{
+    struct bed *bed = bed_open_up(3);
+
+    bed_lead(bed);
+    bed_heard(bed, NODE_B);
+    bed_heard(bed, NODE_C);
+    bed_acked(bed, NODE_B);
+    *state = bed;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    bed_close(*state);
+    return 0;
+}
+
+static void receive_disk_of_c(struct bed *bed, uint32_t writing_ms, uint32_t sync_ms, uint16_t error)
+{
+    struct heartbeat beat = bed_beat(bed, NODE_C);
+
+    beat.writing_ms = writing_ms;
+    beat.sync_ms = sync_ms;
+    beat.disk_error = error;
+    bed_hear(bed, &beat);
+}
+
+static bool survives_loss_of_b(const struct bed *bed)
+{
+    return core_keeps_quorum(bed->core, 1ull << NODE_B, bed->now);
+}
+
+static void test_voter_with_a_dead_disk_does_not_count(void **state)
+{
+    struct bed *bed = *state;
+
+    receive_disk_of_c(bed, 5000, 0, 0);
+    assert_true(survives_loss_of_b(bed));
+    receive_disk_of_c(bed, 12900, 0, 0);
+    assert_false(survives_loss_of_b(bed));
+}
+
+static void test_slow_disk_may_take_several_syncs_for_a_write(void **state)
+{
+    struct bed *bed = *state;
+
+    receive_disk_of_c(bed, 12900, 5000, 0);
+    assert_true(survives_loss_of_b(bed));
+    receive_disk_of_c(bed, 25000, 5000, 0);
+    assert_false(survives_loss_of_b(bed));
+}
+
+static void test_maintenance_is_unsafe_while_another_voter_cannot_write(void **state)
+{
+    static struct plan_scratch scratch;
+    static struct move moves[VIPS_MAX];
+    struct bed *bed = *state;
+    char why[WHY_SIZE];
+
+    assert_false(core_maintenance_unsafe(bed->core, NODE_B, bed->now, &scratch, moves, why));
+
+    receive_disk_of_c(bed, 0, 0, EROFS);
+    assert_false(survives_loss_of_b(bed));
+    assert_true(core_maintenance_unsafe(bed->core, NODE_B, bed->now, &scratch, moves, why));
+    assert_string_equal(why, "without b no majority of the voters would be left: c cannot write to its disk");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_voter_with_a_dead_disk_does_not_count, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_slow_disk_may_take_several_syncs_for_a_write, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_maintenance_is_unsafe_while_another_voter_cannot_write, setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
