@@ -108,7 +108,7 @@ static void report(struct daemon *d, uint64_t to)
         return;
     }
     if (to == d->self) {
-        d->report = *core_report(d->core);
+        report_copy(&d->report, core_report(d->core));
         TELL_CORE(d, EV_REPORT, .report = &d->report);
     } else {
         members_report(d, to);

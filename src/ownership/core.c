@@ -181,7 +181,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         agent_kernel(core, event, actions);
         break;
     case EV_LINKS:
-        core->agent.report = *event->report;
+        report_copy(&core->agent.report, event->report);
         core->agent.has_report = core->agent.dirty = true;
         core->agent.report_at = 0;
         break;
