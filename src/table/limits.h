@@ -24,8 +24,8 @@
 #define PREFERS_MAX 8           /* weighted preferences of one VIP or group */
 #define APART_MAX 8             /* apart-from references of one VIP */
 #ifndef LINKS_MAX
-#define LINKS_MAX 16            /* interfaces that one node reports */
-#define LINK_NAMES_MAX 16       /* entries of a node's links: one for each interface, and one for each alternative name */
+#define LINKS_MAX 256           /* interfaces that one node reports */
+#define LINK_NAMES_MAX 512      /* entries of a node's links: one for each interface, and one for each alternative name */
 #endif
 #define LINKS_MAX_FORMAT_5 16   /* both of these limits while the cluster's format is below 6 */
 #define TRACKED_MAX 16          /* interfaces that the VIPs of a cluster need besides their own */

@@ -237,23 +237,23 @@ def test_a_mistyped_interface_is_told():
 
 
 def test_networks_of_containers_displace_none():
-    """Where the node's file names no interface sixteen of them are looked at: not those of containers, made later, first."""
+    """Where the node's file names no interface 256 of them are looked at: not those of containers, made later, first."""
     with Cluster(1) as made:
         node = made["a"]
         node.extra["interfaces"] = None
         made.start().wait_formed()
         made.add_vip(made.vip4(0), "--name", "web")
-        bridges = [f"br-{i:02}" for i in range(20)]  # before "eth0" in the alphabet, and each with a subnet
+        bridges = [f"br-{i:03}" for i in range(256)]  # before "eth0" in the alphabet, and each with a subnet
         ip_batch([f"link add {name} type bridge" for name in bridges], node.netns)
         ip_batch([f"addr add 172.20.{i}.1/24 dev {name}" for i, name in enumerate(bridges)], node.netns)
         ip_batch([f"link set {name} up" for name in bridges], node.netns)
-        words = "this node has more than 16 interfaces"
+        words = "this node has more than 256 interfaces"
         wait_until(lambda: words in " ".join(node.vipctl_raw("doctor").stdout.split()), SOON, "the doctor tells")
 
         def known():
             return [link["name"] for link in node.vipctl("node", "show", "a")["links"]]
 
-        wait_until(lambda: len(known()) == 16, SOON, "the cluster knows of them")
+        wait_until(lambda: len(known()) == 256, SOON, "the cluster knows of them")
         assert "eth0" in known()
         assert node.has(made.vip4(0)) and made.owner("web") is node
 

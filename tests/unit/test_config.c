@@ -169,7 +169,6 @@ static const struct wrong WRONG[] = {
     {"interfaces:\n  - eth0\n  - a/b\n", 3, 5, "'a/b' is not an interface's name"},
     {"interfaces: [\"\"]\n", 1, 14, "'' is not an interface's name: expected 1 to 15 bytes"},
     {"interfaces: [abcdefghijklmnop]\n", 1, 14, "is not an interface's name"},
-    {"interfaces: [a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q]\n", 1, 13, "17 interfaces: expected at most 16"},
 
     /* Words */
     {"cluster: prod\nnode:\xc2\xa0" "a\nlisten: 1\n", 3, 1, "a no-break space or the like: type it anew"},
@@ -506,6 +505,13 @@ static void sizes_have_limits(void **state)
     }
     assert_int_equal(config_parse("f.yaml", text, at, &config, error), -EFBIG);
     assert_non_null(strstr(error, "more than 1048576 keys and values"));
+
+    at = (size_t)sprintf(text, "interfaces:\n");
+    for (int i = 0; i <= LINKS_MAX; i++) {
+        at += (size_t)sprintf(text + at, "- v%d\n", i);
+    }
+    assert_int_equal(config_parse("f.yaml", text, at, &config, error), -EINVAL);
+    assert_non_null(strstr(error, "257 interfaces: expected at most 256"));
 
     at = (size_t)sprintf(text, "data: /");
     memset(text + at, 'x', DOCUMENT_TEXT_MAX);

@@ -802,14 +802,14 @@ static void test_links_bounded(void **state)
     }
     assert_int_equal(netlink_sync(fx->nl), 0);
     struct link links[LINKS_MAX];
-    assert_int_equal(netlink_links(fx->nl, links, LINKS_MAX), LINKS_MAX);
+    assert_int_equal(netlink_links(fx->nl, links, LINKS_MAX_FORMAT_5), LINKS_MAX_FORMAT_5);
     assert_string_equal(links[0].name, "a00");
     assert_string_equal(links[14].name, "v0"); /* has a subnet: no crowd displaces it */
     for (int i = 0; i < 20; i++) {
         sh("ip addr add 10.%d.0.1/24 dev a%02d", 20 + i, i);
     }
     assert_int_equal(netlink_sync(fx->nl), 0);
-    assert_int_equal(netlink_links(fx->nl, links, LINKS_MAX), LINKS_MAX);
+    assert_int_equal(netlink_links(fx->nl, links, LINKS_MAX_FORMAT_5), LINKS_MAX_FORMAT_5);
     assert_string_equal(links[14].name, "a14");
     assert_string_equal(links[15].name, "v0"); /* nor do those that have one, too, and are younger */
     assert_int_equal(netlink_links(fx->nl, links, 1), 1);

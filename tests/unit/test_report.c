@@ -134,6 +134,18 @@ static void test_largest(void **state)
     assert_int_equal(report_encode(&report, FORMAT_LAST, bytes, sizeof bytes, &len), 0);
 }
 
+static void test_format_5_has_at_most_16_links(void **state)
+{
+    static struct report report;
+    size_t len;
+
+    fill(&report, LINKS_MAX_FORMAT_5, 1);
+    assert_int_equal(report_encode(&report, 5, NULL, 0, &len), 0);
+    fill(&report, LINKS_MAX_FORMAT_5 + 1, 1);
+    assert_int_equal(report_encode(&report, 5, NULL, 0, &len), -EINVAL);
+    assert_int_equal(report_encode(&report, 6, NULL, 0, &len), 0);
+}
+
 static void test_no_room(void **state)
 {
     struct report report;
@@ -327,6 +339,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),      cmocka_unit_test(test_largest),
+      cmocka_unit_test(test_format_5_has_at_most_16_links),
         cmocka_unit_test(test_no_room),         cmocka_unit_test(test_cut),
         cmocka_unit_test(test_limits),          cmocka_unit_test(test_odd_interface),
         cmocka_unit_test(test_claimed_links),   cmocka_unit_test(test_too_many_bytes),
