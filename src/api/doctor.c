@@ -370,6 +370,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
             find_node(call, slot);
             find_slow(call, slot);
             api_find_routers(call, slot);
+            api_find_route_errors(call, slot);
         }
         api_find_routed_in_subnets(call);
         find_foreign(call);

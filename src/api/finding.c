@@ -22,6 +22,7 @@ static const struct
     { "checks", "no health check fails" },
     { "drain", NULL },
     { "maintenance", NULL },
+    { "routes", NULL },
     { "reached", "no VIP is known to be held and not reached" },
     { "held", "no VIP is unheld" },
     { "up-to-date", "this node's table is up to date" },

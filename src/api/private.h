@@ -6,7 +6,7 @@
 #include "api/notices.h"
 
 /* What was found so far, by whether it is well and by its place in the order of finding.c. */
-#define FINDING_KINDS_N 21
+#define FINDING_KINDS_N 22
 struct findings
 {
     const struct receiver *receiver; /* only what that wants to hear of; NULL: all */

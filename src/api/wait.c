@@ -140,6 +140,9 @@ static bool routes_settled(const struct api_view *view, int slot, char why[WHY_S
     if (!vip->settings.enabled || vip->owner == SLOT_NONE) {
         return true;
     }
+    if (core_has_unreported_errors(view->core, vip->owner)) {
+        return not_yet("%.63s is held, but it is not known yet whether its routes and rules were accepted", vip->name);
+    }
     if (error != NULL) {
         return not_yet("%.63s is held, but the kernel of %.63s refuses %s", vip->name, api_node_name(view->table, vip->owner), error);
     }

@@ -6,6 +6,7 @@
  * overflows is a bug and ends the process, because a lost event could leave a VIP held. */
 
 #include "daemon/kernel.h"
+#include "daemon/kernel_errors.h"
 #include "daemon/services.h"
 #include "io/process/priority.h"
 
@@ -225,6 +226,7 @@ static void step(struct daemon *d, struct event *event)
     event->now = daemon_now();
     event->writing_since = storage_writing_since(d);
     event->waits = requester_is_late(d->requester);
+    event->has_unreported_errors = kernel_errors_are_unreported(d);
     event->wall_ms = daemon_wall_ms();
     event->phase = interval_ms ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
     time_ns late = event->now > d->actions.deadline ? event->now - d->actions.deadline : 0;

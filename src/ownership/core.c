@@ -238,6 +238,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     slew_note(core, &event->slew, now, actions);
     disk_note(core, event->writing_since, now, actions);
     core->agent.waits = event->waits;
+    core->agent.has_unreported_errors = event->has_unreported_errors;
     bool changed = core->seen_changed != core->table->changed;
     if (changed) {
         table_changed(core, now, actions);

@@ -92,6 +92,7 @@ struct event
     struct slew slew; /* read no later than `now` */
     time_ns writing_since; /* when the oldest write that Raft waits for was given to the disk; 0 = it waits for none */
     bool waits; /* the kernel has yet to answer a request about its addresses or routes: more of them wait until then */
+    bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
     int64_t wall_ms;  /* Unix; copied into commands, never compared */
     time_ns phase;    /* since the wall clock passed a multiple of the heartbeats' interval; 0 = not known */
     union {

@@ -97,6 +97,7 @@ struct heartbeat
     uint16_t disk_error; /* the errno of its last test write, or 0 */
     bool hands_over;     /* It keeps a VIP until the next owner has applied the move (handover.c). */
     bool restarts;       /* Its daemon is about to be restarted (restart.c). */
+    bool has_unreported_errors; /* The table does not show the current errors of its kernel yet (table/kernel_error.h). */
     struct delay pause;  /* the last long pause of any node that it has seen within PAUSE_MEMORY_DAYS (delay.c) */
 };
 

@@ -12,6 +12,11 @@ const struct report *core_report(const struct core *core)
     return &core->agent.report;
 }
 
+bool core_has_unreported_errors(const struct core *core, int node)
+{
+    return node == core->slot ? core->agent.has_unreported_errors : core->hearing[node].last.has_unreported_errors;
+}
+
 void report_copy(struct report *to, const struct report *from)
 {
     memmove(to, from, offsetof(struct report, links) + from->n_links * sizeof from->links[0]);

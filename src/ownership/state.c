@@ -1,5 +1,6 @@
 /* What is, for people and programs: read only, from the table and from what this node heard. */
 
+#include "base/buffer.h"
 #include "ownership/core_private.h"
 
 #include "table/track.h"
@@ -165,8 +166,12 @@ bool core_vip_refused(const struct core *core, int vip, char ret_why[192])
         snprintf(ret_why, 192, "program %.31s fails on %s: %s", v->settings.attach, names, attach_error(code, text));
         return true;
     }
-    const char *error = strerrordesc_np(code);
-    snprintf(ret_why, 192, "refused by the kernel of %s: %.40s", names, error ? error : "an unknown error");
+    const char *error = kernel_errors_find(&core->table->nodes[v->owner].kernel_errors, &v->address.addr, true);
+    if (error == NULL) {
+        error = strerrordesc_np(code);
+    }
+    struct buffer why = buffer_of(ret_why, 192);
+    buffer_print(&why, "refused by the kernel of %s: %s", names, error ? error : "an unknown error");
     return true;
 }
 

@@ -46,6 +46,9 @@ bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, boo
     if (index != NOT_FOUND && text_is(errors->items[index].text, error.text)) {
         return false;
     }
+    if (index == NOT_FOUND && errors->n == KERNEL_ERRORS_MAX && is_about_address) {
+        return false;
+    }
     if (index != NOT_FOUND) {
         remove_at(errors, index);
     } else if (errors->n == KERNEL_ERRORS_MAX) {

@@ -27,7 +27,10 @@ struct kernel_errors
 /* Returns the text of a VIP's error, or NULL if there is none. */
 const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address);
 
-/* Stores an error as the newest one. In a full list it displaces the oldest. Returns whether the list has changed. */
+/* Stores an error as the newest one. Returns whether the list has changed.
+ *
+ * In a full list, an error about a route or rule displaces the oldest. An error about an address does not: it recurs with every
+ * attempt, so that the list would never come to rest, and its errno is in the table anyway. */
 bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, bool is_about_address, const char *text);
 
 /* Removes a VIP's error. Returns whether there was one. */

@@ -60,10 +60,14 @@ def test_refused_by_every_kernel(cluster, good):
     bad = cluster.vip4(9)
     with refusing(bad, *cluster):
         cluster.any().vipctl("vip", "add", bad, "--name", "bad", "--wait", "--timeout", "4s", code=TIMED_OUT)
-        wanted = [{"name": "bad", "why": "refused by the kernel of a, b, c: Invalid argument"}]
+        by_hand = cluster.any().exec("ip", "addr", "add", bad.split("/")[0], "dev", "eth0", check=False)
+        reason = by_hand.stderr.strip().split(": ", 1)[1].rstrip(".")  # older kernels send only the errno
+        wanted = [{"name": "bad", "why": f"refused by the kernel of a, b, c: {reason}"}]
         for node in cluster:
             wait_until(lambda at=node: at.vipctl("status")["unheld"] == wanted, SOON, f"{node.name} says that each kernel refuses it")
-        assert "Invalid argument" in cluster.any().vipctl("explain", "vip", "bad")["hosts"]
+        assert reason in cluster.any().vipctl("explain", "vip", "bad")["hosts"]
+        again = cluster.any().vipctl_raw("vip", "enable", "bad", "--wait", "--timeout", "2s")
+        assert again.returncode == TIMED_OUT and reason in again.stderr
         assert len(since(cluster, "refused")) == 3  # each one was asked, once
     assert cluster.wait_held("bad", timeout=SOON)
 
