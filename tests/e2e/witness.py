@@ -165,8 +165,15 @@ class Seen:
 
     def gap_ms(self, times, since, until):
         times = sorted(t for t in times if (since or 0) <= t <= (until or t))
-        gaps = ((b - a - sum(max(0, min(b, d) - max(a, c)) for c, d in self.unseen)) / MS for a, b in zip(times, times[1:]))
-        return max(gaps, default=None)
+        absences = list(self.unseen)
+        longest = None
+        # An absence only shortens a gap, so the search ends at the first gap that is too short even without one.
+        for start, end in sorted(zip(times, times[1:]), key=lambda gap: gap[0] - gap[1]):
+            if longest is not None and end - start <= longest:
+                break
+            seen = end - start - sum(max(0, min(end, back) - max(start, away)) for away, back in absences)
+            longest = seen if longest is None else max(seen, longest)
+        return None if longest is None else longest / MS
 
     def outage_ms(self, since=None, until=None):
         """The longest time in which no node answered (between two answers), less what the witness was away; None without two answers."""
