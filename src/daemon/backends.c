@@ -373,7 +373,9 @@ void backends_counted(struct daemon *d, const struct balance_count *count, uint6
     uint64_t ms = now_ms - watched->counted_ms, more = MAX(count->total, watched->traffic.flows) - watched->traffic.flows;
     watched->rate = watched->counted_ms && ms ? (uint32_t)(more * 1000 / ms) : 0;
     watched->open = count->open;
-    watched->unanswered = judge_unanswered(watched, count->unanswered, count->total, now_ms);
+    /* A repeated SYN makes a connection look new for two seconds. It stays counted while it has no answer. */
+    uint32_t still_unanswered = MIN(watched->unanswered, count->awaiting);
+    watched->unanswered = judge_unanswered(watched, MAX(count->unanswered, still_unanswered), count->total, now_ms);
     watched->traffic = (struct api_traffic){count->total, count->packets, count->bytes};
     watched->counted_ms = now_ms;
     ask_or_rest(watched);

@@ -2,8 +2,10 @@
 
 import contextlib
 import itertools
+import pathlib
 import socket
 import subprocess
+import time
 
 import kernel
 import pytest
@@ -276,11 +278,22 @@ def test_a_backend_that_takes_checks_but_no_clients(site, node):
             assert "has not answered 3 connections: does it accept 10.77.1.1" in first()["why"]
             assert any("10.77.0.201 has not answered 3 connections" in text for text in node.vipctl("status")["warnings"])
             assert "has not answered" in node.vipctl("explain", "service", "shop")["backends"][0]["because"]
+            repeated = repeated_syns(site.watcher)
+            wait_until(lambda: repeated_syns(site.watcher) >= repeated + 3, 30, "the clients send their SYNs again")
+            until = time.monotonic() + 2  # for so long a connection that has just sent a SYN does not look unanswered
+            while time.monotonic() < until:
+                assert first().get("unanswered") == 3
     finally:
         kernel.inside(site.client, lambda: subprocess.run(["nft", "delete", "table", "inet", "own"], check=True))
 
 
 CLIENT = ["explain", "service", "shop", "--client"]
+
+
+def repeated_syns(netns):
+    """How many SYNs the namespace has retransmitted."""
+    names, values = kernel.inside(netns, pathlib.Path("/proc/thread-self/net/netstat").read_text).splitlines()[:2]
+    return int(dict(zip(names.split(), values.split()))["TCPSynRetrans"])
 
 
 def calling(port):

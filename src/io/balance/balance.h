@@ -174,6 +174,7 @@ struct balance_count
     bool drains;    /* likewise: its clients are asked soon (struct balance_silent) */
     uint32_t open;  /* TCP connections that are not closed, and what was heard of within the last two minutes of UDP */
     uint32_t unanswered; /* of the open TCP connections: the client has waited for seconds, and not heard of the backend yet */
+    uint32_t awaiting;   /* open TCP connections without an answer, also those whose client has just sent a SYN */
     uint64_t total; /* new ones ever */
     uint64_t packets, bytes; /* that clients sent to it through this node */
 };

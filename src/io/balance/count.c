@@ -121,9 +121,14 @@ static struct numbered *find_backend(const struct tally *tally, uint64_t number)
 #define ANSWERS_S 5 /* a UDP server that gets nothing new may have so long for what it got */
 #define WAITS_S 2 /* longer than a good answer takes */
 
+static bool awaits_answer(const struct tuple *key, const struct flow_value *flow)
+{
+    return key->protocol == IPPROTO_TCP && !(flow_flags(flow) & FLOW_ANSWERED);
+}
+
 static bool is_unanswered(const struct tuple *key, const struct flow_value *flow, uint32_t now_s)
 {
-    return key->protocol == IPPROTO_TCP && !(flow_flags(flow) & FLOW_ANSWERED) && now_s >= flow->seen_s + WAITS_S;
+    return awaits_answer(key, flow) && now_s >= flow->seen_s + WAITS_S;
 }
 
 /* As the kernel's program finds it when the client speaks (has_ended()). */
@@ -170,6 +175,7 @@ static void count_one(void *ud, const struct tuple *key, const struct flow_value
     if (found) {
         found->count->open++;
         found->count->unanswered += is_unanswered(key, flow, tally->asking.now_s);
+        found->count->awaiting += awaits_answer(key, flow);
     }
 }
 
@@ -304,7 +310,7 @@ int balance_count(struct balance *balance, struct balance_count *backends, size_
         uint64_t traffic[2] = {0}; /* as struct traffic */
         all[i] = (struct numbered){.number = number, .count = &backends[i]};
         all[i].keeps = bpf_map_lookup_elem(MAP_FD(balance, backends), &number, &backend) == 0 && backend.flags & BACKEND_KEEPS;
-        backends[i].total = backends[i].open = backends[i].unanswered = 0;
+        backends[i].total = backends[i].open = backends[i].unanswered = backends[i].awaiting = 0;
         (void)bpf_map_lookup_elem(MAP_FD(balance, totals), &number, &backends[i].total); /* not there: it has had none */
         r = fence_sum(MAP_FD(balance, traffic), &number, traffic, LENGTH(traffic));
         backends[i].packets = traffic[0];
