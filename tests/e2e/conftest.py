@@ -106,8 +106,6 @@ def pytest_collection_modifyitems(items):
     alone come last."""
     groups = collections.defaultdict(list)
     for item in items:
-        if item.originalname in alone_by_name():
-            item.add_marker(pytest.mark.alone)
         if item.get_closest_marker("alone"):
             item.add_marker(pytest.mark.xdist_group("alone"))
         elif shares(item):
@@ -136,7 +134,7 @@ def pytest_runtest_protocol(item):
     alone = item.get_closest_marker("alone")
     with open(lock_of(workerinput["testrunuid"]), "a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
-        with nothing_beside() if alone and item.originalname not in alone_by_name() else contextlib.nullcontext():
+        with nothing_beside() if alone else contextlib.nullcontext():
             yield
 
 
@@ -155,11 +153,6 @@ def nothing_beside():
         yield
     finally:
         tell(signal.SIGCONT)
-
-
-def alone_by_name():
-    """Those that tests/run lets run by themselves, because the machine is slow."""
-    return os.environ.get("E2E_ALONE", "").split()
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -10,9 +10,8 @@ import pytest
 from cluster import BIN, TOP
 from witness import spawn
 
-# (rounds, seed, nodes, profile), each in a process of its own, all at the same time and for about as long
+# (rounds, seed, nodes, profile), each in a process of its own, and for about as long
 CAMPAIGNS = [(54, "25", 3, "default"), (54, "27", 3, "default"), (46, "26", 5, "fast"), (46, "28", 5, "fast")]
-pytestmark = pytest.mark.xdist_group("test_nemesis")  # four clusters are enough at a time
 SEED = "25"
 TIMEOUT_S = 1800  # up to 54 rounds, of 4 to 10 seconds each: what has to be well in time, the nemesis judges by itself
 
@@ -50,21 +49,30 @@ def nemesis(*args):
     return end(begin(*args))
 
 
-@pytest.mark.slow
-@pytest.mark.limit(TIMEOUT_S + 60)
-def test_random_faults(say):
-    """200 rounds."""
+def run_together(campaigns):
+    """Returns (exit code, what it printed) for each campaign."""
     running = [
         begin("--rounds", str(rounds), "--seed", seed, "--nodes", str(nodes), "--profile", profile)
-        for rounds, seed, nodes, profile in CAMPAIGNS
+        for rounds, seed, nodes, profile in campaigns
     ]
     try:
-        ended = [end(process) for process in running]
+        return [end(process) for process in running]
     finally:
         for process in running:
             if process.poll() is None:
                 process.terminate()
                 process.wait(60)
+
+
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.limit(TIMEOUT_S + 60)
+def test_random_faults(say):
+    """200 rounds. One campaign runs for each processor, because its daemons and its witness, all real-time processes, can fill one."""
+    processors = len(os.sched_getaffinity(0))
+    ended = []
+    for first in range(0, len(CAMPAIGNS), processors):
+        ended += run_together(CAMPAIGNS[first:first + processors])
     for (rounds, *_), (code, text) in zip(CAMPAIGNS, ended):
         assert code == 0, violation_first(text)
         assert re.search(rf"^rounds {rounds}, .*double ownership 0 ms", text, re.MULTILINE), text
