@@ -274,14 +274,16 @@ def test_large_questions_take_little_memory(cluster):
     cluster.wait_formed()
 
 
-def test_a_new_vip_has_its_owner_with_its_entry(cluster):
-    added = cluster.any().vipctl("vip", "add", cluster.vip4(7), cluster.vip4(8), "--wait")
-    names = [row["name"] for row in added["vips"]]
-    for name in names:
-        add, move = cluster.any().vipctl("history", "--vip", name)
-        assert (add["kind"], move["kind"], move["reason"], move["index"]) == ("vip-add", "move", "new", add["index"])
-    assert len({cluster.owner(name) for name in names}) == 2
-    cluster.any().vipctl("vip", "del", *names, "--wait")
+def test_a_new_vip_has_its_owner_with_its_entry():
+    """The cluster is new: in one whose nodes other tests have stopped, VIPs may move again when a node's hold-down ends."""
+    with Cluster(3, profile=CALM) as cluster:
+        node = started(cluster).any()
+        added = node.vipctl("vip", "add", cluster.vip4(7), cluster.vip4(8), "--wait")
+        names = [row["name"] for row in added["vips"]]
+        for name in names:
+            add, move = node.vipctl("history", "--vip", name)
+            assert (add["kind"], move["kind"], move["reason"], move["index"]) == ("vip-add", "move", "new", add["index"])
+        assert len({cluster.owner(name) for name in names}) == 2
 
 
 def test_a_wait_ends_without_the_next_heartbeat():

@@ -147,6 +147,7 @@ def test_install_takes_away_what_it_has_made(there, tmp_path):
     for folder in (*(prefix / name for name in there), scratch, source / "tests"):
         folder.mkdir(parents=True)
     env = {"TMPDIR": scratch, "PATH": f"{tmp_path / 'stubs'}:{os.environ['PATH']}"}
+    stub(tmp_path / "stubs", "ldconfig", "true")  # the real one rewrites this machine's cache, and fails beside a second one
     assert "--uninstall" in told("install", "--help", code=2)
     assert "wants a folder" in told("install", "--prefix", code=1)
     assert "wants a whole path, not 'opt'" in told("install", "--prefix", "opt", code=1)
@@ -166,7 +167,7 @@ def test_install_takes_away_what_it_has_made(there, tmp_path):
         printf '%s\\n%s\\n%s' {prefix}/bin/vipctl {prefix}/sbin/vipd {prefix}/share/doc/vipd/README.md >"$2/install_manifest.txt" """)
     assert f"installed below {prefix}" in told("install", "--prefix", prefix, f"file://{source}", code=0, **env)
     (prefix / "share/mine").touch()
-    assert f"removed from {prefix}" in told("install", "--prefix", prefix, "--uninstall", code=0)
+    assert f"removed from {prefix}" in told("install", "--prefix", prefix, "--uninstall", code=0, **env)
     assert sorted(str(path.relative_to(prefix)) for path in prefix.rglob("*")) == [*there, "share", "share/mine"]
     assert not list(scratch.iterdir())
 

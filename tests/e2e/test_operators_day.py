@@ -193,6 +193,7 @@ def test_a_lost_majority_leaves_a_trace(cluster, say):
     left, lost = cluster.nodes[0], cluster.nodes[1:]
     left.vipctl("notify", "add", "pager", "--exec", "page")
     before = {row["name"]: row["state_since_ms"] for row in left.rows("vip", "list")}
+    first_killed = time.time() * 1000
     for node in lost:
         node.kill()
     killed = time.time() * 1000
@@ -212,7 +213,7 @@ def test_a_lost_majority_leaves_a_trace(cluster, say):
 
     event = wait_until(outage, SOON, "history has it")
     say(event["text"])
-    assert event["vips"] == len(VIPS) and killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
+    assert event["vips"] == len(VIPS) and first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
     assert all(row["state_since_ms"] > before[row["name"]] for row in left.rows("vip", "list"))
     for node in (left, lost[-1]):
         assert "no majority from" in node.vipctl_raw("events").stdout

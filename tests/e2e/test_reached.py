@@ -55,8 +55,9 @@ def test_an_address_that_comes_back(cluster):
     """As with a new lease of DHCP: the host has no address of the subnet for a moment, and no VIP moves."""
     node, moved = cluster["a"], cluster.any().vipctl("vip", "show", "free")["moved"]
     assert cluster.owner("free") is node
-    moment = ["link set lo up"] * 3000
-    ip_batch([f"addr del {node.ip4}/16 dev eth0", *moment, f"addr add {node.ip4}/16 dev eth0"], node.netns)
+    # One real-time shell does both steps: on a busy machine the moment must not become the five seconds after which VIPs move.
+    steps = f"ip addr del {node.ip4}/16 dev eth0 && sleep 0.3 && ip addr add {node.ip4}/16 dev eth0"
+    node.exec("chrt", "--rr", "1", "sh", "-c", steps)
     wait_reached(cluster, "free", True)
     assert cluster.any().vipctl("vip", "show", "free")["moved"] == moved
     wait_until(lambda: "proto 118" not in ip("-n", node.netns, "route").stdout, SOON, "the host's own route is enough")
