@@ -143,6 +143,7 @@ struct api_survey
 {
     uint64_t changed; /* the table's, and the nodes that were usable: 0 = not begun */
     uint64_t usable;
+    uint64_t lost_with[NODES_MAX]; /* for each node that was looked at: standing_lost_with() */
     int next; /* node slot to be looked at; NODES_MAX = done */
     uint32_t stranded[NODES_MAX];                 /* VIPs that nobody could hold without that node ... */
     uint16_t named[NODES_MAX][API_SURVEY_NAMED];  /* ... the first of them, by slot */

@@ -30,11 +30,41 @@ static void find_node(const struct api_call *call, int slot)
                  "drain", .node = name, .since_ms = trouble.since_ms, .command = api_phrase(call, "vipctl undrain %s", name));
     } else if (api_is_deaf(call->view, slot)) {
         api_find(call, api_phrase(call, "node %s is heard, but hears no majority itself: it holds nothing", name),
-                 "node", .node = name, .command = "vipctl doctor, there");
+                 "node", .node = name, .command = "vipctl doctor, there",
+                 .advice = "let the firewalls pass UDP and TCP to the port of `listen:` on that node");
     } else if (api_lacks_link(node)) {
         api_find(call, api_phrase(call, "node %s can hold no VIP: none of its interfaces for them is up", name),
                  "links", .node = name, .command = api_phrase(call, "vipctl node show %s", name));
     }
+}
+
+/* Returns whether the node runs, and no problem about its connection to the whole cluster has been listed. */
+static bool is_in_contact(const struct api_call *call, int slot)
+{
+    return standing_of_node(call->core, slot, call->now).as_voter != IMPAIRMENT_ABSENT &&
+           api_node_state(call->view, slot) != NODE_STATE_FENCED && !api_is_deaf(call->view, slot);
+}
+
+/* Voters that a running node cannot reach, though they run, too. That may cost nothing until another node fails. */
+static void find_broken_paths(const struct api_call *call, int slot)
+{
+    uint64_t voters = 0;
+
+    if (!core_is_leader(call->core) || !is_in_contact(call, slot)) {
+        return;
+    }
+    FOR_BITS(voter, call->table->voters) {
+        bool is_listed = has_bit(call->table->voters, slot) && voter < slot;
+        if (!is_listed && is_in_contact(call, voter) && !standing_can_communicate(call->core, slot, voter)) {
+            voters |= 1ull << voter;
+        }
+    }
+    if (voters == 0) {
+        return;
+    }
+    const char *name = call->table->nodes[slot].name;
+    api_find(call, api_phrase(call, "node %s cannot exchange messages with %s", name, api_names(call, voters, NAMED)), "path", .node = name,
+             .advice = "let the firewalls between these nodes pass UDP and TCP to the port of `listen:`, in both directions");
 }
 
 /* Disks that hang (docs/design/raft.md), and clocks that somebody slews, each by its own node's word. */
@@ -368,6 +398,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
         find_leader(call);
         FOR_NODES(slot, call->table) {
             find_node(call, slot);
+            find_broken_paths(call, slot);
             find_slow(call, slot);
             api_find_routers(call, slot);
             api_find_route_errors(call, slot);

@@ -72,6 +72,12 @@ const struct event_kind EVENT_KINDS[HISTORY_KINDS_N] = {
     [HISTORY_NOTIFY_TEST] = { "this is a test of notification $", NEWS, .alert = "VipdTest", "subject" },
     [HISTORY_NOTIFY_LOST] = { "a message of notification $ could not be delivered and was given up", NEWS, .severity = SEVERITY_WARNING },
     [HISTORY_OUTAGE] = { .is = NEWS, SEVERITY_CRITICAL, "VipdOutage" },
+    [HISTORY_FENCE_REFUSED] = { "node $ cannot load the kernel fence: it votes, but holds no VIP", NEWS | EVENT_LASTS, SEVERITY_WARNING,
+                                .alert = "VipdFenceRefused" },
+    [HISTORY_FENCE_LOADED] = { "node $ no longer reports an error of the kernel fence", NEWS | EVENT_ENDS, SEVERITY_WARNING, .alert = "VipdFenceRefused" },
+    [HISTORY_SERVICES_REFUSED] = { "node $ cannot forward services", NEWS | EVENT_LASTS, SEVERITY_WARNING, .alert = "VipdServicesRefused" },
+    [HISTORY_SERVICES_ACCEPTED] = { "node $ no longer reports an error of services", NEWS | EVENT_ENDS, SEVERITY_WARNING,
+                                    .alert = "VipdServicesRefused" },
 };
 
 const char *api_node_then(const struct table *table, int node, uint64_t index)
@@ -92,7 +98,9 @@ static const struct history *fault_before(const struct table *table, int node, c
         if (entry->index > index || entry->to != node) {
             continue;
         }
-        if ((check != SLOT_NONE && has_bit(checks, check)) || entry->kind == HISTORY_LINKS ||
+        bool is_refused_program = entry->kind == HISTORY_FENCE_REFUSED ||
+                                  (entry->kind == HISTORY_SERVICES_REFUSED && slot != SLOT_NONE && table_service_of_vip(table, slot) != NULL);
+        if ((check != SLOT_NONE && has_bit(checks, check)) || entry->kind == HISTORY_LINKS || is_refused_program ||
             ((entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REFUSED) && text_is(entry->subject, vip))) {
             return entry;
         }
@@ -114,6 +122,10 @@ const char *api_because(const struct table *table, enum reason reason, int from,
             snprintf(buf, API_WHY_SIZE, "an interface or a health check failed on %.63s", node);
         } else if (fault->kind == HISTORY_CHECK_FAILS) {
             snprintf(buf, API_WHY_SIZE, "check %.63s failed on %.63s", fault->subject, node);
+        } else if (fault->kind == HISTORY_FENCE_REFUSED) {
+            snprintf(buf, API_WHY_SIZE, "%.63s cannot load the kernel fence", node);
+        } else if (fault->kind == HISTORY_SERVICES_REFUSED) {
+            snprintf(buf, API_WHY_SIZE, "%.63s cannot forward its services", node);
         } else if (fault->kind != HISTORY_LINKS) {
             snprintf(buf, API_WHY_SIZE, fault->kind == HISTORY_REFUSED ? "%.63s could not take it" : "it was not reached on %.63s", node);
         } else {

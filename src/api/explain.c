@@ -188,8 +188,12 @@ static void explain_usable(const struct api_call *call, struct value *rows, int 
     uint32_t lease_ms = core_node_lease_ms(call->core, slot, call->now);
     enum node_state state = api_node_state(call->view, slot);
     bool usable = api_usable(call->view) >> slot & 1, stuck = core_stuck(call->core, slot, call->now);
+    enum impairment impairment = standing_of_node(call->core, slot, call->now).as_holder;
+    bool has_lease = lease_ms > 0 && state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
 
-    if (usable) {
+    if (has_lease && impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_ABSENT) {
+        check(call, rows, false, "it %s", impairment_text(impairment));
+    } else if (usable || (has_lease && call->table->nodes[slot].leaving)) {
         check(call, rows, true, "it is heard, and has a lease for %u ms more", lease_ms);
     } else {
         check(call, rows, false, "%s%s",
@@ -214,6 +218,13 @@ static void explain_links(const struct api_call *call, struct value *rows, int s
     if (own == NULL && (state == NODE_STATE_DOWN || state == NODE_STATE_FENCED)) {
         check(call, rows, false, "its interfaces are not known now: it is not heard");
         return;
+    }
+    if (node_faults_have_fence(&node->faults)) {
+        check(call, rows, false, "%s", node->faults.fence);
+        return;
+    }
+    if (node_faults_have_services(&node->faults)) {
+        check(call, rows, false, "it is the last choice for VIPs with services: %s", node->faults.services);
     }
     for (unsigned i = 0; i < node->n_tracked; i++) {
         check(call, rows, node->tracked[i].up, "interface %s, which VIPs track, is %s", node->tracked[i].name,
@@ -265,7 +276,9 @@ static struct value *explain_node(const struct api_call *call, const char *name)
         check(call, rows, false, "%s", slows);
     }
     struct value *result = api_row(call, "node %p, can_hold %d", api_node_row(call, slot), step == PLAN_CHOSEN && up);
-    if (step != PLAN_CHOSEN || !up) {
+    if (node_faults_have_fence(&node->faults) && (step == PLAN_CHOSEN || step == PLAN_NOT_USABLE)) {
+        api_fill(call, result, "because %s", plan_step_text(PLAN_NO_FENCE));
+    } else if (step != PLAN_CHOSEN || !up) {
         struct node_trouble trouble;
         api_node_trouble(call, slot, &trouble);
         api_fill(call, result, "because %s", step == PLAN_CHOSEN ? "no interface is up"
@@ -331,6 +344,11 @@ struct value *api_plan(const struct api_call *call)
     if (!nodes_argument(call, "fail", &input.excluded) || !nodes_argument(call, "drain", &input.drained)) {
         return NULL;
     }
+    uint64_t failed = input.excluded;
+    struct survivors survivors = standing_find_survivors(call->core, failed, call->now);
+    if (failed != 0) {
+        input.excluded = standing_lost_with(call->core, failed, call->now);
+    }
     uint32_t n = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
     struct value *rows = api_list(call);
     for (uint32_t i = 0; i < n && i < API_ROWS_MAX; i++) {
@@ -338,9 +356,8 @@ struct value *api_plan(const struct api_call *call)
     }
     struct value *nowhere = stranded(call, &input, n); /* and in scratch->taken */
     struct value *result = api_row(call, "moves %u, quorum %d, voters %u, voters_left %u, rows %p, nowhere %p, services %p", n,
-                                   core_keeps_quorum(call->core, input.excluded, call->now), __builtin_popcountll(call->table->voters),
-                                   core_voters_left(call->core, input.excluded, call->now), rows, nowhere,
-                                   api_services_moved(call, call->scratch->moves, n, call->scratch->taken, input.excluded));
+                                   survivors.has_quorum, __builtin_popcountll(call->table->voters), survivors.n_voters, rows, nowhere,
+                                   api_services_moved(call, call->scratch->moves, n, call->scratch->taken, failed));
     api_put_warnings(call->arena, result, api_groups_split(call->table, call->arena, NULL));
     return result;
 }

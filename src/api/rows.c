@@ -48,7 +48,7 @@ bool api_has_link(const struct node *node)
 
 bool api_lacks_link(const struct node *node)
 {
-    return node->used && !node->witness && node->version[0] != '\0' && !api_has_link(node);
+    return node->used && !node->witness && node->version[0] != '\0' && !api_has_link(node) && !node_faults_have_fence(&node->faults);
 }
 
 int64_t api_vip_since(const struct api_call *call, int slot, enum vip_state state)
@@ -110,6 +110,8 @@ void api_node_trouble(const struct api_call *call, int slot, struct node_trouble
                                                                       : "drained";
     } else if (api_is_deaf(call->view, slot)) {
         ret->why = "heard, but hears no majority itself";
+    } else if (node_faults_have_fence(&node->faults) && !node->witness) {
+        ret->why = impairment_text(IMPAIRMENT_FENCE);
     } else if (api_lacks_link(node)) {
         ret->why = "none of its interfaces for VIPs is up";
     } else if (core_disk_late_ms(call->core, slot, call->now) > 0) {

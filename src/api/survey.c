@@ -1,6 +1,6 @@
 /* Whether the cluster survives the loss of any one node: for each the planner is asked what it would do, and what would be left
  * without a place. With many VIPs and nodes that is more than the loop has time for at once, so it goes node by node, and what
- * is known stays known until the table changes, or who is usable. */
+ * is known stays known until the table changes, or who is usable, or who depends on whom. */
 
 #include "api/private.h"
 
@@ -11,7 +11,15 @@ bool api_has_survey(const char *op)
 
 static bool is_current(const struct api_view *view, const struct api_survey *survey)
 {
-    return survey->changed == view->table->changed && survey->changed != 0 && survey->usable == api_usable(view);
+    if (survey->changed != view->table->changed || survey->changed == 0 || survey->usable != api_usable(view)) {
+        return false;
+    }
+    for (int node = 0; node < survey->next; node++) {
+        if (view->table->nodes[node].used && survey->lost_with[node] != standing_lost_with(view->core, 1ull << node, view->now)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* What is lost already is nothing that could be survived. */
@@ -24,19 +32,23 @@ static bool is_here(const struct api_view *view, int node)
 
 static void look_at(const struct api_view *view, struct api_survey *survey, int node)
 {
-    struct plan_input input = api_plan_now(view);
-    uint64_t *stranded = view->scratch->taken;
+    uint64_t *lost = view->scratch->taken;
 
-    input.excluded = 1ull << node;
-    uint32_t n = plan_moves(&input, &view->scratch->plan, view->scratch->moves, VIPS_MAX);
-    (void)plan_stranded(&input, view->scratch->moves, n, stranded);
-    for (int slot = 0; slot < view->table->vips_end; slot++) {
-        if (bits_have(stranded, slot) && view->table->vips[slot].owner == node) {
-            if (survey->stranded[node] < API_SURVEY_NAMED) {
-                survey->named[node][survey->stranded[node]] = (uint16_t)slot;
-            }
-            survey->stranded[node]++;
+    survey->lost_with[node] = standing_lost_with(view->core, 1ull << node, view->now);
+    uint32_t n_lost = standing_find_lost_vips(view->core, node, view->now, &view->scratch->plan, view->scratch->moves, lost);
+    uint32_t n_named = 0;
+    for (int slot = 0; slot < view->table->vips_end && n_named < MIN(n_lost, API_SURVEY_NAMED); slot++) {
+        if (bits_have(lost, slot)) {
+            survey->named[node][n_named++] = (uint16_t)slot;
         }
+    }
+    survey->stranded[node] = n_lost;
+}
+
+static void skip_unused_slots(const struct api_view *view, struct api_survey *survey)
+{
+    while (survey->next < NODES_MAX && !view->table->nodes[survey->next].used) {
+        survey->next++;
     }
 }
 
@@ -45,14 +57,15 @@ bool api_survey_step(const struct api_view *view, struct api_survey *survey)
     if (!is_current(view, survey)) {
         *survey = (struct api_survey){ .changed = view->table->changed, .usable = api_usable(view) };
     }
-    /* A node that owns nothing leaves nothing behind. */
-    uint32_t loads[NODES_MAX];
-    api_loads(view->table, loads);
-    while (survey->next < NODES_MAX && (!view->table->nodes[survey->next].used || loads[survey->next] == 0)) {
-        survey->next++;
-    }
-    if (survey->next < NODES_MAX) {
-        look_at(view, survey, survey->next++);
+    skip_unused_slots(view, survey);
+    /* Only the loss of an owner takes the planner, so a step ends with the first of those. */
+    while (survey->next < NODES_MAX) {
+        int node = survey->next++;
+        look_at(view, survey, node);
+        skip_unused_slots(view, survey);
+        if ((survey->lost_with[node] & core_owners(view->core)) != 0) {
+            break;
+        }
     }
     return survey->next == NODES_MAX;
 }
@@ -77,8 +90,11 @@ void api_put_survey(const struct api_call *call, struct value *result)
     bool known = survey != NULL && survey->next == NODES_MAX && is_current(call->view, survey) && !call->view->local;
 
     for (int node = 0; known && node < NODES_MAX; node++) {
-        bool quorum = core_keeps_quorum(call->core, 1ull << node, call->now);
-        if (is_here(call->view, node) && (!quorum || survey->stranded[node] > 0)) {
+        if (!is_here(call->view, node)) {
+            continue;
+        }
+        bool quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum;
+        if (!quorum || survey->stranded[node] > 0) {
             api_push(call, losses, loss_row(call, node, quorum));
         }
     }

@@ -70,6 +70,7 @@ X(CONFIG_OPEN, LOG_WARN, "other users can write this node's file, and so become 
 X(FENCE_WEAK, LOG_WARN, "the kernel fence is off (fence: addresses): a stopped daemon can hold a VIP until valid_lft ends", "")
 X(SERVICES, LOG_WARN, "services are not distributed to their backends as they should be", "packets for their ports stay with this host, or are dropped")
 X(SERVICES_LOCAL, LOG_NOTE, "connections of processes on this node to a service end when its VIP leaves: the kernel does not take the programs for them", "")
+X(FENCE_REFUSED, LOG_WARN, "the kernel refuses the fence: this node votes, but holds no VIP", "boot a kernel that accepts it, or install another version of vipd")
 X(FENCE_LINK, LOG_WARN, "the kernel fence is not fully in force on an interface", "VIPs are not placed where it is absent")
 X(PEER_UP, LOG_INFO, "connected to peer", "")
 X(PEER_DOWN, LOG_INFO, "lost the connection to peer", "")

@@ -292,7 +292,11 @@ void attachment_begin(struct daemon *d)
 bool attachment_covers(const struct daemon *d, const char *dev)
 {
     const struct place *place = find_before(d->attachment, netlink_index(d->netlink, dev));
-    return !d->fence || (place && place->in_force);
+
+    if (!d->fence) {
+        return !node_faults_have_fence(&d->faults);
+    }
+    return place && place->in_force;
 }
 
 bool attachment_serves(const struct daemon *d)

@@ -66,6 +66,26 @@ static unsigned count(const struct daemon *d, struct requests *r)
     return LENGTH(counters);
 }
 
+static const char *fence_kind(const struct daemon *d)
+{
+    if (d->fence) {
+        return "kernel";
+    }
+    return node_faults_have_fence(&d->faults) ? "none" : "addresses";
+}
+
+/* Returns why the kernel does not enforce the end of the lease everywhere, or NULL if it does. */
+static const char *fence_why(const struct daemon *d)
+{
+    if (node_faults_have_fence(&d->faults)) {
+        return d->faults.fence;
+    }
+    if (!d->fence) {
+        return "the configuration says fence: addresses";
+    }
+    return d->fence_trouble[0] != '\0' ? d->fence_trouble : NULL;
+}
+
 struct api_view requests_view(struct daemon *d, bool local)
 {
     struct requests *r = d->requests;
@@ -83,8 +103,8 @@ struct api_view requests_view(struct daemon *d, bool local)
         .waits = d->table->cluster_id ? "" : founding_waits(d, r->waits, sizeof r->waits),
         .id = d->self,
         .started_ms = d->started_ms,
-        .fence = d->fence ? "kernel" : "addresses",
-        .fence_why = !d->fence ? "the configuration says fence: addresses" : d->fence_trouble[0] ? d->fence_trouble : NULL,
+        .fence = fence_kind(d),
+        .fence_why = fence_why(d),
         .services_why = d->services->trouble[0] ? d->services->trouble : NULL,
         .names_interfaces = d->config->n_interfaces > 0,
         .listen = &d->config->listen,

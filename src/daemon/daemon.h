@@ -169,6 +169,7 @@ struct daemon
     } intruder; /* the last address of another node's VIP that something else has put here */
     struct lost_subnet lost[LOST_SUBNETS_MAX]; /* links.c: reported to the leader a little longer */
     int n_lost;
+    struct node_faults faults; /* With a fault of the fence, `fence` is NULL and no interface carries VIPs. */
     char fence_trouble[192]; /* "" = in force on every link */
     int renew_at; /* addresses are renewed in portions: the VIP slot with which the next one begins */
     uint32_t shortest_s; /* of the lifetimes that were given since that round began */
@@ -374,6 +375,8 @@ daemon_fn members_table_changed;
 /* The nodes (a set of slots) whose connections with this one carry something all the time: the leader's, and those between voters. The others
  * are for when somebody asks: keys, announcements, flows of services, and the next leader. */
 uint64_t members_close(const struct daemon *d);
+/* Returns the slots of the other voters with which this node has no TCP connection. */
+uint64_t members_unconnected_voters(const struct daemon *d);
 daemon_fn members_quiet; /* whenever that changes */
 
 /* datagrams.c */

@@ -247,20 +247,42 @@ void guard_filter_gone(void *d)
     timer_within(d, &((struct daemon *)d)->fence_timer, on_check, GONE_MS);
 }
 
+/* Takes the lock that keeps a second daemon out of the network namespace. Otherwise the fence has it. */
+static int lock_without_fence(struct daemon *d)
+{
+    int err = fence_lock(&d->fence_lock);
+
+    if (err < 0) {
+        log_write(LOG_FATAL, "what=\"%s\"", fence_error());
+        return err;
+    }
+    d->fence_locked = true;
+    return 0;
+}
+
+/* A member stays, because the others may need its vote: an update of the kernel can reach most nodes in one night. A host
+ * that is about to become a member ends, so that the person who sets it up learns of the fault at once. */
+static bool stays_without_fence(const struct daemon *d, int err)
+{
+    return d->founded && (err == -EOPNOTSUPP || err == -EPERM);
+}
+
 int guard_open(struct daemon *d)
 {
     timer_repeat(d, &d->fence_timer, on_check, CHECK_MS, CHECK_MS);
     if (d->config->fence == CONFIG_FENCE_ADDRESSES) {
-        int locked = fence_lock(&d->fence_lock);
-        if (locked) {
-            log_write(LOG_FATAL, "what=\"%s\"", fence_error());
-            return locked;
+        int err = lock_without_fence(d);
+        if (err == 0) {
+            log_write(LOG_FENCE_WEAK, "node=%s", d->name);
         }
-        d->fence_locked = true;
-        log_write(LOG_FENCE_WEAK, "node=%s", d->name);
-        return 0;
+        return err;
     }
     int rv = fence_open(&d->fence);
+    if (stays_without_fence(d, rv)) {
+        log_write(LOG_FENCE_REFUSED, "why=\"%s\"", fence_error());
+        (void)node_fault_set(d->faults.fence, fence_error()); /* The first report has it. */
+        return lock_without_fence(d);
+    }
     rv = rv ? rv : fence_vips_replace(d->fence, NULL, 0);
     if (rv) {
         log_write(LOG_FATAL, "what=\"the kernel fence: %s\" advice=\"%s\"", fence_error(),

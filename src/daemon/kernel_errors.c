@@ -29,6 +29,14 @@ void kernel_errors_clear(struct daemon *d, const struct addr *vip, bool is_about
     }
 }
 
+void kernel_errors_set_services_fault(struct daemon *d, const char *reason)
+{
+    if (node_fault_set(d->faults.services, reason)) {
+        d->report.faults = d->faults;
+        schedule_report(d);
+    }
+}
+
 bool kernel_errors_are_unreported(const struct daemon *d)
 {
     const struct node *self = member_of(d, d->self);
@@ -36,5 +44,5 @@ bool kernel_errors_are_unreported(const struct daemon *d)
     if (self == NULL || d->table->format < KERNEL_ERRORS_FORMAT) {
         return false;
     }
-    return !kernel_errors_equal(&self->kernel_errors, &d->report.kernel_errors);
+    return !kernel_errors_equal(&self->kernel_errors, &d->report.kernel_errors) || !node_faults_equal(&self->faults, &d->faults);
 }

@@ -15,4 +15,7 @@ void kernel_errors_clear(struct daemon *d, const struct addr *vip, bool is_about
 /* Returns whether this node has errors, or has lost errors, that the table does not show yet. */
 bool kernel_errors_are_unreported(const struct daemon *d);
 
+/* Records why this node cannot forward services, or that it can if `reason` is empty. */
+void kernel_errors_set_services_fault(struct daemon *d, const char *reason);
+
 #endif

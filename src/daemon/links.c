@@ -206,6 +206,7 @@ static void begin_report(struct daemon *d, struct report *report)
     memcpy(report->credential, credential_public(d->credential), sizeof report->credential);
     report->n_links = (uint16_t)netlink_links(d->netlink, report->links, (int)link_names_limit(format));
     report->kernel_errors = d->report.kernel_errors;
+    report->faults = d->faults;
     report->links_full = interfaces_exceed_limit(d->netlink, links_limit(format));
 }
 

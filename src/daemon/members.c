@@ -113,6 +113,22 @@ uint64_t members_close(const struct daemon *d)
     return leader == d->self ? UINT64_MAX : (votes ? d->table->voters : 0) | (lead == SLOT_NONE ? 0 : 1ull << lead);
 }
 
+uint64_t members_unconnected_voters(const struct daemon *d)
+{
+    uint64_t voters = 0;
+
+    if (!d->peers || d->closed) {
+        return 0;
+    }
+    FOR_BITS(slot, d->table->voters) {
+        uint64_t id = d->table->nodes[slot].id;
+        if (id != d->self && !peers_is_connected(d->peers, id)) {
+            voters |= 1ull << slot;
+        }
+    }
+    return voters;
+}
+
 void members_quiet(struct daemon *d)
 {
     uint64_t close = members_close(d);

@@ -227,6 +227,7 @@ static void step(struct daemon *d, struct event *event)
     event->writing_since = storage_writing_since(d);
     event->waits = requester_is_late(d->requester);
     event->has_unreported_errors = kernel_errors_are_unreported(d);
+    event->unconnected = members_unconnected_voters(d);
     event->wall_ms = daemon_wall_ms();
     event->phase = interval_ms ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
     time_ns late = event->now > d->actions.deadline ? event->now - d->actions.deadline : 0;

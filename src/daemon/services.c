@@ -12,6 +12,7 @@
 #include "daemon/kernel.h"
 #include "io/net/neighbours.h"
 #include "io/process/manager.h"
+#include "daemon/kernel_errors.h"
 #include "table/bgp.h"
 #include "table/service_pool.h"
 
@@ -379,11 +380,16 @@ static void take_into_use(struct daemon *d)
     balance_forget(&earlier);
     if (s->refused) {
         tell(s, s->why);
+        kernel_errors_set_services_fault(d, s->why);
         timer_start(d, &s->timer, on_again, AGAIN_MS);
         return;
     }
     s->balance = s->opened;
     s->opened = NULL;
+    if (node_faults_have_services(&d->faults)) {
+        tell(s, "");
+        kernel_errors_set_services_fault(d, "");
+    }
     if (!balance_serves_host(s->balance)) {
         log_write(LOG_SERVICES_LOCAL, "needed=\"Linux 5.14, and cgroup2\"");
     }
@@ -413,7 +419,10 @@ static void start(struct daemon *d)
     struct services *s = d->services;
     if (!d->fence) {
         s->refused = true;
-        tell(s, "services need the kernel fence ('fence: addresses' does without it)");
+        if (!node_faults_have_fence(&d->faults)) { /* That fault is reported, and the node holds no VIP. */
+            tell(s, "services need the kernel fence ('fence: addresses' does without it)");
+            kernel_errors_set_services_fault(d, s->trouble);
+        }
         return;
     }
     s->opening = true;
@@ -443,6 +452,7 @@ static void follow(struct daemon *d)
     }
     if (!wanted) {
         tell(s, ""); /* nobody misses them any more */
+        kernel_errors_set_services_fault(d, "");
         s->refused = false;
     }
     if (wanted != s->wanted) { /* so that the next start makes room for them while it looks for the other nodes; else it takes a little longer */

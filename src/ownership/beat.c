@@ -126,6 +126,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .hands_over = core->handover.waits,
         .restarts = core->restart_announced != 0,
         .has_unreported_errors = core->agent.has_unreported_errors,
+        .unreachable = core->standing.unreachable,
     };
     time_ns gap = news_gap(core, &beat);
     bool freed = beat.released != core->agent.told.released && core->agent.told.released < core->wanted[core->slot];

@@ -252,6 +252,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
         return;
     }
     missing_changed(core, now, actions);
+    standing_update(core, event->unconnected, now);
     agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);
     election_step(core, now, actions);
     leader_step(core, now, actions);

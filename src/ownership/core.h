@@ -13,7 +13,7 @@
  * delay.c, tune.c the timing that the leader chooses; right.c who may hold (N2); agent.c hold, release (N3-N5); beat.c heartbeats; report.c;
  * contest.c other hosts (N6); hook.c hooks, connections;
  * leader.c, admission.c, moves.c, overview.c, request.c, roster.c fence, clear, move, admit, voters (L1-L6); election.c; stages.c, outage.c how long it took;
- * plan.c placement; table.c the table.
+ * standing.c who counts as a voter and as a holder; plan.c placement; table.c the table.
  *
  * Duties of the caller: execute the actions of a step completely and in order before the next step; results of
  * ACT_ADDR_ADD and ACT_ADDR_DEL are reported as EV_KERNEL before anything else is stepped (N3: one actuator, one thing
@@ -199,10 +199,6 @@ void core_stages(const struct core *core, uint64_t number, struct core_stages *r
 /* How long the VIPs that this node took had been without a holder. */
 const struct histogram *core_outages(const struct core *core);
 
-/* How many of the voters would be left without the nodes of the set, and without those that are not heard now or cannot write. */
-int core_voters_left(const struct core *core, uint64_t without, time_ns now);
-/* Whether those are a majority. */
-bool core_keeps_quorum(const struct core *core, uint64_t without, time_ns now);
 /* This node's interface that carries the VIP, by its latest EV_LINKS; NULL = none. */
 /* Whether its conflict is about its virtual MAC address, which a router of VRRP or CARP uses, and not about the address. */
 bool core_vip_shares_mac(const struct core *core, int vip);
@@ -267,6 +263,8 @@ uint32_t core_hold_down_ms(const struct core *core, int node, time_ns now);
 bool core_stuck(const struct core *core, int node, time_ns now);
 /* Where VIPs were before the whole cluster was started, by slot, as far as they are to go back; NULL: none (ownership/homes.c). */
 const int8_t *core_homes(const struct core *core);
+/* Returns the nodes that own at least one VIP. */
+uint64_t core_owners(const struct core *core);
 /* Nodes that the leader may place VIPs on now: heard within `suspect`, with a lease. */
 uint64_t core_usable(const struct core *core, time_ns now);
 

@@ -5,6 +5,7 @@
 
 #include "base/rule.h"
 #include "ownership/core_state.h"
+#include "ownership/standing.h"
 #include "table/upgrade.h"
 
 /* core.c */
@@ -49,6 +50,9 @@ time_ns core_given_up_at(const struct core *core, int node);
 time_ns core_runout(const struct core *core, int node);
 /* Whether the last move of the VIP is settled as far as this node knows (N2, L3). */
 bool core_settled_move(const struct core *core, int vip, time_ns now);
+
+/* standing.c: notes which voters this node cannot reach. */
+void standing_update(struct core *core, uint64_t unconnected, time_ns now);
 
 /* slew.c */
 void slew_note(struct core *core, const struct slew *seen, time_ns now, struct actions *actions);

@@ -263,6 +263,13 @@ struct core
         time_ns idle_since; /* shutting down: since when nothing is left to give away */
     } agent;
 
+    struct /* standing.c */
+    {
+        uint64_t voters;               /* of the table, at the last step */
+        time_ns replied_at[NODES_MAX]; /* when each voter last replied to a heartbeat */
+        uint64_t unreachable;          /* for the next heartbeat */
+    } standing;
+
     struct /* hook.c */
     {
         struct waiting taking[VIPS_MAX], leaving[VIPS_MAX];

@@ -70,6 +70,7 @@ struct report
     uint8_t n_conflicts; /* of its VIPs, as far as the table has them otherwise */
     struct conflict_item conflicts[CONFLICTS_MAX];
     struct kernel_errors kernel_errors;
+    struct node_faults faults;
     bool links_full; /* The node has no capacity for further interfaces, and may have left some out. */
     /* The links are the last members, and the entries after n_links have no defined value. */
     uint16_t n_links;
@@ -93,6 +94,7 @@ struct event
     time_ns writing_since; /* when the oldest write that Raft waits for was given to the disk; 0 = it waits for none */
     bool waits; /* the kernel has yet to answer a request about its addresses or routes: more of them wait until then */
     bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
+    uint64_t unconnected; /* the voters, by slot, with which this node has no TCP connection */
     int64_t wall_ms;  /* Unix; copied into commands, never compared */
     time_ns phase;    /* since the wall clock passed a multiple of the heartbeats' interval; 0 = not known */
     union {

@@ -85,6 +85,7 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
     if (voter == SLOT_NONE || answer->to != core->self || voter == core->slot) {
         return;
     }
+    core->standing.replied_at[voter] = now;
     if (answer->run == core->run && answer->seq > core->agent.returned_seq) {
         core->agent.answered |= 1ull << voter;
     }

@@ -20,31 +20,43 @@ static bool is_heard(const struct core *core, int node, time_ns now)
     return node == core->slot || (core->hearing[node].heard && !core_silent(core, node, now));
 }
 
-static bool unsafe_voter(const struct core *core, int node, time_ns now, char ret_why[192])
-{
-    int left = 0, missing = SLOT_NONE;
+#define NO_MAJORITY_LEFT "without %.40s no majority of the voters would be left: "
 
-    for (int v = 0; v < NODES_MAX; v++) {
-        if (in_set(core->table->voters, v) && v != node) {
-            bool well = is_heard(core, v, now) && !core->table->nodes[v].leaving && !disk_cannot_write(core, v, now);
-            left += well;
-            missing = well ? missing : v;
+/* Names another voter that does not count, or two that cannot reach each other. Returns false if there is none. */
+static bool name_missing_voter(const struct core *core, int node, time_ns now, char ret_why[192])
+{
+    const struct node *nodes = core->table->nodes;
+    uint64_t others = core->table->voters & ~(1ull << node);
+
+    FOR_BITS(voter, others) {
+        enum impairment impairment = standing_of_node(core, voter, now).as_voter;
+        if (impairment != IMPAIRMENT_NONE) {
+            snprintf(ret_why, 192, NO_MAJORITY_LEFT "%.40s %s", nodes[node].name, nodes[voter].name, impairment_text(impairment));
+            return true;
         }
     }
-    if (!in_set(core->table->voters, node) || left >= majority_of(core->table->voters)) {
+    FOR_BITS(voter, others) {
+        FOR_BITS(other, others) {
+            if (!standing_can_communicate(core, voter, other)) {
+                snprintf(ret_why, 192, NO_MAJORITY_LEFT "%.30s and %.30s cannot exchange messages", nodes[node].name,
+                         nodes[voter].name, nodes[other].name);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool unsafe_voter(const struct core *core, int node, time_ns now, char ret_why[192])
+{
+    if (!in_set(core->table->voters, node) || standing_find_survivors(core, 1ull << node, now).has_quorum) {
         return false;
     }
     int n = __builtin_popcountll(core->table->voters);
     if (n == 1) {
         snprintf(ret_why, 192, "%.63s is the only voter", core->table->nodes[node].name);
-    } else if (missing == SLOT_NONE) {
+    } else if (!name_missing_voter(core, node, now, ret_why)) {
         snprintf(ret_why, 192, "without %.63s no majority of the %d voters would be left", core->table->nodes[node].name, n);
-    } else if (is_heard(core, missing, now) && disk_cannot_write(core, missing, now)) {
-        snprintf(ret_why, 192, "without %.55s no majority of the voters would be left: %.55s cannot write to its disk",
-                 core->table->nodes[node].name, core->table->nodes[missing].name);
-    } else {
-        snprintf(ret_why, 192, "without %.60s no majority of the voters would be left: %.60s is not there",
-                 core->table->nodes[node].name, core->table->nodes[missing].name);
     }
     return true;
 }
@@ -156,6 +168,23 @@ static bool lacks_link(const struct core *core, int node, char ret_why[192])
     return false;
 }
 
+/* A kernel that came with the maintenance may refuse programs that the previous one accepted. */
+static bool has_new_fault(const struct core *core, int node, char ret_why[192])
+{
+    const struct maintenance_before *before = &core->table->maintenance.before;
+    const struct node *n = &core->table->nodes[node];
+
+    if (node_faults_have_fence(&n->faults) && !before->had_fence_fault && !n->witness) {
+        snprintf(ret_why, 192, "%.191s", n->faults.fence);
+        return true;
+    }
+    if (node_faults_have_services(&n->faults) && !before->had_services_fault && !n->witness) {
+        snprintf(ret_why, 192, "%.191s", n->faults.services);
+        return true;
+    }
+    return false;
+}
+
 static bool unhealthy(const struct core *core, int node, time_ns now, char ret_why[192])
 {
     const struct maintenance *m = &core->table->maintenance;
@@ -172,11 +201,23 @@ static bool unhealthy(const struct core *core, int node, time_ns now, char ret_w
         why = "vipd is shutting down there";
     } else if (node != core->slot && core->hearing[node].last.applied < m->changed) {
         why = "it has not caught up yet";
-    } else if (!n->witness && !in_set(core_usable(core, now), node)) {
-        why = "it has no lease yet";
+    } else if (core_has_unreported_errors(core, node)) {
+        why = "it has not reported the state of its kernel yet";
     }
     if (why) {
         snprintf(ret_why, 192, "%s", why);
+        return true;
+    }
+    if (has_new_fault(core, node, ret_why)) {
+        return true;
+    }
+    enum impairment impairment = standing_of_node(core, node, now).as_holder;
+    if (impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_FENCE) {
+        snprintf(ret_why, 192, "it %s", impairment_text(impairment));
+        return true;
+    }
+    if (!n->witness && impairment == IMPAIRMENT_NONE && !in_set(core_usable(core, now), node)) {
+        snprintf(ret_why, 192, "it has no lease yet");
         return true;
     }
     return lacks_check(core, node, ret_why) || lacks_link(core, node, ret_why);

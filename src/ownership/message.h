@@ -99,6 +99,7 @@ struct heartbeat
     bool restarts;       /* Its daemon is about to be restarted (restart.c). */
     bool has_unreported_errors; /* The table does not show the current errors of its kernel yet (table/kernel_error.h). */
     struct delay pause;  /* the last long pause of any node that it has seen within PAUSE_MEMORY_DAYS (delay.c) */
+    uint64_t unreachable; /* the voters with which it has no connection, or whose replies do not arrive (standing.c) */
 };
 
 #define ANSWER_REPORTS_MAX 64

@@ -178,7 +178,8 @@ uint64_t core_usable(const struct core *core, time_ns now)
         bool lease = i == core->slot ? core->agent.running : h->heard && h->last.lease_ms > 0 && h->last.gen == n->gen;
         if (lease && !core_stuck(core, i, now)) {
             usable |= 1ull << i;
-            if (disk_late(core, i, now) || disk_cannot_write(core, i, now) || now < h->restart_until) {
+            bool is_impaired = standing_of_node(core, i, now).as_holder != IMPAIRMENT_NONE;
+            if (is_impaired || disk_late(core, i, now) || now < h->restart_until) {
                 late |= 1ull << i;
             }
         }
@@ -198,13 +199,15 @@ void overview_plan_input(const struct core *core, time_ns now, struct plan_input
     ret->homes = core_homes(core);
 }
 
-/* Admitted a moment ago: it has its lease with the next heartbeat, or is fenced for not hearing (L1). A slow write ends, too. */
+/* Returns the nodes that are usable, or will be in a moment: a node has its lease with the first heartbeat after its admission, and a slow
+ * write ends. */
 static uint64_t usable_soon(const struct core *core, time_ns now)
 {
     uint64_t soon = 0;
     FOR_MEMBERS_OF(i, n, core) {
-        bool there = n->status == NODE_ADMITTED && !core_silent(core, i, now) && !core_stuck(core, i, now);
-        soon |= (uint64_t)(there && !disk_cannot_write(core, i, now)) << i;
+        if (n->status == NODE_ADMITTED && !core_stuck(core, i, now) && standing_of_node(core, i, now).as_holder == IMPAIRMENT_NONE) {
+            soon |= 1ull << i;
+        }
     }
     return soon;
 }
@@ -214,7 +217,7 @@ int overview_left_nowhere(const struct core *core, int node, time_ns now, struct
     struct plan_input input;
     overview_plan_input(core, now, &input);
     input.unsettled = NULL;
-    input.usable |= usable_soon(core, now);
+    input.usable = usable_soon(core, now);
     input.drained = 1ull << node;
     uint32_t n = plan_moves(&input, scratch, moves, VIPS_MAX);
     uint64_t stranded[BIT_WORDS];

@@ -32,6 +32,9 @@ bool report_known(const struct table *table, int node, const struct report *r)
     if (table->format >= KERNEL_ERRORS_FORMAT && !kernel_errors_equal(&n->kernel_errors, &r->kernel_errors)) {
         return false;
     }
+    if (table->format >= NODE_FAULTS_FORMAT && !node_faults_equal(&n->faults, &r->faults)) {
+        return false;
+    }
     return !news && n->identity == r->identity && n->witness == r->witness && n->leaving == r->leaving &&
            (!r->leaving || n->leaving_run == r->run) && strncmp(n->version, r->version, VERSION_SIZE) == 0 &&
            n->reads_first == r->reads_first && n->reads_last == r->reads_last &&

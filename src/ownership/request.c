@@ -62,6 +62,7 @@ void request_report(struct core *core, const struct report *report, struct actio
     command->report.links = report->links; /* The event's report stays valid until the actions were executed. */
     command->report.links_full = report->links_full;
     command->report.kernel_errors = report->kernel_errors;
+    command->report.faults = report->faults;
     command->report.n_tracked = report->n_tracked;
     memcpy(command->report.tracked, report->tracked, sizeof command->report.tracked);
     command->report.n_neighbors = report->n_neighbors;

@@ -40,21 +40,9 @@ bool core_caught_up(const struct core *core)
     return core->caught_up;
 }
 
-int core_voters_left(const struct core *core, uint64_t without, time_ns now)
+uint64_t core_owners(const struct core *core)
 {
-    uint64_t left = core->table->voters & ~without;
-    for (int node = 0; node < NODES_MAX; node++) {
-        bool lost = core_silent(core, node, now) || core_node_state(core, node, now) == NODE_STATE_DOWN;
-        if (in_set(left, node) && (lost || disk_cannot_write(core, node, now))) {
-            left &= ~(1ull << node);
-        }
-    }
-    return __builtin_popcountll(left);
-}
-
-bool core_keeps_quorum(const struct core *core, uint64_t without, time_ns now)
-{
-    return core_voters_left(core, without, now) >= majority_of(core->table->voters);
+    return core->owners;
 }
 
 bool core_vip_settled(const struct core *core, int vip, time_ns now)
@@ -265,6 +253,10 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
     }
     if (v->owner != core->slot && core_silent(core, v->owner, now)) {
         snprintf(ret_why, 192, "its owner %.63s is not heard", owner->name);
+        return VIP_UNHELD;
+    }
+    if (!is_carried(core, v) && node_faults_have_fence(&owner->faults)) {
+        snprintf(ret_why, 192, "its owner %.63s cannot load the kernel fence, and no other node can hold it", owner->name);
         return VIP_UNHELD;
     }
     if (!is_carried(core, v) && v->settings.bgp) {

@@ -5,7 +5,8 @@
  *      2. Only nodes that are able come into question: admitted, no witness, staying (neither drained nor leaving), in
  *         the VIP's set of nodes, with an interface for the address that is up, and passing each check that the VIP
  *         requires (its owner: not failing one); nor did its kernel refuse the address, nor was the VIP out of reach there, and somebody in its subnet has
- *         answered the node since its interface came up (its owner excepted), unless that is so of none. For a new place, also
+ *         answered the node since its interface came up (its owner excepted), unless that is so of none. A node that cannot forward
+ *         services is able to hold a VIP that has one only if no other node is. For a new place, also
  *         usable: heard by the leader and with a lease. Nor may it be a node that has a VIP which this one must be apart from.
  *         A group is asked as one; when no node can have all of it, its VIPs go their own ways.
  *      3. The node that it is pinned to (`vip move --to`).

@@ -79,7 +79,7 @@ uint32_t plan_portion(const struct table *table, struct plan_scratch *scratch, s
                       uint32_t most, struct move *ret_now);
 
 /* The VIPs that clients reach no more once `moves` (plan_moves() of this input) are made: enabled ones whose owner is excluded, drained by the
- * input, or none, and that no move gives to another where they would be reached. As a set of slots; returns how many. */
+ * input, or none, and that no move gives to another where they would be reached and their services forwarded. As a set of slots; returns how many. */
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64]);
 
 /* Which nodes could hold each VIP now, by whatever decides it: fills scratch->able[] of the VIPs for which it matters since when, and marks
@@ -123,6 +123,8 @@ enum plan_step
     PLAN_ALONE,                /* nobody in its subnet answers that node, and others are answered */
     PLAN_UNHEARD,              /* ... has answered it since its interface came up */
     PLAN_GROUP_UNABLE,         /* the group moves as one, and another VIP of it cannot be there */
+    PLAN_NO_FENCE,             /* Its kernel refuses the packet fence. */
+    PLAN_NO_SERVICES,          /* The VIP has a service, which the node cannot forward, and another node can. */
 };
 
 /* Whether VIPs may be placed on the node at all: PLAN_CHOSEN, or at which step it is left out for every VIP. */

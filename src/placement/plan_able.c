@@ -143,13 +143,32 @@ static uint64_t reachable(const struct vip *vip, uint64_t nodes, struct places p
     return (good & ~vip_fails_at(vip)) != 0 ? nodes & (good | owner) & ~vip_fails_at(vip) : nodes;
 }
 
+/* Removes the nodes that cannot forward the VIP's services, unless no other is left. */
+static uint64_t forwarding(const struct plan *plan, const struct vip *vip, uint64_t nodes)
+{
+    if (!bits_have(plan->has_service, (int)(vip - plan->table->vips)) || (nodes & ~plan->cannot_forward) == 0) {
+        return nodes;
+    }
+    return nodes & ~plan->cannot_forward;
+}
+
 /* Of a named interface that has lost its address in the VIP's network nobody would be answered: it will do where all are like that. */
 static uint64_t able(const struct plan *plan, const struct vip *vip, struct places places)
 {
     uint64_t nodes = table_passing(plan->table, vip, vip->settings.nodes == 0 ? places.up : places.up & vip->settings.nodes);
 
     nodes = reachable(vip, nodes, places);
-    return (nodes & places.inside) != 0 ? nodes & places.inside : nodes;
+    return forwarding(plan, vip, (nodes & places.inside) != 0 ? nodes & places.inside : nodes);
+}
+
+bool plan_cannot_serve(const struct plan *plan, int vip, int node)
+{
+    const struct vip *at = &plan->table->vips[vip];
+
+    if (!plan_in(plan->cannot_forward, node) || !bits_have(plan->has_service, vip)) {
+        return false;
+    }
+    return (able(plan, at, with_link(plan, at)) & ~plan->cannot_forward) != 0;
 }
 
 bool plan_outside(const struct plan *plan, int vip, int node)
@@ -271,10 +290,28 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
     return well_ms >= wait_ms;
 }
 
+static void find_service_faults(struct plan *plan)
+{
+    FOR_BITS(node, plan->base) {
+        if (node_faults_have_services(&plan->table->nodes[node].faults)) {
+            plan->cannot_forward |= 1ull << node;
+        }
+    }
+    if (plan->cannot_forward == 0) {
+        return;
+    }
+    FOR_FIRST(service, plan->table->services, plan->table->services_end) {
+        for (int i = 0; i < service->n_vips; i++) {
+            plan->has_service[service->vips[i] / 64] |= 1ull << service->vips[i] % 64;
+        }
+    }
+}
+
 void plan_able(struct plan *plan)
 {
     struct networks networks;
 
+    find_service_faults(plan);
     memset(&networks, 0, sizeof networks);
     list_networks(plan, &networks);
     for (int slot = 0; slot < plan->table->vips_end; slot++) {

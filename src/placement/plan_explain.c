@@ -14,11 +14,17 @@ static enum plan_step unable(const struct plan *plan, int slot, int node)
     if (vip->settings.nodes != 0 && !plan_in(vip->settings.nodes, node)) {
         return PLAN_NOT_IN_SET;
     }
+    if (node_faults_have_fence(&plan->table->nodes[node].faults)) {
+        return PLAN_NO_FENCE;
+    }
     const struct link *link = table_link_for(plan->table, node, vip);
     if (link == NULL) {
         return vip->settings.bgp ? PLAN_NO_ROUTER : PLAN_NO_LINK;
     }
     step = link->up ? plan_checked(plan, slot, node) : PLAN_LINK_DOWN;
+    if (step == PLAN_CHOSEN && plan_cannot_serve(plan, slot, node)) {
+        return PLAN_NO_SERVICES;
+    }
     if (step == PLAN_CHOSEN && plan_outside(plan, slot, node)) {
         return PLAN_NO_LINK;
     }
@@ -228,6 +234,10 @@ const char *plan_step_text(enum plan_step step)
         return "nobody in its subnet answers that node";
     case PLAN_UNHEARD:
         return "nobody in its subnet has answered that node yet";
+    case PLAN_NO_FENCE:
+        return "it cannot load the kernel fence";
+    case PLAN_NO_SERVICES:
+        return "it cannot forward the VIP's services";
     case PLAN_TRACK_DOWN:
         return "an interface that it tracks is down or missing there";
     case PLAN_TRACK_UNKNOWN:

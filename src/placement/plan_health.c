@@ -57,7 +57,7 @@ bool plan_fails(const struct plan *plan, int unit, int node)
         const struct vip *at = &plan->table->vips[vip];
 
         if ((plan_in(vip_fails_at(at), node) && !plan_in(plan->scratch->able[unit], node)) ||
-            track_fails(plan->table, at, node, true, name)) {
+            track_fails(plan->table, at, node, true, name) || plan_cannot_serve(plan, vip, node)) {
             return true;
         }
     }

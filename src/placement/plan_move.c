@@ -111,6 +111,18 @@ static bool would_be_lost(const struct table *table, const struct vip *vip, int 
     return (plan_in(vip_fails_at(vip), to) && !plan_in(vip_fails_at(vip), vip->owner)) || (there != NULL && there->alone_ms != 0 && from != NULL && from->answered);
 }
 
+/* A drain does no harm if the VIP's services do not work on its present owner either. */
+static bool services_would_be_lost(const struct plan_input *input, const struct move *move)
+{
+    const struct table *table = input->table;
+    int owner = table->vips[move->vip].owner;
+
+    if (!node_faults_have_services(&table->nodes[move->to].faults) || table_service_of_vip(table, move->vip) == NULL) {
+        return false;
+    }
+    return owner == SLOT_NONE || plan_in(input->excluded, owner) || !node_faults_have_services(&table->nodes[owner].faults);
+}
+
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64])
 {
     uint64_t gone = input->excluded | input->drained;
@@ -126,7 +138,8 @@ uint32_t plan_stranded(const struct plan_input *input, const struct move *moves,
         ret[slot / 64] |= (uint64_t)(vip_is_there(vip) && vip->settings.enabled && without) << slot % 64;
     }
     FOR_FIRST(move, moves, n) {
-        bool has_place = move->to != SLOT_NONE && !would_be_lost(input->table, &input->table->vips[move->vip], move->to);
+        bool has_place = move->to != SLOT_NONE && !would_be_lost(input->table, &input->table->vips[move->vip], move->to) &&
+                         !services_would_be_lost(input, move);
 
         ret[move->vip / 64] &= ~((uint64_t)has_place << move->vip % 64);
     }

@@ -45,6 +45,8 @@ struct plan
     struct plan_scratch *scratch;
     uint64_t base; /* nodes that can own VIPs at all: admitted, staying, no witness */
     uint64_t open; /* ... and may be given some now */
+    uint64_t cannot_forward; /* nodes whose kernel refuses the program of services */
+    uint64_t has_service[VIPS_MAX / 64]; /* set of VIP slots; filled only if `cannot_forward` is not empty */
     uint64_t lowering; /* checks with a weight that fail on some node */
     uint64_t cost[NODES_MAX]; /* of one VIP more beside none, by node: the less, the greater its capacity */
     unsigned tries; /* of plan_room.c in this plan */
@@ -83,6 +85,8 @@ void plan_able(struct plan *plan); /* fills able[] of every active VIP */
 /* Whether the unit may go there though nothing forces it to: the node could have held it for `wait_ms` without a break, and for its hold-down.
  * Notes when that will be so. */
 bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms);
+/* Returns whether the VIP has a service that the node cannot forward, and another node that can is able to hold it. */
+bool plan_cannot_serve(const struct plan *plan, int vip, int node);
 /* The VIP names its interface, and that is better on other nodes. */
 bool plan_outside(const struct plan *plan, int vip, int node);
 /* PLAN_CHOSEN, or that nobody in its subnet answers the node, while others are answered. */

@@ -92,6 +92,8 @@ static void begin_turn(const struct apply *apply, struct maintenance_step *step)
         for (int i = 0; i < CHECKS_MAX; i++) {
             m->before.passing |= (apply->table->checks[i].passing >> step->node & 1) << i;
         }
+        m->before.had_fence_fault = node_faults_have_fence(&node->faults);
+        m->before.had_services_fault = node_faults_have_services(&node->faults);
         links_assign(m->before.links, &m->before.n_links, node->links, node->n_links);
     }
     set_draining(apply, node, true);

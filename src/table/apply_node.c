@@ -272,6 +272,26 @@ static void report_links(const struct apply *apply, int slot)
     apply_changed(apply);
 }
 
+static void report_faults(const struct apply *apply, int slot)
+{
+    const struct node_faults *reported = &apply->command->report.faults;
+    struct node *node = &apply->table->nodes[slot];
+
+    if (node_faults_equal(&node->faults, reported)) {
+        return;
+    }
+    if (node_faults_have_fence(reported) != node_faults_have_fence(&node->faults)) {
+        enum history_kind kind = node_faults_have_fence(reported) ? HISTORY_FENCE_REFUSED : HISTORY_FENCE_LOADED;
+        apply_history(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
+    }
+    if (node_faults_have_services(reported) != node_faults_have_services(&node->faults)) {
+        enum history_kind kind = node_faults_have_services(reported) ? HISTORY_SERVICES_REFUSED : HISTORY_SERVICES_ACCEPTED;
+        apply_history(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
+    }
+    node->faults = *reported;
+    apply_changed(apply);
+}
+
 void apply_report(const struct apply *apply)
 {
     const struct command *command = apply->command;
@@ -299,6 +319,7 @@ void apply_report(const struct apply *apply)
     }
     node->kernel_errors = command->report.kernel_errors; /* They are only shown, so no plan becomes outdated. */
     report_links(apply, slot);
+    report_faults(apply, slot);
     report_tracked(apply, slot);
     report_neighbors(apply, slot);
     if (node->identity == 0 || node->witness != command->report.witness ||

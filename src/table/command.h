@@ -277,6 +277,7 @@ struct command
             uint64_t run;
             bool witness;
             struct kernel_errors kernel_errors;
+            struct node_faults faults;
             bool links_full;
             uint16_t n_links;
             const struct link *links;

@@ -69,8 +69,12 @@ enum history_kind
     HISTORY_NOTIFY_TEST,
     HISTORY_NOTIFY_LOST, /* a message was given up */
     HISTORY_OUTAGE, /* nobody held VIPs for `took_ms`, until at_ms; the subject is the VIP, if it was one */
+    HISTORY_FENCE_REFUSED,    /* Since format 6. The subject is the node, as in the next three. */
+    HISTORY_FENCE_LOADED,
+    HISTORY_SERVICES_REFUSED,
+    HISTORY_SERVICES_ACCEPTED,
 };
-#define HISTORY_KINDS_N 58
+#define HISTORY_KINDS_N 62
 
 /* Whether an entry has a text beside its subject, in history_was. */
 static inline bool history_has_was(enum history_kind kind)

@@ -26,8 +26,7 @@ const char *kernel_errors_find(const struct kernel_errors *errors, const struct 
     return index == NOT_FOUND ? NULL : errors->items[index].text;
 }
 
-/* The text is shown on terminals, and may quote the name of an interface, which can contain nearly any byte. */
-static void replace_unprintable(char *text)
+void kernel_error_replace_unprintable(char *text)
 {
     for (unsigned char *byte = (unsigned char *)text; *byte != '\0'; byte++) {
         if (*byte < ' ' || *byte > '~') {
@@ -42,7 +41,7 @@ bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, boo
     int index = index_of(errors, vip, is_about_address);
 
     TEXT_COPY(error.text, text);
-    replace_unprintable(error.text);
+    kernel_error_replace_unprintable(error.text);
     if (index != NOT_FOUND && text_is(errors->items[index].text, error.text)) {
         return false;
     }

@@ -24,6 +24,9 @@ struct kernel_errors
     struct kernel_error items[KERNEL_ERRORS_MAX];
 };
 
+/* Makes a message of the kernel fit for a terminal. It may quote the name of an interface, which can contain nearly any byte. */
+void kernel_error_replace_unprintable(char *text);
+
 /* Returns the text of a VIP's error, or NULL if there is none. */
 const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address);
 

@@ -57,6 +57,8 @@ struct maintenance_step
 struct maintenance_before
 {
     uint64_t passing; /* set of checks */
+    bool had_fence_fault;
+    bool had_services_fault;
     uint16_t n_links;
     struct link links[LINK_NAMES_MAX];
 };

@@ -8,6 +8,7 @@
  * protocol (docs/safety.md): owner, prev, moved, gen, fence, clear, admit. */
 
 #include "table/kernel_error.h"
+#include "table/node_fault.h"
 #include "table/history_entry.h"
 #include "table/maintenance.h"
 #include "table/receiver.h"
@@ -115,6 +116,7 @@ struct node
     char version[VERSION_SIZE]; /* of its software, by its last report */
     uint32_t reads_first, reads_last; /* formats that it reads, likewise; 0 = not said yet */
     struct kernel_errors kernel_errors;
+    struct node_faults faults;
     bool links_full; /* The node has no capacity for further interfaces, and may have left some out. */
     /* The links are the last members, because node_clear() and table_copy() skip the unused entries. */
     uint16_t n_links;

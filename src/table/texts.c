@@ -243,6 +243,14 @@ const char *history_kind_text(enum history_kind kind)
         return "notify-delete";
     case HISTORY_NOTIFY_TEST:
         return "notify-test";
+    case HISTORY_FENCE_REFUSED:
+        return "fence-refused";
+    case HISTORY_FENCE_LOADED:
+        return "fence-loaded";
+    case HISTORY_SERVICES_REFUSED:
+        return "services-refused";
+    case HISTORY_SERVICES_ACCEPTED:
+        return "services-accepted";
     case HISTORY_OUTAGE:
         return "outage";
     case HISTORY_NOTIFY_LOST:

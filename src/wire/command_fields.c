@@ -51,7 +51,9 @@ static FIELDS(NODE_REPORT,
     OTHER(command, report.credential, credential, .since = 2),
     LIST(command, report.neighbors, report.n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
     BOOL(command, report.links_full, .since = 6),
-    LIST(command, report.kernel_errors.items, report.kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6));
+    LIST(command, report.kernel_errors.items, report.kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
+    TEXT(command, report.faults.fence, .since = 6),
+    TEXT(command, report.faults.services, .since = 6));
 
 static FIELDS(DRAIN,
     NODE(command, drain.node),

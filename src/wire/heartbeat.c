@@ -86,6 +86,7 @@ static const struct field HEARTBEAT[] = {
     BOOL(heartbeat, restarts, .since = 6),
     BOOL(heartbeat, has_unreported_errors, .since = 6),
     PART(heartbeat, pause, DELAY, .since = 6),
+    UINT(heartbeat, unreachable, .since = 6),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

@@ -86,7 +86,9 @@ static FIELDS(REPORT,
     OTHER(report, credential, credential, .since = 2),
     LIST(report, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
     BOOL(report, links_full, .since = 6),
-    LIST(report, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6));
+    LIST(report, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
+    TEXT(report, faults.fence, .since = 6),
+    TEXT(report, faults.services, .since = 6));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 

@@ -8,8 +8,8 @@
 #include "ownership/core.h"
 #include "table/format.h"
 
-/* No report is larger: a link takes less than 320 bytes, a kernel error less than 192, and all other members less than 3072. */
-#define REPORT_BYTES_MAX (3072 + 192 * KERNEL_ERRORS_MAX + 320 * LINK_NAMES_MAX)
+/* No report is larger: a link takes less than 320 bytes, a kernel error less than 192, and all other members less than 4096. */
+#define REPORT_BYTES_MAX (4096 + 192 * KERNEL_ERRORS_MAX + 320 * LINK_NAMES_MAX)
 
 /* Encodes into buf, in a format that the receiver reads; 0 and *ret_len, or -ENOBUFS. A link whose name has spaces or control characters is left out: the
  * leader would refuse it, and the whole report with it. Returns -EINVAL if the format does not allow this many links.

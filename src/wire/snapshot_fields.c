@@ -64,7 +64,9 @@ FIELDS(SNAPSHOT_NODE,
     TEXT(node, drained_by, .since = 3),
     LIST(node, neighbors, n_neighbors, NEIGHBORS_MAX, NEIGHBOR_FIELDS, .since = 3),
     BOOL(node, links_full, .since = 6),
-    LIST(node, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6));
+    LIST(node, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
+    TEXT(node, faults.fence, .since = 6),
+    TEXT(node, faults.services, .since = 6));
 
 FIELDS(SNAPSHOT_CHECK,
     STRUCT(check, spec, CHECK_FIELDS),
@@ -179,4 +181,6 @@ FIELDS(SNAPSHOT_MAINTENANCE,
     UINT(maintenance, node_run),
     INT_FROM(maintenance, status, INT32_MIN, INT32_MAX),
     TEXT(maintenance, why),
-    TEXT(maintenance, tail));
+    TEXT(maintenance, tail),
+    BOOL(maintenance, before.had_fence_fault, .since = 6),
+    BOOL(maintenance, before.had_services_fault, .since = 6));

@@ -44,6 +44,9 @@ set_tests_properties(sim_slow_kernel PROPERTIES COST 50)
 # Syncs take up to five seconds: recoveries have bounds, planned moves no outage, and no healthy node is fenced.
 add_test(NAME sim_slow_disks COMMAND sim --slow-disks --seeds 1..72)
 set_tests_properties(sim_slow_disks PROPERTIES COST 40)
+# Whenever the leader says that the loss of a node would be survived, it is.
+add_test(NAME sim_survival COMMAND sim --survival --seeds 1..2000)
+set_tests_properties(sim_survival PROPERTIES COST 30)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
 add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
 add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)

@@ -143,7 +143,8 @@ void act_links(struct sim_node *node)
     node->report.reads_last = world.reach ? FORMAT_LAST : 0; /* who has not said so asks nobody */
     node->report.n_links = 1;
     memcpy(node->report.links[0].name, "eth0", 5);
-    node->report.links[0].up = node->kernel.link_up;
+    node->report.links[0].up = node->kernel.link_up && !node->fence_refused;
+    (void)node_fault_set(node->report.faults.fence, node->fence_refused ? "the verifier rejects the fence" : "");
     foreign_mac(node->slot, 0, node->report.links[0].mac);
     node->report.links[0].n_prefixes = 1;
     node->report.links[0].prefixes[0] =

@@ -46,7 +46,7 @@ static uint64_t delay(int from, int to, enum input_kind kind)
     if (!world.calm && world.late[from][to] > 0 && chance_permille(&world.net, 500)) {
         ns += chance_below(&world.net, world.late[from][to]);
     }
-    if (!world.calm && !world.slow_disks && chance_permille(&world.net, 2)) {
+    if (!world.calm && !world.scripted && chance_permille(&world.net, 2)) {
         world.stats->messages.late++;
         ns += chance_below(&world.net, 8 * world.unit);
     }

@@ -113,7 +113,8 @@ static void step(struct sim_node *node, struct event *event)
     if (event->type == EV_DISK && event->disk.caught_up && !core_caught_up(node->core)) {
         kernel_adopt_take(node, event);
     }
-    core_set_disk(node->core, (struct core_disk){.sync_ms = disk_sync_ms(node)});
+    core_set_disk(node->core, (struct core_disk){.sync_ms = disk_sync_ms(node), .error = node->disk_error});
+    event->unconnected = world.survival ? survival_unconnected(node) : 0;
     foreign_step(node, event);
     core_step(node->core, event, node->actions);
     node->next_action = 0;
@@ -667,6 +668,8 @@ void node_open(struct sim_node *node, int slot)
     node->name[0] = (char)('a' + slot);
     node->out = false;
     node->sync_ns = 0;
+    node->disk_error = 0;
+    node->disk_fails = node->fence_refused = false;
     node->kernel.link_up = true;
     node->slew = node->slew_told = node->slew_seen = 0;
     node->run_at = UINT64_MAX;

@@ -50,11 +50,11 @@ void run_choose_timing(struct chance *c, struct timing *t)
 
 static void choose_timing(struct chance *c)
 {
-    world.pace = !world.all_live && !world.slow_disks && world.seed % 4 == 2; /* for some timings so much loss is too much */
+    world.pace = !world.all_live && !world.scripted && world.seed % 4 == 2; /* for some timings so much loss is too much */
     if (world.all_live) {
         (void)chance_below(c, 10);
         world.timing = TIMINGS[world.seed % 2];
-    } else if (world.slow_disks) {
+    } else if (world.scripted) {
         world.timing = TIMINGS[chance_below(c, 2)];
     } else {
         run_choose_timing(c, &world.timing);
@@ -73,7 +73,7 @@ static void choose_nodes(struct chance *c)
     struct consensus_server servers[SIM_NODES];
 
     members = (unsigned)(SHAPES[shape].voters + SHAPES[shape].others);
-    world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.slow_disks;
+    world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.scripted;
     world.n = (int)members + (world.roster && members < SIM_NODES ? (int)chance_below(c, 2) : 0); /* one that may join */
     for (int i = 0; i < world.n; i++) {
         struct sim_node *node = &world.nodes[i];
@@ -152,8 +152,12 @@ static void dispatch(struct timer *timer)
     case TIMER_READER:
         reader_timer();
         break;
-    case TIMER_SLOW_DISKS:
-        slow_disks_timer();
+    case TIMER_SCRIPT:
+        if (world.survival) {
+            survival_timer();
+        } else {
+            slow_disks_timer();
+        }
         break;
     case TIMER_STRANGER:
         foreign_timer((int)timer->a, timer->b);
@@ -226,7 +230,7 @@ static void loop(uint64_t calm_at, bool no_calm)
     struct timer timer;
     struct calm calm = {.why = ""};
 
-    while (world.violation == VIOLATION_NONE && !world.slow_disks_done && world_take(&timer)) {
+    while (world.violation == VIOLATION_NONE && !world.script_done && world_take(&timer)) {
         world.stats->events++;
         if (!world.calm && (world.now >= calm_at || faulty_over())) {
             if (no_calm) {
@@ -263,7 +267,9 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.maintenance = options->maintenance;
     world.slow_kernel = options->slow_kernel;
     world.slow_disks = options->slow_disks;
-    world.slow_disks_done = false;
+    world.survival = options->survival;
+    world.scripted = world.slow_disks || world.survival;
+    world.script_done = false;
     world.reach = options->reach || sim_broken[SIM_RULE_R1];
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
     world.all_live = options->loss != 0;
@@ -276,7 +282,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     plan_of_run = world.schedule = schedule;
     if (world.all_live) {
         plan_loss(schedule, options);
-    } else if (world.faulty_votes || world.slow_disks) {
+    } else if (world.faulty_votes || world.scripted) {
         schedule->n = 0;
     } else if (!planned) {
         faults_plan(schedule, seed, options->faults, world.n, world.unit);
@@ -290,8 +296,13 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
         world_at(schedule->list[i].at, TIMER_FAULT, -1)->a = i;
         calm_at = schedule->list[i].at + (world.all_live ? schedule->list[i].for_ns : 2 * world.unit);
     }
-    if (world.slow_disks) {
+    if (world.scripted) {
         calm_at = UINT64_MAX;
+        script_open();
+    }
+    if (world.survival) {
+        survival_open();
+    } else if (world.slow_disks) {
         slow_disks_open();
     } else {
         client_open();

@@ -288,6 +288,8 @@ struct sim_node
     int32_t slew, slew_told, slew_seen; /* ppm; the node is told before it begins, and sees it before that (node.c) */
 
     bool disk_fails;
+    bool fence_refused;     /* with --survival */
+    uint16_t disk_error;    /* with --survival: the errno of its test writes */
     uint64_t disk_ns;       /* of a write, at most */
     uint64_t sync_ns;       /* with --slow-disks: each write takes 80 to 100 % of this */
     uint64_t syncs_ns[3];   /* what the last writes of this run took, the newest first */
@@ -399,7 +401,8 @@ struct world
     uint32_t *free; /* of `timers`: the slots from heap_n on */
     size_t heap_n, heap_size;
     struct chance net, disk, work, client, keeper, prober, reader, liar, slow;
-    bool slow_disks, slow_disks_done; /* slow_disks.c runs the seed, and has finished */
+    bool slow_disks, survival; /* the file of that name runs the seed */
+    bool scripted, script_done; /* one of them does, and has finished */
     bool slow_kernel; /* it keeps some additions waiting */
     bool maintenance; /* somebody maintains the nodes (keeper.c) */
     bool answers;     /* what clients are told is one history (reader.c) */
@@ -473,7 +476,7 @@ enum timer_kind
     TIMER_MEMBER,
     TIMER_PROBER,
     TIMER_READER,
-    TIMER_SLOW_DISKS,
+    TIMER_SCRIPT,
 };
 struct timer
 {
@@ -523,6 +526,18 @@ void disk_timer(struct sim_node *node);
 void disk_crash(struct sim_node *node);
 /* Returns the shortest of the last three syncs, as the daemon's store measures it. */
 uint32_t disk_sync_ms(const struct sim_node *node);
+
+/* script.c */
+void script_open(void);
+/* Sends the command to the leader, unless an earlier request may still be under way. */
+void script_send(const struct sim_node *leader, const struct command *command, struct chance *chance);
+void script_add_vip(const struct sim_node *leader, int address, uint64_t nodes, struct chance *chance); /* nodes 0: any */
+int script_find_holder(int address); /* Returns the host that holds the address, or -1. */
+
+/* survival.c */
+void survival_open(void);
+void survival_timer(void);
+uint64_t survival_unconnected(const struct sim_node *node); /* Returns the nodes with which it has no connection. */
 
 /* slow_disks.c */
 void slow_disks_open(void);
@@ -684,7 +699,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
     unsigned loss; /* percent, and no other fault: a fence is a false alarm; 0 = faults */

@@ -62,9 +62,6 @@ static struct
     uint64_t phase_at; /* when the phase began */
     uint64_t busy_at;  /* when the cluster last had something to do */
     uint64_t held_at[VIPS_N];
-    uint64_t request_at;
-    struct command command;
-    struct vip_spec spec;
 } state;
 
 static void choose_latencies(void)
@@ -92,7 +89,7 @@ void slow_disks_open(void)
     state.phase_at = world.now;
     state.killed = ~0u; /* Founders are fenced if they start late. */
     choose_latencies();
-    world_at(world.now + POLL_NS, TIMER_SLOW_DISKS, -1);
+    world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);
 }
 
 static void enter_phase(enum phase phase)
@@ -100,35 +97,6 @@ static void enter_phase(enum phase phase)
     state.phase = phase;
     state.phase_at = world.now;
     state.busy_at = world.now;
-}
-
-/* Sends state.command to the leader, unless an earlier request may still be under way. */
-static void send_request(const struct sim_node *leader)
-{
-    struct sim_node *node = &world.nodes[leader->slot];
-    struct event event = {.type = EV_REQUEST, .request = {.token = UINT64_MAX, .command = &state.command, .force = true}};
-
-    if (world.now < state.request_at || consensus_last_index(node->consensus) > node->table->applied) {
-        return;
-    }
-    state.request_at = world.now + 50 * MS;
-    state.command.request = chance_next(&state.chance) | 1;
-    node_event(node, &event);
-    node_wake(node, world.now);
-}
-
-static void request_vip(const struct sim_node *leader, int address)
-{
-    state.spec = (struct vip_spec){
-        .address = {address_of(address), 24},
-        .settings = {.enabled = true, .pinned = SLOT_NONE, .no_reset = true},
-    };
-    if (address == BOUND_VIP) {
-        state.spec.settings.nodes = 1ull << members_slot(leader->table, state.bound_host);
-    }
-    snprintf(state.spec.name, sizeof state.spec.name, "v%d", address);
-    state.command = (struct command){.type = COMMAND_VIP_ADD, .who = "sim", .vip_add = {.n_vips = 1, .vips = &state.spec}};
-    send_request(leader);
 }
 
 /* Returns whether the leader's table has the victim drained or undrained as wanted, and requests that otherwise. */
@@ -140,26 +108,15 @@ static bool ensure_drained(const struct sim_node *leader, bool on)
     if (node->draining == on) {
         return true;
     }
-    state.command = (struct command){.type = COMMAND_DRAIN, .who = "sim", .drain = {.node = (int8_t)slot, .id = node->id, .on = on}};
-    send_request(leader);
+    struct command command = {.type = COMMAND_DRAIN, .who = "sim", .drain = {.node = (int8_t)slot, .id = node->id, .on = on}};
+    script_send(leader, &command, &state.chance);
     return false;
-}
-
-/* Returns the host that holds the address, or -1. */
-static int find_holder(int address)
-{
-    for (int i = 0; i < world.n; i++) {
-        if (kernel_holds(&world.nodes[i], address)) {
-            return i;
-        }
-    }
-    return -1;
 }
 
 static bool all_held_without(int host)
 {
     for (int address = 0; address < VIPS_N; address++) {
-        int holder = find_holder(address);
+        int holder = script_find_holder(address);
         if (holder < 0 || holder == host) {
             return false;
         }
@@ -170,7 +127,7 @@ static bool all_held_without(int host)
 static void check_no_outage(void)
 {
     for (int address = 0; address < VIPS_N; address++) {
-        if (find_holder(address) >= 0) {
+        if (script_find_holder(address) >= 0) {
             state.held_at[address] = world.now;
         } else if (world.now - state.held_at[address] > PLANNED_OUTAGE_MAX_NS) {
             world_violated(VIOLATION_LIVENESS, "10.0.0.%d is unheld during a planned move", 100 + address);
@@ -187,7 +144,7 @@ static bool is_at_rest(const struct sim_node *leader)
             return false;
         }
     }
-    return all_held_without(-1) && find_holder(BOUND_VIP) >= 0;
+    return all_held_without(-1) && script_find_holder(BOUND_VIP) >= 0;
 }
 
 static void cut_power(int host)
@@ -233,14 +190,14 @@ static void begin_round(const struct sim_node *leader)
         begin_cold_start(leader->table);
         break;
     case ROUND_DRAIN:
-        state.victim = find_holder((int)chance_below(&state.chance, VIPS_N));
+        state.victim = script_find_holder((int)chance_below(&state.chance, VIPS_N));
         break;
     case ROUND_RESTART:
         core_announce_restart(world.nodes[follower].core, clock_own(&world.nodes[follower]));
         enter_phase(PHASE_ANNOUNCING);
         break;
     case ROUND_SIGTERM:
-        state.victim = find_holder((int)chance_below(&state.chance, VIPS_N));
+        state.victim = script_find_holder((int)chance_below(&state.chance, VIPS_N));
         state.killed = 1u << state.victim;
         node_input(&world.nodes[state.victim], &(struct input){.kind = INPUT_TERM});
         break;
@@ -256,8 +213,10 @@ static void poll_adding(const struct sim_node *leader)
     if (leader == NULL) {
         return;
     }
-    if (leader->table->n_vips <= BOUND_VIP) {
-        request_vip(leader, (int)leader->table->n_vips);
+    int address = (int)leader->table->n_vips;
+    if (address <= BOUND_VIP) {
+        uint64_t nodes = address == BOUND_VIP ? 1ull << members_slot(leader->table, state.bound_host) : 0;
+        script_add_vip(leader, address, nodes, &state.chance);
         return;
     }
     enter_phase(PHASE_SETTLING);
@@ -276,7 +235,7 @@ static void poll_settling(const struct sim_node *leader)
         return;
     }
     if (state.n_rounds == ROUNDS_N) {
-        world.slow_disks_done = true;
+        world.script_done = true;
         return;
     }
     state.n_rounds++;
@@ -361,7 +320,7 @@ void slow_disks_timer(void)
         world_violated(VIOLATION_LIVENESS, "the cluster does not come to rest, with syncs of %llu ms",
                        (unsigned long long)(state.sync_ns / MS));
     }
-    world_at(world.now + POLL_NS, TIMER_SLOW_DISKS, -1);
+    world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);
 }
 
 void slow_disks_check_fence(int host)

@@ -90,6 +90,9 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
 
         hash = digest_text(digest_number(digest_addr(hash, &error->vip), error->is_about_address), error->text);
     }
+    if (node_faults_have_fence(&node->faults) || node_faults_have_services(&node->faults)) { /* since format 6 */
+        hash = digest_text(digest_text(hash, node->faults.fence), node->faults.services);
+    }
     if (node_has_credential(node)) { /* of the second */
         hash = fnv_bytes(hash, node->credential, sizeof node->credential);
     }
@@ -196,6 +199,9 @@ static uint64_t digest_maintenance(uint64_t hash, const struct maintenance *m)
         }
     }
     hash = digest_links(digest_number(hash, m->before.passing), m->before.links, m->before.n_links);
+    if (m->before.had_fence_fault || m->before.had_services_fault) { /* since format 6 */
+        hash = digest_number(digest_number(hash, m->before.had_fence_fault), m->before.had_services_fault);
+    }
     hash = digest_number(digest_number(hash, m->node_run), (uint64_t)m->status);
     return digest_text(digest_text(hash, m->why), m->tail);
 }

@@ -44,7 +44,7 @@ static void receive_disk_of_c(struct bed *bed, uint32_t writing_ms, uint32_t syn
 
 static bool survives_loss_of_b(const struct bed *bed)
 {
-    return core_keeps_quorum(bed->core, 1ull << NODE_B, bed->now);
+    return standing_find_survivors(bed->core, 1ull << NODE_B, bed->now).has_quorum;
 }
 
 static void test_voter_with_a_dead_disk_does_not_count(void **state)

@@ -153,6 +153,9 @@ static int load_what_can_be(struct balance *balance, const struct fence *fence, 
     if (r == -ENOMEM) {
         return fence_fail(r, "cannot load the program of services: out of memory");
     }
+    if (r < 0 && fence_verifier_has_rejected()) {
+        return fence_fail(-EOPNOTSUPP, "cannot load the program of services: the kernel's verifier rejects %s", fence_libbpf_text());
+    }
     if (r < 0) {
         return fence_fail(r == -EPERM ? r : -EOPNOTSUPP, "cannot load the program of services (needed: Linux 6.1): %s: %s", strerror(-r),
                             fence_libbpf_text());

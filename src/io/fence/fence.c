@@ -40,6 +40,9 @@ static int explain_load(int r)
         return fence_fail(-EPERM, "cannot load the kernel fence: missing %s%s%s", bpf ? "" : "CAP_BPF",
                           bpf || net ? "" : " and ", net ? "" : "CAP_NET_ADMIN");
     }
+    if (r != -ENOMEM && fence_verifier_has_rejected()) {
+        return fence_fail(-EOPNOTSUPP, "cannot load the kernel fence: the verifier of Linux %s rejects %s", kernel.release, fence_libbpf_text());
+    }
     if (r == -EPERM) {
         return fence_fail(-EPERM,
                           "cannot load the kernel fence: not permitted (kernel %s; before 5.11 it needs "
@@ -51,9 +54,8 @@ static int explain_load(int r)
     }
     return fence_fail(-EOPNOTSUPP,
                       "cannot load the kernel fence: kernel %s does not support it (needed: Linux 5.8 with "
-                      "CONFIG_BPF_SYSCALL, CONFIG_NET_CLS_BPF, CONFIG_NET_CLS_ACT, CONFIG_NET_SCH_INGRESS%s): %s: %s",
-                      kernel.release, has_capability(CAP_PERFMON) ? "" : "; with CAP_PERFMON it checks less strictly",
-                      strerror(-r), fence_libbpf_text());
+                      "CONFIG_BPF_SYSCALL, CONFIG_NET_CLS_BPF, CONFIG_NET_CLS_ACT, CONFIG_NET_SCH_INGRESS): %s: %s",
+                      kernel.release, strerror(-r), fence_libbpf_text());
 }
 
 int fence_lock(int *ret_fd)

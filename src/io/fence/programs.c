@@ -1,9 +1,12 @@
 #include "io/fence/programs.h"
 
+#include "io/fence/verifier_log.h"
+
 /* ---------------------------------------------------------------- what went wrong last, in words: the own ones, and those of libbpf */
 
 static _Thread_local char error_text[512];
-static _Thread_local char libbpf_text[256]; /* the first warning since it was emptied */
+static _Thread_local char libbpf_text[256]; /* the first warning since it was emptied, or the verifier's reason */
+static _Thread_local bool is_from_verifier;
 
 const char *fence_error(void)
 {
@@ -33,11 +36,21 @@ int fence_if_failed(int r, const char *format, ...)
     return fence_fail(r, "%s: %s", what, strerror(-r));
 }
 
+/* Keeps the first warning, unless a later one has the verifier's reason. */
 PRINTF(2, 0) static int on_libbpf_print(enum libbpf_print_level level, const char *format, va_list args)
 {
-    if (level == LIBBPF_WARN && libbpf_text[0] == '\0' && vsnprintf(libbpf_text, sizeof libbpf_text, format, args) > 0) {
-        libbpf_text[strcspn(libbpf_text, "\n")] = '\0';
+    char *warning = NULL;
+
+    if (level != LIBBPF_WARN || vasprintf(&warning, format, args) < 0) {
+        return 0;
     }
+    if (verifier_log_find_reason(warning, libbpf_text, sizeof libbpf_text)) {
+        is_from_verifier = true;
+    } else if (libbpf_text[0] == '\0') {
+        warning[strcspn(warning, "\n")] = '\0';
+        TEXT_COPY(libbpf_text, warning);
+    }
+    free(warning);
     return 0;
 }
 
@@ -46,9 +59,15 @@ const char *fence_libbpf_text(void)
     return libbpf_text;
 }
 
+bool fence_verifier_has_rejected(void)
+{
+    return is_from_verifier;
+}
+
 void fence_libbpf_listen(void)
 {
     libbpf_text[0] = '\0';
+    is_from_verifier = false;
     (void)libbpf_set_print(on_libbpf_print);
 }
 

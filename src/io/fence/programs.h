@@ -24,6 +24,8 @@ PRINTF(2, 3) int fence_if_failed(int r, const char *format, ...);
 
 /* libbpf's first warning since fence_libbpf_listen(), or "". */
 const char *fence_libbpf_text(void);
+/* Returns whether that text is the reason for which the verifier has rejected a program. */
+bool fence_verifier_has_rejected(void);
 void fence_libbpf_listen(void);
 
 struct fence_key fence_key_of(const struct addr *addr);

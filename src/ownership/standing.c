@@ -1,0 +1,213 @@
+#include "ownership/standing.h"
+
+#include "ownership/core_private.h"
+
+/* ---------------------------------------------------------------- what this node reports */
+
+/* A node that does not vote receives no heartbeats. It knows a voter only by the replies to its own. */
+static uint64_t voters_without_reply(const struct core *core, time_ns now)
+{
+    time_ns timeout = 2 * core_suspect(core) + REST_INTERVALS * core_interval(core);
+    uint64_t voters = 0;
+
+    FOR_BITS(voter, core->table->voters) {
+        time_ns last_reply = MAX(core->standing.replied_at[voter], core->hearing[voter].since);
+        if (now > last_reply + timeout) {
+            voters |= 1ull << voter;
+        }
+    }
+    return voters;
+}
+
+void standing_update(struct core *core, uint64_t unconnected, time_ns now)
+{
+    if (core->standing.voters != core->table->voters) {
+        FOR_BITS(voter, core->table->voters) {
+            core->standing.replied_at[voter] = now; /* A new voter has had no heartbeat to reply to. */
+        }
+        core->standing.voters = core->table->voters;
+    }
+    core->standing.unreachable = unconnected & core->table->voters;
+    if (!core->voted) {
+        core->standing.unreachable |= voters_without_reply(core, now);
+    }
+}
+
+/* ---------------------------------------------------------------- one node */
+
+/* Returns the nodes that `node` reports not to receive from, or to have no connection with. */
+static uint64_t unreachable_from(const struct core *core, int node)
+{
+    if (node == core->slot) {
+        return core->agent.missing | core->standing.unreachable;
+    }
+    return core->hearing[node].last.missing | core->hearing[node].last.unreachable;
+}
+
+bool standing_can_communicate(const struct core *core, int a, int b)
+{
+    return a == b || (!in_set(unreachable_from(core, a), b) && !in_set(unreachable_from(core, b), a));
+}
+
+/* Returns those of `voters` that can exchange messages with `node`, which is one of them if it is in the set. */
+static uint64_t voters_in_contact(const struct core *core, int node, uint64_t voters)
+{
+    uint64_t in_contact = 0;
+
+    FOR_BITS(voter, voters) {
+        if (standing_can_communicate(core, node, voter)) {
+            in_contact |= 1ull << voter;
+        }
+    }
+    return in_contact;
+}
+
+static bool is_majority(const struct core *core, uint64_t voters)
+{
+    return __builtin_popcountll(voters) >= majority_of(core->table->voters);
+}
+
+static enum impairment find_voter_impairment(const struct core *core, int node, time_ns now)
+{
+    const struct node *member = &core->table->nodes[node];
+    struct core_slew clock;
+
+    if (core_silent(core, node, now) || member->status == NODE_CLEARED || member->leaving) {
+        return IMPAIRMENT_ABSENT;
+    }
+    if (!is_majority(core, voters_in_contact(core, node, core->table->voters))) {
+        return IMPAIRMENT_NO_MAJORITY;
+    }
+    core_node_slew(core, node, now, &clock);
+    if (clock.unfit) {
+        return IMPAIRMENT_CLOCK;
+    }
+    if (disk_cannot_write(core, node, now)) {
+        return IMPAIRMENT_DISK;
+    }
+    return IMPAIRMENT_NONE;
+}
+
+struct standing standing_of_node(const struct core *core, int node, time_ns now)
+{
+    enum impairment as_voter = find_voter_impairment(core, node, now);
+
+    if (as_voter != IMPAIRMENT_NONE) {
+        return (struct standing){.as_voter = as_voter, .as_holder = as_voter};
+    }
+    if (core->lead.role == RAFT_ROLE_LEADER && core->slot != SLOT_NONE && !standing_can_communicate(core, node, core->slot)) {
+        return (struct standing){.as_holder = IMPAIRMENT_NO_LEADER};
+    }
+    if (node_faults_have_fence(&core->table->nodes[node].faults)) {
+        return (struct standing){.as_holder = IMPAIRMENT_FENCE};
+    }
+    return (struct standing){0};
+}
+
+const char *impairment_text(enum impairment impairment)
+{
+    switch (impairment) {
+    case IMPAIRMENT_NONE:
+        return "is healthy";
+    case IMPAIRMENT_ABSENT:
+        return "is not there";
+    case IMPAIRMENT_NO_MAJORITY:
+        return "cannot exchange messages with a majority of the voters";
+    case IMPAIRMENT_CLOCK:
+        return "has a clock that is slewed too much";
+    case IMPAIRMENT_DISK:
+        return "cannot write to its disk";
+    case IMPAIRMENT_NO_LEADER:
+        return "cannot exchange messages with the leader";
+    case IMPAIRMENT_FENCE:
+        return "cannot load the kernel fence";
+    }
+    return "is in an unknown state";
+}
+
+/* ---------------------------------------------------------------- after a loss */
+
+/* Returns the voters that may lead once only `voters` are left. A leader that keeps its majority stays. */
+static uint64_t find_possible_leaders(const struct core *core, uint64_t voters)
+{
+    uint64_t leaders = 0;
+
+    FOR_BITS(voter, voters) {
+        if (is_majority(core, voters_in_contact(core, voter, voters))) {
+            leaders |= 1ull << voter;
+        }
+    }
+    if (core->lead.role == RAFT_ROLE_LEADER && in_set(leaders, core->slot)) {
+        return 1ull << core->slot;
+    }
+    return leaders;
+}
+
+struct survivors standing_find_survivors(const struct core *core, uint64_t lost, time_ns now)
+{
+    struct survivors survivors = {0};
+    uint64_t voters = 0;
+    uint64_t holders = 0;
+
+    FOR_MEMBERS_OF(slot, member, core) {
+        if (in_set(lost, slot)) {
+            continue;
+        }
+        struct standing standing = standing_of_node(core, slot, now);
+        if (standing.as_voter == IMPAIRMENT_NONE && in_set(core->table->voters, slot)) {
+            voters |= 1ull << slot;
+        }
+        if (standing.as_holder == IMPAIRMENT_NONE) {
+            holders |= 1ull << slot;
+        }
+    }
+    FOR_BITS(voter, voters) {
+        survivors.n_voters = MAX(survivors.n_voters, __builtin_popcountll(voters_in_contact(core, voter, voters)));
+    }
+    uint64_t leaders = find_possible_leaders(core, voters);
+    survivors.has_quorum = leaders != 0;
+    FOR_BITS(slot, holders) {
+        uint64_t in_contact = voters_in_contact(core, slot, voters);
+        if (is_majority(core, in_contact) && (leaders & ~in_contact) == 0) {
+            survivors.holders |= 1ull << slot;
+        }
+    }
+    return survivors;
+}
+
+uint64_t standing_lost_with(const struct core *core, uint64_t lost, time_ns now)
+{
+    struct survivors survivors = standing_find_survivors(core, lost, now);
+
+    /* Without a majority nothing would be held, and a plan shows only where the VIPs would belong. */
+    return survivors.has_quorum ? ~survivors.holders : lost;
+}
+
+uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now, struct plan_scratch *scratch,
+                                 struct move *moves, uint64_t ret_vips[VIPS_MAX / 64])
+{
+    struct plan_input input;
+    uint32_t n_lost = 0;
+
+    overview_plan_input(core, now, &input);
+    input.unsettled = NULL;
+    input.excluded = standing_lost_with(core, 1ull << node, now);
+    if ((input.excluded & core->owners) == 0) {
+        memset(ret_vips, 0, VIPS_MAX / 8);
+        return 0;
+    }
+    uint32_t n_moves = plan_moves(&input, scratch, moves, VIPS_MAX);
+    (void)plan_stranded(&input, moves, n_moves, ret_vips); /* Its count includes the VIPs that are left out below. */
+    for (int slot = 0; slot < core->table->vips_end; slot++) {
+        if (!bit_get(ret_vips, (unsigned)slot)) {
+            continue;
+        }
+        char why[192];
+        if (core->table->vips[slot].owner == node || core_vip_state(core, slot, now, why) == VIP_HELD) {
+            n_lost++;
+        } else {
+            bit_put(ret_vips, (unsigned)slot, false);
+        }
+    }
+    return n_lost;
+}

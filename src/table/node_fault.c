@@ -1,0 +1,21 @@
+#include "table/node_fault.h"
+
+#include "table/kernel_error.h"
+
+bool node_fault_set(char fault[NODE_FAULT_TEXT_SIZE], const char *reason)
+{
+    char text[NODE_FAULT_TEXT_SIZE] = "";
+
+    TEXT_COPY(text, reason);
+    kernel_error_replace_unprintable(text);
+    if (text_is(fault, text)) {
+        return false;
+    }
+    memcpy(fault, text, sizeof text);
+    return true;
+}
+
+bool node_faults_equal(const struct node_faults *a, const struct node_faults *b)
+{
+    return text_is(a->fence, b->fence) && text_is(a->services, b->services);
+}
