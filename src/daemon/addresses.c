@@ -243,6 +243,7 @@ static int add_batch(struct daemon *d, const struct action *list, int n)
     for (int i = 0; i < n; i++) {
         refused[i] = make_carrier(d, list[i].vip, &items[i]);
         guard_address_comes(d, list[i].vip);
+        services_arrive(d, list[i].vip);
     }
     n = netlink_add(d->netlink, items, n, give_lifetime(d), BUDGET_MS);
     for (int i = 0; i < n; i++) {

@@ -109,14 +109,35 @@ static int delete_neighbour(void *arg)
     return neighbours_forget(neighbour->ifindex, &neighbour->addr);
 }
 
-/* Packets for a VIP that leaves are passed on to its next owner. The kernel may still have the hardware address of an earlier one. */
-static void forget_earlier_owner(struct daemon *d, const struct addr *vip)
+/* Packets for a VIP that leaves are passed on to its next owner, so the kernel must not have the hardware address of an
+ * earlier one. The entry is deleted only once: later it holds the packets that wait for the next owner. */
+static void forget_earlier_owner(struct daemon *d, const struct served_vip *vip)
 {
-    struct stale_neighbour neighbour = {.ifindex = balance_vip_ifindex(d->services->balance, vip), .addr = *vip};
+    struct services *s = d->services;
+
+    if (s->has_forgotten_owner[vip->slot]) {
+        return;
+    }
+    struct stale_neighbour neighbour = {.ifindex = balance_vip_ifindex(s->balance, &vip->addr), .addr = vip->addr};
     int err = neighbour.ifindex != 0 ? requester_ask(d->requester, delete_neighbour, &neighbour, sizeof neighbour) : 0;
 
+    s->has_forgotten_owner[vip->slot] = err != REQUESTER_BUSY;
     if (!requester_is_unanswered(err)) {
-        (void)log_error(LOG_NETLINK, "deleting the neighbour entry of a VIP that leaves", err);
+        (void)log_error(LOG_NETLINK, "deleting the neighbour entry of a VIP", err);
+    }
+}
+
+/* The deletion needs the kernel's rtnl lock, which another program may hold just when the VIP leaves. So it is done in
+ * advance, for one VIP in each iteration of the loop. */
+static void prepare_next_leave(struct daemon *d)
+{
+    struct services *s = d->services;
+
+    FOR_FIRST(vip, s->vips, s->n_vips) {
+        if (vip->state == BALANCE_HERE && !s->has_forgotten_owner[vip->slot] && netlink_has(d->netlink, &vip->addr)) {
+            forget_earlier_owner(d, vip);
+            return;
+        }
     }
 }
 
@@ -126,12 +147,17 @@ void services_leave(struct daemon *d, const struct addr *addr)
 
     FOR_FIRST(vip, s->vips, s->n_vips) {
         if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE && !ends_s(d, vip->slot)) {
-            forget_earlier_owner(d, addr);
+            forget_earlier_owner(d, vip);
             services_check(s, balance_leave(s->balance, addr));
             (void)flows_tell(d, FLOWS_LEAVE_US); /* those of this moment: who takes it has them before it has the VIP */
             vip->state = BALANCE_BETWEEN;
         }
     }
+}
+
+void services_arrive(struct daemon *d, int slot)
+{
+    d->services->has_forgotten_owner[slot] = false;
 }
 
 /* ---------------------------------------------------------------- what there is */
@@ -500,6 +526,9 @@ void services_poll(struct daemon *d)
         copies_soon(d); /* other nodes cannot compute the flows of the pool as it was */
     } else {
         services_look(d);
+    }
+    if (s->balance) {
+        prepare_next_leave(d);
     }
 }
 

@@ -45,6 +45,7 @@ struct services
     bool opening;
     char why[192]; /* it could not be opened */
     struct timer timer;
+    bool has_forgotten_owner[VIPS_MAX]; /* by slot: its neighbour entry was deleted after the VIP last arrived */
     bool refused;   /* it cannot be loaded here */
     bool looked;    /* at what an earlier run left */
     bool wanted;    /* there were services when it was looked last */
@@ -100,6 +101,8 @@ daemon_fn services_poll;
 daemon_fn services_look;
 /* The address is about to be removed: from here on nothing is sent on for it. */
 void services_leave(struct daemon *d, const struct addr *addr);
+/* Notes that the VIP's address is about to be added. */
+void services_arrive(struct daemon *d, int slot);
 /* Of a call to io/balance: an error is told when it is news, and the next round writes all again. */
 void services_check(struct services *s, int result);
 /* This host's own address in the subnet in which `addr` is; NULL: it has none there. */

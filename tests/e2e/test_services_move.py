@@ -4,8 +4,6 @@ nobody sends them again."""
 import contextlib
 import subprocess
 
-import pytest
-
 from cluster import CALM, Cluster, wait_until
 from ground import DISK_KIB
 from test_balance import program
@@ -57,7 +55,6 @@ print(number, *sorted(open_numbers), flush=True)
 """
 
 
-@pytest.mark.alone  # a backend's node drops packets until it has written the move, and that write has no real-time priority
 def test_a_planned_move_loses_no_packet(say):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         for node in cluster:  # in memory: a node knows of a move when it has written it, and until then it drops packets
