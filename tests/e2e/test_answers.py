@@ -278,6 +278,11 @@ def test_a_new_vip_has_its_owner_with_its_entry():
     """The cluster is new: in one whose nodes other tests have stopped, VIPs may move again when a node's hold-down ends."""
     with Cluster(3, profile=CALM) as cluster:
         node = started(cluster).any()
+
+        def all_are_known_to_be_able():
+            return not any("has answered" in row["because"] for row in node.vipctl("explain", "vip", "web")["nodes"])
+
+        wait_until(all_are_known_to_be_able, 30, "every node has reported that its subnet answers it")
         added = node.vipctl("vip", "add", cluster.vip4(7), cluster.vip4(8), "--wait")
         names = [row["name"] for row in added["vips"]]
         for name in names:
