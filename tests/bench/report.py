@@ -34,6 +34,12 @@ def moves_table(rows):
     return ["rounds", *[r["by"] for r in rows]], [[rows[0]["rounds"], *cells]]
 
 
+def troubles_table(rows):
+    columns = ["trouble", "measure", "target", "vipd", "vipd, worst", "keepalived"]
+    keys = ["trouble", "measure", "target", "vipd", "vipd_worst", "keepalived"]
+    return columns, [[r[key] for key in keys] for r in rows]
+
+
 def scale_table(rows):
     columns = ["VIPs", "add ms", "fail over ms", "drain ms", "floor: add ms", "floor: move ms", "late ms"]
     keys = ["vips", "add_ms", "failover_ms", "drain_ms", "floor_add_ms", "floor_move_ms", "late_ms"]
@@ -73,7 +79,7 @@ def services_table(rows):
 
 TABLES = {"outage": outage_table, "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
-          "ipvs": services_table}  # fmt: skip
+          "ipvs": services_table, "troubles": troubles_table}  # fmt: skip
 
 
 def as_text(part, result):

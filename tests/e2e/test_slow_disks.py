@@ -2,50 +2,20 @@
 
 import errno
 import os
-import pathlib
 import re
-import struct
 import time
 
 import pytest
 
 import control
-import witness as witnesses
-from cluster import CALM, TOP, Cluster, wait_until
+from cluster import CALM, Cluster, wait_until
+from disks import start_with_disks
 
 # An election timeout that is much shorter than the syncs of these tests.
 SHORT = "{interval: 50ms, suspect: 200ms, promise: 260ms, margin: 4ms, election: 300ms}"
 # A lease of 1.2 s: longer than the stalls of a busy machine, and shorter than LONG_SYNC_MS.
 STEADY = "{interval: 100ms, suspect: 1000ms, promise: 1250ms, margin: 20ms, election: 1100ms}"
 LONG_SYNC_MS = 3500  # also longer than the lifetime of an address that is not renewed
-
-
-class Disk:
-    """Controls the syncs of one node (steady_disk.c)."""
-
-    def __init__(self, node):
-        self.node = node
-        self.path = node.folder / "disk"
-        self.path.touch()
-        self.set()
-
-    def set(self, sync_ms=0, error=0):
-        with open(self.path, "r+b", buffering=0) as file:
-            file.write(struct.pack("=II", sync_ms, error))
-
-    def start_node(self):
-        source = pathlib.Path(__file__).with_name("steady_disk.c")
-        library = witnesses.compiled(TOP / "build" / "e2e", source, ["-shared", "-fPIC"])
-        self.node.start(before=("env", f"LD_PRELOAD={library}", f"STEADY_DISK={self.path}"))
-
-
-def start(cluster):
-    """Starts all nodes with fast disks, and returns the disks by node."""
-    disks = {node: Disk(node) for node in cluster}
-    for disk in disks.values():
-        disk.start_node()
-    cluster.wait_formed()
-    return disks
 
 
 def count_fences(node):
@@ -63,7 +33,7 @@ def metric(node, name):
 @pytest.mark.parametrize("n_slow", [1, 2])
 def test_a_leader_is_elected_on_slow_disks(say, n_slow):
     with Cluster(3, profile=SHORT) as cluster:
-        disks = start(cluster)
+        disks = start_with_disks(cluster)
         leader = cluster.leader()
         vip = cluster.vip4(0)
         cluster.add_vip(vip, "--prefer", f"{leader.name}=100")
@@ -78,7 +48,7 @@ def test_a_leader_is_elected_on_slow_disks(say, n_slow):
 
 def test_a_bare_majority_starts_on_slow_disks():
     with Cluster(3, profile=SHORT) as cluster:
-        disks = start(cluster)
+        disks = start_with_disks(cluster)
         vip = cluster.vip4(0)
         cluster.add_vip(vip, "--prefer", "a=100")
         for node in cluster:
@@ -91,7 +61,7 @@ def test_a_bare_majority_starts_on_slow_disks():
 
 def test_a_move_to_a_slow_disk_has_no_outage(say):
     with Cluster(3, profile=STEADY) as cluster:
-        disks = start(cluster)
+        disks = start_with_disks(cluster)
         old, new = cluster["a"], cluster["c"]
         vip = cluster.vip4(0)
         cluster.add_vip(vip, "--name", "web", "--prefer", "a=100")
@@ -113,7 +83,7 @@ def test_a_move_to_a_slow_disk_has_no_outage(say):
 def test_the_loop_does_not_wait_for_the_list_of_members():
     """Every node stores the members' addresses when it applies `node add`."""
     with Cluster(3, profile=STEADY) as cluster:
-        disks = start(cluster)
+        disks = start_with_disks(cluster)
         leases_lost = [metric(node, "leases_lost_total") for node in cluster]
         for disk in disks.values():
             disk.set(sync_ms=2000)
@@ -128,7 +98,7 @@ def test_the_loop_does_not_wait_for_the_list_of_members():
 
 def test_an_idle_cluster_reports_its_disks():
     with Cluster(3, profile=CALM) as cluster:
-        disks = start(cluster)
+        disks = start_with_disks(cluster)
         a, slow, broken = cluster
         cluster.add_vip(cluster.vip4(0))
         wait_until(lambda: a.vipctl("status")["survives"], 30, "the loss of a node is survived")
