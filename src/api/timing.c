@@ -127,7 +127,7 @@ void api_put_timing(const struct api_call *call, struct value *result)
         api_put_attribute(call, timing, row, &table->timing);
     }
     api_fill(call, result, "timing %p", timing);
-    if (table->timing_change.open) {
+    if (table->timing_change.open && !table->timing_change.is_for_restart) {
         put_change(call, result);
     }
 }

@@ -87,7 +87,7 @@ int adopt_open(struct daemon *d)
     guard_write_set(d);
     qsort(d->earlier, n, sizeof *d->earlier, compare);
     log_write(LOG_ADOPT, "addresses=%u", n);
-    d->adopt_ms = d->config->timing.promise_ms;
+    d->adopt_ms = MAX(d->config->timing.promise_ms, TIMING_RESTART_MS); /* The earlier run may have announced its restart. */
     timer_start(d, &d->adopt_timer, on_adopt_timer, d->adopt_ms);
     return 0;
 }

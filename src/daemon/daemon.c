@@ -98,7 +98,8 @@ static void on_signal(uv_signal_t *handle, int number)
 
 static void on_hand_over(struct daemon *d)
 {
-    bool is_ready = !core_is_leader(d->core) && core_restart_is_known(d->core, daemon_now());
+    time_ns now = daemon_now();
+    bool is_ready = !core_is_leader(d->core) && core_restart_is_known(d->core, now) && core_restart_is_covered(d->core, now);
 
     if (++d->hand_over_looks >= HAND_OVER_LOOKS || is_ready) {
         daemon_stop(d, 0);

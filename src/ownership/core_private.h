@@ -91,6 +91,10 @@ void handover_update(struct core *core, time_ns now);
 uint64_t handover_previous_owners(const struct core *core);
 
 /* restart.c */
+/* Returns whether the node's last heartbeat announces a restart. */
+bool restart_is_announced(const struct core *core, int node);
+/* Proposes a longer lease for a node that has announced its restart. Returns whether something was proposed. */
+bool restart_lead(struct core *core, time_ns now, struct actions *actions);
 /* Starts or ends the node's grace period. */
 void restart_note_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now);
 /* Returns how long the node may be silent after its last heartbeat because of an announced restart, or 0. */

@@ -26,6 +26,7 @@ struct hearing
     bool missed;       /* not heard for `suspect` */
     time_ns unserved;  /* since when all that it said was that it has had no ack of a majority for `suspect`; 0 = it is served */
     time_ns returned;  /* likewise, that it returns the promises (V4) */
+    uint64_t extended_run; /* the run for whose restart this node, as the leader, has proposed a longer lease */
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
 };
 

@@ -180,7 +180,7 @@ void leader_step(struct core *core, time_ns now, struct actions *actions)
     overview_lacking(core, now, actions);
     if (admission_fence(core, now, actions) || health_lead(core, now, actions) || reach_lead(core, now, actions) ||
         admission_clear_or_admit(core, now, actions) || moves_step(core, now, actions) || upgrade_step(core, now, actions) ||
-        pace_lead(core, now, actions) || tune_lead(core, now, actions) ||
+        restart_lead(core, now, actions) || pace_lead(core, now, actions) || tune_lead(core, now, actions) ||
         roster_step(core, now, actions) || maintenance_lead(core, now, actions) || outage_lead(core, now, actions)) {
         return;
     }

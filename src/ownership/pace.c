@@ -58,7 +58,9 @@ time_ns pace_longest_lease(const struct core *core)
 /* By its last heartbeat the node has not applied the change. */
 static bool has_yet_to_learn(const struct core *core, int node)
 {
-    return change_of(core)->open && node != core->slot && core->hearing[node].last.applied < change_of(core)->index;
+    const struct timing_change *change = change_of(core);
+
+    return change->open && !change->is_for_restart && node != core->slot && core->hearing[node].last.applied < change->index;
 }
 
 time_ns pace_suspect(const struct core *core, int node)
@@ -72,7 +74,8 @@ time_ns pace_suspect(const struct core *core, int node)
 
 time_ns pace_promise(const struct core *core, int node, time_ns now)
 {
-    bool lenient = now < core->pace.lenient_by && has_yet_to_learn(core, node);
+    bool restarts = change_of(core)->open && restart_is_announced(core, node);
+    bool lenient = now < core->pace.lenient_by && (has_yet_to_learn(core, node) || restarts);
     return lenient ? change_of(core)->lenient.promise_ms * MS : core_promise(core);
 }
 

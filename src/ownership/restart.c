@@ -1,11 +1,15 @@
 /* Announced restarts: a daemon that is about to be restarted reports that in its last heartbeats.
  *
- * The other nodes then wait longer before they count it as silent, so that its VIPs do not move. Neither the lease nor
- * the promises become longer: this only delays a fence, and cannot lead to two holders. */
+ * The other nodes then wait longer before they count it as silent, so that its VIPs do not move. That only delays a
+ * fence. The leader also adds an entry to the log, after which the voters give the node a lease of that length, so that its
+ * kernel goes on answering. That entry opens a change of the timing, whose rules make longer promises safe (pace.c). */
 
 #include "ownership/core_private.h"
 
-#define RESTART_GRACE (2000 * MS) /* If no new daemon starts, this is how long the node's VIPs are unheld. */
+#include "table/timing.h"
+
+#define RESTART_GRACE (TIMING_RESTART_MS * MS)
+#define ENTRY_SYNC_MAX_MS 400 /* The daemon waits for a second, and the entry may have to wait for one other write. */
 
 void core_announce_restart(struct core *core, time_ns now)
 {
@@ -17,6 +21,58 @@ void core_cancel_restart(struct core *core)
 {
     core->restart_announced = 0;
     core->agent.beat_now = true;
+}
+
+bool restart_is_announced(const struct core *core, int node)
+{
+    return node == core->slot ? core->restart_announced != 0 : core->hearing[node].last.restarts;
+}
+
+/* The daemon would end before a slow disk has the entry, and the next run could hold nothing until that is committed. */
+static bool has_slow_disk(const struct core *core, uint64_t nodes, time_ns now)
+{
+    FOR_BITS(node, nodes) {
+        if (core_get_disk(core, node, now).sync_ms > ENTRY_SYNC_MAX_MS || disk_late(core, node, now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool needs_longer_lease(const struct core *core, int node, time_ns now)
+{
+    if (core->table->format < format_since(COMMAND_RESTART) || core_promise(core) >= RESTART_GRACE) {
+        return false;
+    }
+    return in_set(core->owners, node) && !has_slow_disk(core, core->table->voters | 1ull << node, now);
+}
+
+bool restart_lead(struct core *core, time_ns now, struct actions *actions)
+{
+    FOR_MEMBERS_OF(node, member, core) {
+        struct hearing *hearing = &core->hearing[node];
+        if (!restart_is_announced(core, node) || hearing->extended_run == core_node_run(core, node)) {
+            continue;
+        }
+        /* A leader that is restarted hands over first, and its successor adds the entry. */
+        bool hands_over = node == core->slot && majority_of(core->table->voters) > 1;
+        if (hands_over || core_silent(core, node, now) || !needs_longer_lease(core, node, now)) {
+            continue;
+        }
+        hearing->extended_run = core_node_run(core, node);
+        leader_command(core, COMMAND_RESTART)->restart.promise_ms = TIMING_RESTART_MS;
+        leader_propose(core, actions);
+        return true;
+    }
+    return false;
+}
+
+bool core_restart_is_covered(const struct core *core, time_ns now)
+{
+    if (!core_is_leased(core, now) || !needs_longer_lease(core, core->slot, now)) {
+        return true;
+    }
+    return core->agent.lease_end > now + core_promise(core);
 }
 
 bool core_restart_is_known(const struct core *core, time_ns now)

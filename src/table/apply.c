@@ -90,6 +90,8 @@ static void apply_body(const struct apply *apply)
         return apply_timing_done(apply);
     case COMMAND_TUNE:
         return apply_tune(apply);
+    case COMMAND_RESTART:
+        return apply_restart(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_NOTIFY_SET:

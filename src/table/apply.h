@@ -63,6 +63,7 @@ void apply_settings(const struct apply *apply);
 bool apply_settings_put(const struct apply *apply, const struct settings *settings);
 void apply_tune(const struct apply *apply);
 void apply_timing_done(const struct apply *apply);
+void apply_restart(const struct apply *apply);
 
 /* apply_roster.c */
 void apply_node_add(const struct apply *apply);

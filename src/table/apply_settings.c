@@ -14,6 +14,7 @@ static void change_timing(const struct apply *apply, const struct timing *timing
     change->lenient = timing_lenient(timing, change->open ? &change->lenient : &table->timing);
     change->index = apply->index;
     change->open = true;
+    change->is_for_restart = false;
     table->timing = *timing;
     if (table->format >= 3 && timing_equal(timing, timing_step(timing_step_of(timing->interval_ms)))) {
         TEXT_COPY(text, timing_step_name(timing->interval_ms));
@@ -78,6 +79,25 @@ void apply_tune(const struct apply *apply)
     apply_changed(apply);
 }
 
+/* A longer promise needs the same care as a change of the timing: a voter that is restarted must know that it may have made one. */
+void apply_restart(const struct apply *apply)
+{
+    struct timing_change *change = &apply->table->timing_change;
+    struct timing lenient = timing_in_transit(apply->table);
+
+    lenient.promise_ms = MAX(lenient.promise_ms, apply->command->restart.promise_ms);
+    if (!check_timing(apply, &lenient)) {
+        return;
+    }
+    if (!change->open) {
+        change->is_for_restart = true;
+    }
+    change->lenient = lenient;
+    change->index = apply->index;
+    change->open = true;
+    apply_changed(apply);
+}
+
 void apply_timing_done(const struct apply *apply)
 {
     struct timing_change *change = &apply->table->timing_change;
@@ -87,6 +107,7 @@ void apply_timing_done(const struct apply *apply)
         return;
     }
     change->open = false;
+    change->is_for_restart = false;
     change->lenient = (struct timing){0};
     apply_changed(apply);
 }

@@ -53,12 +53,13 @@ enum command_type
     COMMAND_DELIVERY,    /* how far receivers were told */
     COMMAND_TUNE,        /* `timing: auto`: the leader has chosen another one */
     COMMAND_OUTAGE,      /* nobody held VIPs for a while, which is over */
+    COMMAND_RESTART,     /* A daemon is about to be restarted, and may get a longer lease. Since format 6. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
 #endif
 };
 
-#define COMMAND_LAST COMMAND_OUTAGE
+#define COMMAND_LAST COMMAND_RESTART
 
 struct move
 {
@@ -340,6 +341,10 @@ struct command
         {
             uint64_t index; /* of the change that is over (L0) */
         } timing_done;
+        struct
+        {
+            uint32_t promise_ms;
+        } restart;
         struct
         {
             uint64_t index; /* of the last change of the timing (L0) */

@@ -52,6 +52,7 @@ struct timing_change
     uint64_t index; /* of its entry; 0 = the timing is that of the founding */
     bool open;      /* a member may still go by an earlier one, or a promise of an earlier one run */
     struct timing lenient; /* while open: of all since then the shortest interval, and the longest of each other time */
+    bool is_for_restart; /* The timing has stayed the same: only nodes that announce a restart get the longer promise. */
 };
 
 /* `timing: auto`: the leader chooses the timing, between these two intervals (table/timing.h). Both 0: somebody has set it. */

@@ -8,6 +8,7 @@
 #define TIMING_INTERVAL_MIN_MS 5u
 #define TIMING_INTERVAL_MAX_MS 60000u
 #define TIMING_MAX_MS 600000u /* ten minutes: beyond it a lease is no lease */
+#define TIMING_RESTART_MS 2000u /* how long a daemon that has announced its restart may be away */
 
 #define TIMING_PROFILES_N 3
 extern const char *const TIMING_PROFILES[TIMING_PROFILES_N];

@@ -9,6 +9,9 @@ uint32_t format_since(enum command_type type)
         return FORMAT_LAST;
     }
 #endif
+    if (type >= COMMAND_RESTART) {
+        return 6;
+    }
     return type >= COMMAND_OUTAGE ? 3 : type >= COMMAND_REBALANCE ? 2 : 1; /* in the order in which they came */
 }
 

@@ -130,6 +130,8 @@ static FIELDS(SETTINGS, STRUCT(command, settings, SETTINGS_FIELDS));
 
 static FIELDS(TIMING_DONE, UINT(command, timing_done.index));
 
+static FIELDS(RESTART, UINT(command, restart.promise_ms));
+
 static FIELDS(TUNE,
     UINT(command, tune.index),
     STRUCT(command, tune.timing, TIMING_FIELDS),
@@ -353,6 +355,7 @@ const struct field *command_fields(uint64_t type)
         [COMMAND_DELIVERY] = DELIVERY,
         [COMMAND_TUNE] = TUNE,
         [COMMAND_OUTAGE] = OUTAGE,
+        [COMMAND_RESTART] = RESTART,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

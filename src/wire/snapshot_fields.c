@@ -13,7 +13,8 @@ static FIELDS(FORMER,
 static FIELDS(TIMING_CHANGE,
     UINT(timing_change, index),
     BOOL(timing_change, open),
-    STRUCT(timing_change, lenient, TIMING_FIELDS));
+    STRUCT(timing_change, lenient, TIMING_FIELDS),
+    BOOL(timing_change, is_for_restart, .since = 6));
 
 FIELDS(SNAPSHOT_HEAD,
     TEXT(table, cluster),

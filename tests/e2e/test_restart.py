@@ -186,8 +186,8 @@ def test_the_fence_knows_the_lifetime_of_addresses_that_this_run_has_not_renewed
         wait_until(lambda: lifetime_s(node) > later, 10, "it goes on being told")
 
 
-def test_an_announced_restart_moves_nothing_though_it_outlasts_the_lease():
-    """The new daemon starts only when the lease has ended, as it may with the timing `fast`."""
+def test_an_announced_restart_has_no_gap_though_it_outlasts_the_usual_lease(say):
+    """The new daemon starts only when the usual lease would have ended, as it may with the timing `fast`."""
     with Cluster(3, profile="default") as cluster:
         cluster.start().wait_formed()
         vip = cluster.vip4(0)
@@ -196,14 +196,31 @@ def test_an_announced_restart_moves_nothing_though_it_outlasts_the_lease():
 
             def stays_after_a_restart():
                 owner = cluster.wait_served(witness, vip)
-                before = moves(cluster, vip)
+                before, since = moves(cluster, vip), time.monotonic_ns()
                 owner.signal(signal.SIGUSR2)
                 assert owner.process.wait(20) == 0
-                wait_until(lambda: owner.name not in witness.answering(vip), 10, "the lease ends")
+                ended = time.monotonic()
+                wait_until(lambda: time.monotonic() > ended + 1, 5, "twice the usual lease has passed")
                 owner.start()
                 cluster.wait_formed()
-                return cluster.wait_served(witness, vip) is owner and moves(cluster, vip) == before
+                stays = cluster.wait_served(witness, vip) is owner and moves(cluster, vip) == before
+                gap_ms = witness.of(vip).ping_outage_ms(since)
+                say(f"longest gap {gap_ms:.0f} ms")
+                return stays and gap_ms < 400  # With the usual lease it is more than 500 ms.
 
             # A machine that stands still may move the VIP by itself, but hardly three times.
             assert any(stays_after_a_restart() for _ in range(3))
+            witness.assert_single()
+
+
+def test_a_daemon_that_does_not_return_after_its_announcement_loses_its_vips():
+    with Cluster(3, profile="default") as cluster:
+        cluster.start().wait_formed()
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        with cluster.witness(vip) as witness:
+            owner = cluster.wait_served(witness, vip)
+            owner.signal(signal.SIGUSR2)
+            assert owner.process.wait(20) == 0
+            cluster.wait_served(witness, vip, but=[owner.name])
             witness.assert_single()

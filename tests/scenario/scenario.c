@@ -1008,7 +1008,7 @@ static const char *PROPOSALS[] = {
     [COMMAND_CONFLICT] = "conflict", [COMMAND_NODE_SET] = "node-set", [COMMAND_NODE_REMOVE] = "remove",
     [COMMAND_NODE_DELETE] = "gone", [COMMAND_VOTERS] = "voters", [COMMAND_VOTING] = "voting",
     [COMMAND_HEALTH] = "health", [COMMAND_MAINTENANCE] = "maintenance", [COMMAND_TIMING_DONE] = "timing-done",
-    [COMMAND_TUNE] = "tune", [COMMAND_OUTAGE] = "outage", [COMMAND_REACHED] = "reached",
+    [COMMAND_TUNE] = "tune", [COMMAND_OUTAGE] = "outage", [COMMAND_REACHED] = "reached", [COMMAND_RESTART] = "restart",
 };
 
 static void describe(const struct pile *p, char *buf, size_t size)

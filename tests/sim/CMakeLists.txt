@@ -44,6 +44,9 @@ set_tests_properties(sim_slow_kernel PROPERTIES COST 50)
 # Syncs take up to five seconds: recoveries have bounds, planned moves no outage, and no healthy node is fenced.
 add_test(NAME sim_slow_disks COMMAND sim --slow-disks --seeds 1..72)
 set_tests_properties(sim_slow_disks PROPERTIES COST 40)
+# Announced restarts, with their longer leases, among the random faults.
+add_test(NAME sim_restarts COMMAND sim --restarts --faults 100 --seeds 1..60)
+set_tests_properties(sim_restarts PROPERTIES COST 40)
 # Whenever the leader says that the loss of a node would be survived, it is.
 add_test(NAME sim_survival COMMAND sim --survival --seeds 1..2000)
 set_tests_properties(sim_survival PROPERTIES COST 30)

@@ -33,6 +33,7 @@ static const char *USAGE =
     "  --slow-kernel      some additions of addresses come late\n"
     "  --slow-disks       syncs take up to 5 s; one event at a time, and each recovery has a bound\n"
     "  --survival         lasting faults, then the loss of a node that the leader says is survived\n"
+    "  --restarts         nodes announce restarts all the while, and get longer leases\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
     "  --faulty           one member tells wrong things; a seed ends with its faults\n"
@@ -292,7 +293,8 @@ int main(int argc, char **argv)
         {"choose", no_argument, NULL, 'c'},        {"help", no_argument, NULL, 'h'},
         {"slow-kernel", no_argument, NULL, 'k'},   {"slow-disks", no_argument, NULL, 'D'},
         {"loss", required_argument, NULL, 'P'},    {"faulty", no_argument, NULL, 'F'},
-        {"survival", no_argument, NULL, 'V'},      {NULL, 0, NULL, 0},
+        {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
+        {NULL, 0, NULL, 0},
     };
     struct options options = {.faults = 200};
     uint64_t from = 1, to = 100, trace = 0, twice = 0, like = 0;
@@ -351,6 +353,9 @@ int main(int argc, char **argv)
             break;
         case 'V':
             options.survival = true;
+            break;
+        case 'U':
+            options.restarts = true;
             break;
         case 'R':
             options.reach = true;

@@ -152,6 +152,9 @@ static void dispatch(struct timer *timer)
     case TIMER_READER:
         reader_timer();
         break;
+    case TIMER_RESTART:
+        restarts_timer(timer->node);
+        break;
     case TIMER_SCRIPT:
         if (world.survival) {
             survival_timer();
@@ -306,6 +309,9 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
         slow_disks_open();
     } else {
         client_open();
+    }
+    if (options->restarts) {
+        restarts_open();
     }
     prober_open();
     reader_open();

@@ -476,6 +476,7 @@ enum timer_kind
     TIMER_MEMBER,
     TIMER_PROBER,
     TIMER_READER,
+    TIMER_RESTART,
     TIMER_SCRIPT,
 };
 struct timer
@@ -526,6 +527,10 @@ void disk_timer(struct sim_node *node);
 void disk_crash(struct sim_node *node);
 /* Returns the shortest of the last three syncs, as the daemon's store measures it. */
 uint32_t disk_sync_ms(const struct sim_node *node);
+
+/* restarts.c */
+void restarts_open(void);
+void restarts_timer(int host); /* host -1: the next announcement */
 
 /* script.c */
 void script_open(void);
@@ -699,7 +704,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
     unsigned loss; /* percent, and no other fault: a fence is a false alarm; 0 = faults */

@@ -14,6 +14,8 @@
 #define POLL_NS (2 * MS)
 #define PLANNED_OUTAGE_MAX_NS (30 * MS) /* a few messages of this network */
 #define RESTART_NS (400 * MS)           /* longer than any lease of the timing `fast` */
+#define COVER_MAX_NS (1000 * MS)
+#define COVER_SYNC_MAX_NS (300 * MS)    /* Up to this sync time a restart has no outage. */
 #define SIGTERM_SYNC_MAX_NS (1000 * MS) /* With slower disks the daemon may reach its time limit and just exit. */
 #define SETTLE_MAX_NS (300000 * MS)
 
@@ -246,7 +248,10 @@ static void poll_announcing(void)
 {
     struct sim_node *node = &world.nodes[state.victim];
 
-    if (core_restart_is_known(node->core, clock_own(node))) {
+    check_no_outage();
+    /* The daemon waits only for a while for its longer lease. */
+    bool has_waited = core_restart_is_covered(node->core, clock_own(node)) || world.now > state.phase_at + COVER_MAX_NS;
+    if (core_restart_is_known(node->core, clock_own(node)) && has_waited) {
         node_crash(node);
         faults_restart(node, RESTART_NS);
         enter_phase(PHASE_RECOVERING);
@@ -278,7 +283,7 @@ static void poll_recovering(const struct sim_node *leader)
     uint64_t timers_ns = (1000 + 6ull * world.timing.election_ms) * MS;
     uint64_t bound_ns = timers_ns + ROUNDS[state.kind].syncs_max * state.sync_ns;
 
-    if (state.kind == ROUND_DRAIN || state.kind == ROUND_SIGTERM) {
+    if (state.kind == ROUND_DRAIN || state.kind == ROUND_SIGTERM || (state.kind == ROUND_RESTART && state.sync_ns <= COVER_SYNC_MAX_NS)) {
         check_no_outage();
     }
     if (!has_recovered(leader)) {

@@ -84,12 +84,59 @@ static void test_announcement_is_known_when_the_leader_has_acked_it(void **state
     assert_true(core_restart_is_known(bed->core, bed->now));
 }
 
+/* Returns the lease that this voter grants in its reply to a heartbeat of the node. */
+static uint32_t granted_ms(struct bed *bed, int node, bool restarts)
+{
+    struct heartbeat beat = bed_beat(bed, node);
+
+    beat.restarts = restarts;
+    beat.lease_ms = 0; /* A node without a lease gets its reply at once. */
+    beat.applied = 0;
+    bed_hear(bed, &beat);
+    const struct action *reply = bed_find(bed, ACT_ANSWER);
+    assert_non_null(reply);
+    return reply->answer->lease_us / 1000;
+}
+
+static void commit_restart(struct bed *bed)
+{
+    struct command command = {.type = COMMAND_RESTART, .format = FORMAT_LAST, .restart.promise_ms = 2000};
+
+    bed->table->format = FORMAT_LAST;
+    bed_commit(bed, &command);
+    bed_applied(bed);
+}
+
+static void test_longer_lease_needs_the_entry_and_the_announcement(void **state)
+{
+    struct bed *bed = *state;
+    uint32_t usual_ms = granted_ms(bed, NODE_B, false);
+
+    assert_int_equal(granted_ms(bed, NODE_C, true), usual_ms);
+    commit_restart(bed);
+    assert_in_range(granted_ms(bed, NODE_C, true), 1900, 2000);
+    assert_int_equal(granted_ms(bed, NODE_B, false), usual_ms);
+}
+
+static void test_longer_promises_end_so_that_the_change_can_be_closed(void **state)
+{
+    struct bed *bed = *state;
+    uint32_t usual_ms = granted_ms(bed, NODE_B, false);
+
+    commit_restart(bed);
+    assert_int_equal(pace_longest(bed->core), 2000 * MS);
+    bed_at(bed, 2001);
+    assert_int_equal(granted_ms(bed, NODE_C, true), usual_ms);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_node_that_does_not_return_is_silent_after_the_grace_period, setup, teardown),
         cmocka_unit_test_setup_teardown(test_grace_period_ends_when_the_new_run_has_a_lease, setup, teardown),
         cmocka_unit_test_setup_teardown(test_announcement_is_known_when_the_leader_has_acked_it, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_longer_lease_needs_the_entry_and_the_announcement, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_longer_promises_end_so_that_the_change_can_be_closed, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

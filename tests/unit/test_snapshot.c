@@ -627,6 +627,9 @@ static void random_command(struct command *command, struct move *moves, struct v
         command->tune.timing = *timing_step((int)below(TIMING_STEPS_N));
         command->tune.tuned = (struct tuned){{below(1000), (uint8_t)below(DELAY_NETWORK + 1), (int8_t)below(NODES_MAX), 0}, below(100000)};
         break;
+    case COMMAND_RESTART:
+        command->restart.promise_ms = below(1000000);
+        break;
     case COMMAND_OUTAGE:
         command->outage.until_ms = below(100000);
         command->outage.from_ms = command->outage.until_ms - below(1000);

@@ -1,0 +1,53 @@
+/* The mode --restarts: nodes announce restarts all the while, so that the random faults meet the longer leases. */
+
+#include "sim.h"
+
+#define PAUSE_MAX_UNITS 150 /* so that some changes of the timing end before the next one begins */
+#define ANNOUNCEMENT_MAX_UNITS 4
+
+static struct chance chance;
+
+void restarts_open(void)
+{
+    chance = (struct chance){world.seed * 139 + 3};
+    world_at(world.now + world.unit, TIMER_RESTART, -1);
+}
+
+static bool is_running(const struct sim_node *node)
+{
+    return node->alive && node->phase == STARTED && !node->stopping;
+}
+
+/* Most daemons do end, and some of those come back too late. Others are told to go on. */
+static void end_announcement(struct sim_node *node)
+{
+    if (!is_running(node)) {
+        return;
+    }
+    if (world.calm || chance_permille(&chance, 300)) {
+        core_cancel_restart(node->core);
+        return;
+    }
+    world_say(node->slot, "ends for its restart");
+    node_crash(node);
+    faults_restart(node, chance_below(&chance, 3000 * MS));
+}
+
+void restarts_timer(int host)
+{
+    if (host >= 0) {
+        end_announcement(&world.nodes[host]);
+        return;
+    }
+    if (world.calm) {
+        return;
+    }
+    struct sim_node *node = &world.nodes[chance_below(&chance, (uint64_t)world.n)];
+    if (is_running(node)) {
+        world_say(node->slot, "announces its restart");
+        core_announce_restart(node->core, clock_own(node));
+        world_at(world.now + chance_below(&chance, ANNOUNCEMENT_MAX_UNITS * world.unit), TIMER_RESTART, node->slot);
+    }
+    uint64_t pause_max = chance_permille(&chance, 200) ? PAUSE_MAX_UNITS : ANNOUNCEMENT_MAX_UNITS * 2;
+    world_at(world.now + chance_below(&chance, pause_max * world.unit), TIMER_RESTART, -1);
+}
