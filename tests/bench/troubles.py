@@ -273,8 +273,10 @@ NO_TRACE = [("moves", 0), ("lost pings", 0)]
 TRIALS = [
     ("owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 200)], lambda: owner_dies(200, leads=False), keepalived_owner_dies),
     ("owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 1000)], lambda: owner_dies(1000, leads=False), keepalived_owner_dies),
-    ("leading owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 5 * 200)], lambda: owner_dies(200, leads=True), keepalived_owner_dies),
-    ("leading owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 5 * 1000)], lambda: owner_dies(1000, leads=True), keepalived_owner_dies),
+    ("leading owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 5 * 200)],
+     lambda: owner_dies(200, leads=True), keepalived_owner_dies),
+    ("leading owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 5 * 1000)],
+     lambda: owner_dies(1000, leads=True), keepalived_owner_dies),
     ("drain, syncs of 400 ms", [("lost pings", 3)], lambda: drain(400), None),
     ("drain, syncs of 2 s", [("lost pings", 3)], lambda: drain(2000), None),
     ("service add and node add, syncs of 200 ms", NO_TRACE, change_members_and_services, None),
@@ -296,6 +298,7 @@ def measure(rounds):
         if rival_trial not in rival_figures:
             rival_figures[rival_trial] = rival_trial()
         for (name, target), own, rival in zip(measures, figures, rival_figures[rival_trial]):
-            rows.append({"trouble": trouble, "measure": name, "target": target, "vipd": median(own), "vipd_worst": max(own), "keepalived": rival})
+            rows.append({"trouble": trouble, "measure": name, "target": target,
+                         "vipd": median(own), "vipd_worst": max(own), "keepalived": rival})
         print(f"  {trouble}: {figures}", flush=True)
     return rows

@@ -176,7 +176,8 @@ def test_a_node_that_cannot_forward_is_the_last_choice():
         (owner,) = cluster.wait_held("web", but=["b"])
         wait_until(lambda: is_served(cluster), SOON, "a client is served")
         assert "b cannot forward its services" in a.vipctl_raw("events").stdout
-        assert {row["node"]: row["because"] for row in a.vipctl("explain", "vip", "web")["nodes"]}["b"] == "it cannot forward the VIP's services"
+        reasons = {row["node"]: row["because"] for row in a.vipctl("explain", "vip", "web")["nodes"]}
+        assert reasons["b"] == "it cannot forward the VIP's services"
 
         owner.kill()
         other = c if owner is a else a
