@@ -167,7 +167,7 @@ def restart():
                 owner.process.wait(DEADLINE_S)
                 owner.start()
                 cluster.wait_formed()
-            return [client.moves(), client.lost_pings()]
+            return [client.moves(), client.gap_ms()]
 
 
 def keepalived_restart():
@@ -176,7 +176,7 @@ def keepalived_restart():
             first.terminate()
             first.start()
             client.wait_alone(first.node)
-        return [client.moves(), client.lost_pings()]
+        return [client.moves(), client.gap_ms()]
 
 
 # -- memory pressure --
@@ -198,16 +198,11 @@ def small_host(name):
         folder.rmdir()
 
 
-def on_host(procs):
-    """Returns the words that run a command on that host."""
-    return ["sh", "-c", f'echo 0 >{procs} && exec "$@"', "sh"]
-
-
 def copy_daemon(procs, folder):
     """Returns a copy of vipd beside its libraries. Their pages count for the host that has written them, which can thus drop them."""
     libraries = [line.split()[2] for line in clusters.run("ldd", clusters.VIPD).stdout.splitlines() if "=> /" in line]
     folder.mkdir()
-    clusters.run(*on_host(procs), "cp", "-L", clusters.VIPD, *libraries, folder)
+    clusters.run("sh", "-c", f'echo 0 >{procs} && exec cp -L "$@"', "sh", clusters.VIPD, *libraries, folder)
     os.sync()
     return folder / "vipd"
 
@@ -223,7 +218,8 @@ def leak():
     with clusters.Cluster(3, profile="fast") as cluster, small_host(cluster.prefix) as procs:
         owner = cluster["a"]
         vipd = copy_daemon(procs, cluster.folder / "programs")
-        owner.start(before=(*on_host(procs), "env", f"LD_LIBRARY_PATH={vipd.parent}"), vipd=vipd)
+        owner.start(before=("env", f"LD_LIBRARY_PATH={vipd.parent}"), vipd=vipd)
+        procs.write_text(str(owner.pid))
         cluster.start().wait_formed()
         with vipd_client(cluster, owner) as client:
             leak_repeatedly(procs)
@@ -280,7 +276,7 @@ TRIALS = [
     ("drain, syncs of 400 ms", [("lost pings", 3)], lambda: drain(400), None),
     ("drain, syncs of 2 s", [("lost pings", 3)], lambda: drain(2000), None),
     ("service add and node add, syncs of 200 ms", NO_TRACE, change_members_and_services, None),
-    ("ten restarts", NO_TRACE, restart, keepalived_restart),
+    ("ten restarts", [("moves", 0), ("longest gap, ms", None)], restart, keepalived_restart),
     ("three leaks", NO_TRACE, leak, keepalived_leak),
     ("three pauses of 1.5 s after the first", NO_TRACE, pauses, keepalived_pauses),
 ]
