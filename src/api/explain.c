@@ -191,9 +191,9 @@ static void explain_usable(const struct api_call *call, struct value *rows, int 
     enum impairment impairment = standing_of_node(call->core, slot, call->now).as_holder;
     bool has_lease = lease_ms > 0 && state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
 
-    if (has_lease && impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_ABSENT) {
+    if (has_lease && impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_ABSENT && impairment != IMPAIRMENT_FENCE) {
         check(call, rows, false, "it %s", impairment_text(impairment));
-    } else if (usable || (has_lease && call->table->nodes[slot].leaving)) {
+    } else if (usable || (has_lease && impairment != IMPAIRMENT_NONE)) {
         check(call, rows, true, "it is heard, and has a lease for %u ms more", lease_ms);
     } else {
         check(call, rows, false, "%s%s",
