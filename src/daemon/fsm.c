@@ -1,10 +1,9 @@
 /* Raft's commands become the table's changes: what the log commits is decoded and applied, and the core is told. */
 
-#include <malloc.h>
-
 #include "daemon/kernel.h"
 #include "daemon/services.h"
 #include "io/process/pages.h"
+#include "io/process/resident.h"
 
 /* ----------------------------------------------------------------
  * Memory for what the log brings, taken at once instead of page by page. */
@@ -174,7 +173,7 @@ static void give_back(struct daemon *d)
 {
     timer_stop(&d->room_timer);
     pages_give_back(d->scratch, COMMAND_SCRATCH_BYTES);
-    (void)malloc_trim(0); /* what the request and its entry took: glibc would keep it for good */
+    resident_trim_heap(); /* what the request and its entry took: glibc would keep it for good */
 }
 
 /* members_table_changed() and kernel_table_changed() go over all members and VIPs if the table has changed since their last look. After a command

@@ -1,9 +1,11 @@
-"""The daemon's code is locked in memory, so that memory pressure does not stall its loop."""
+"""The daemon is locked in memory, so that memory pressure does not stall its loop."""
 
 import pathlib
 import re
 
-from cluster import CALM, VIPD, Cluster
+import pytest
+
+from cluster import CALM, VIPD, Cluster, run, wait_until
 
 
 def mappings(node):
@@ -32,7 +34,27 @@ def test_code_is_locked_and_unused_pages_of_libraries_stay_on_disk():
 def test_the_daemon_runs_where_it_may_lock_nothing():
     with Cluster(1, profile=CALM) as cluster:
         node = cluster["a"]
-        node.start(before=("prlimit", "--memlock=65536", "setpriv", "--bounding-set=-ipc_lock", "--inh-caps=-ipc_lock"))
+        without = "-ipc_lock,-sys_resource"
+        node.start(before=("prlimit", "--memlock=65536", "setpriv", f"--bounding-set={without}", f"--inh-caps={without}"))
         cluster.wait_formed()
         assert cluster.add_vip(cluster.vip4(0)) is node
         assert "not all of the daemon's code is locked in memory" in node.log_text()
+
+
+@pytest.mark.skipif(run("prlimit", "--memlock=unlimited", "true", check=False).returncode != 0,
+                    reason="the limit of locked memory cannot be lifted here: tests/vm/e2e runs this test")
+def test_data_is_locked_and_is_returned_after_use():
+    with Cluster(1, profile=CALM) as cluster:
+        node = cluster.start().wait_formed().any()
+
+        def anonymous():
+            return [fields for permissions, file, fields in mappings(node) if permissions == "rw-p" and file in ("", "[heap]", "[stack]")]
+
+        def resident_kib():
+            return sum(int(fields["Rss"][0]) for fields in anonymous())
+
+        assert resident_kib() < 32 << 10  # Unused parts of the large arrays take no memory.
+        node.vipctl("vip", "add", *(cluster.vip4(number) for number in range(2000)), "--disabled")
+        peak_kib = resident_kib()
+        wait_until(lambda: resident_kib() < peak_kib - 256, 30, "the memory of the request is returned")
+        wait_until(lambda: all("lo" in fields["VmFlags"] for fields in anonymous()), 10, "all data is locked")

@@ -1,9 +1,15 @@
-/* Locks the segments of the program and its libraries in memory; see resident.h. */
+/* Locks the daemon in memory; see resident.h. */
 
 #include "io/process/resident.h"
 
 #include <link.h>
+#include <malloc.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
+
+#define LOCK_ALL (MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT)
+
+static bool locks_all_memory; /* It is set before the first thread starts. */
 
 struct lock_progress
 {
@@ -32,8 +38,37 @@ static int lock_object(struct dl_phdr_info *object, size_t size, void *ud)
 
 int resident_lock_program(void)
 {
+    const struct rlimit unlimited = {RLIM_INFINITY, RLIM_INFINITY};
     struct lock_progress progress = {0};
 
+    /* Under any limit, locking future memory could make an allocation fail. */
+    if (setrlimit(RLIMIT_MEMLOCK, &unlimited) == 0) {
+        locks_all_memory = mlockall(LOCK_ALL) == 0;
+    }
     dl_iterate_phdr(lock_object, &progress);
     return progress.err;
+}
+
+/* In the functions below, a call that fails only leaves more memory in use, or less of it locked. */
+
+void resident_discard_pages(void *pages, size_t size)
+{
+    if (locks_all_memory) {
+        (void)munlock(pages, size);
+    }
+    (void)madvise(pages, size, MADV_DONTNEED);
+    if (locks_all_memory) {
+        (void)mlock2(pages, size, MLOCK_ONFAULT);
+    }
+}
+
+void resident_trim_heap(void)
+{
+    if (locks_all_memory) {
+        (void)munlockall();
+    }
+    (void)malloc_trim(0);
+    if (locks_all_memory) {
+        (void)mlockall(LOCK_ALL);
+    }
 }
