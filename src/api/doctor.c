@@ -30,8 +30,7 @@ static void find_node(const struct api_call *call, int slot)
                  "drain", .node = name, .since_ms = trouble.since_ms, .command = api_phrase(call, "vipctl undrain %s", name));
     } else if (api_is_deaf(call->view, slot)) {
         api_find(call, api_phrase(call, "node %s is heard, but hears no majority itself: it holds nothing", name),
-                 "node", .node = name, .command = "vipctl doctor, there",
-                 .advice = "let the firewalls pass UDP and TCP to the port of `listen:` on that node");
+                 "node", .node = name, .command = "vipctl doctor, there");
     } else if (api_lacks_link(node)) {
         api_find(call, api_phrase(call, "node %s can hold no VIP: none of its interfaces for them is up", name),
                  "links", .node = name, .command = api_phrase(call, "vipctl node show %s", name));
@@ -64,7 +63,7 @@ static void find_broken_paths(const struct api_call *call, int slot)
     }
     const char *name = call->table->nodes[slot].name;
     api_find(call, api_phrase(call, "node %s cannot exchange messages with %s", name, api_names(call, voters, NAMED)), "path", .node = name,
-             .advice = "let the firewalls between these nodes pass UDP and TCP to the port of `listen:`, in both directions");
+             .advice = "UDP and TCP must pass between these nodes, to the port of `listen:` and in both directions");
 }
 
 /* Disks that hang (docs/design/raft.md), and clocks that somebody slews, each by its own node's word. */
