@@ -57,7 +57,7 @@ def check_rest():
         # what it has room for takes none before it is used: its own pages are few beside those of the libraries
         "memory unused": none["own_mb"] < (none["memory_mb"] - none["own_mb"]) / 2,
         "packets flat": many["packets_s"] < none["packets_s"] * 1.5,
-        "no disk write": none["disk_bytes"] == 0 and many["disk_bytes"] == 0,
+        "no write but the disk's test": max(none["disk_bytes"], many["disk_bytes"]) <= rest.TEST_WRITE_BYTES,
     }
 
 

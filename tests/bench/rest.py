@@ -10,6 +10,7 @@ import contextlib
 import itertools
 import pathlib
 import statistics
+import resource
 import subprocess
 import sys
 import time
@@ -23,6 +24,8 @@ QUIET_MAX_S = 45
 REFRESH_S = 2 / 30  # frames a second for one VIP: two each 60 s, with room
 FEW = 5  # more nodes than that, in one kernel and on a few processors, get more patience: the same interval, so the same cost
 LOOK_S = 2
+# An idle daemon tests its disk at most once in ten seconds: one page, and those of inodes. A log entry takes many times as much.
+TEST_WRITE_BYTES = 4 * resource.getpagesize()
 
 
 def cpu_s(pid):
@@ -83,7 +86,7 @@ def quiet(cluster, vips):
     before = [sample(node) for node in cluster]
     time.sleep(QUIET_S)  # the length of a look
     looks = [spent(one, sample(node)) for one, node in zip(before, cluster)]
-    return all(look["disk_bytes"] == 0 and look["announced_s"] < REFRESH_S * vips + 5 for look in looks)
+    return all(look["disk_bytes"] <= TEST_WRITE_BYTES and look["announced_s"] < REFRESH_S * vips + 5 for look in looks)
 
 
 def takes_s(nodes, vips):
