@@ -49,7 +49,7 @@ static void choose_form(const struct link *link, struct netlink_item *item)
 static struct netlink_item carrier_of(const struct daemon *d, int slot, const struct link *link, uint8_t ret_mac[MAC_SIZE])
 {
     const struct vip *vip = &d->table->vips[slot];
-    struct netlink_item item = {.address = vip->address};
+    struct netlink_item item = {.address = vip->address, .keeps_form = d->keeps_form[slot]};
 
     if (link) {
         choose_form(link, &item);
@@ -241,6 +241,7 @@ static int add_batch(struct daemon *d, const struct action *list, int n)
 
     services_look(d); /* whoever finds the address finds its services */
     for (int i = 0; i < n; i++) {
+        d->keeps_form[list[i].vip] = false;
         refused[i] = make_carrier(d, list[i].vip, &items[i]);
         guard_address_comes(d, list[i].vip);
         services_arrive(d, list[i].vip);

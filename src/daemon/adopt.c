@@ -10,6 +10,10 @@
 #include "daemon/kernel.h"
 #include "table/timing.h"
 
+/* Versions that write older formats gave addresses another form. Changing it deletes an entry of the address, which programs on
+ * the host notice, and a rolling upgrade promises that this does not happen. So it waits for a restart after the upgrade. */
+#define GLOBAL_SCOPE_FORMAT 6
+
 static int compare(const void *a, const void *b)
 {
     return memcmp(a, b, sizeof(struct addr));
@@ -101,7 +105,9 @@ void adopt_take(struct daemon *d, struct event *event)
         if (!netlink_has(d->netlink, &addr)) {
             continue;
         }
-        if (table_vip_by_addr(d->table, &addr) != SLOT_NONE) {
+        int slot = table_vip_by_addr(d->table, &addr);
+        if (slot != SLOT_NONE) {
+            d->keeps_form[slot] = d->table->format < GLOBAL_SCOPE_FORMAT;
             d->earlier[n++] = addr;
             continue;
         }

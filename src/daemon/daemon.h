@@ -181,6 +181,7 @@ struct daemon
     /* adopt.c */
     struct addr *earlier; /* addresses that the run before this one left, sorted; NULL = none (any more) */
     uint32_t n_earlier;
+    bool keeps_form[VIPS_MAX]; /* by slot: the address was taken over during a rolling upgrade, and stays as it is (adopt.c) */
     uint32_t adopt_ms; /* waited for the table: the longest lease that this node's file knows of, and then the table */
     struct timer adopt_timer;
 

@@ -9,8 +9,8 @@ it tells: so each node's share of the processor is that of its least look, and t
 import contextlib
 import itertools
 import pathlib
-import statistics
 import resource
+import statistics
 import subprocess
 import sys
 import time

@@ -111,7 +111,7 @@ def add_as_release_0_5_did(node, dev, text):
     kernel.inside(node.netns, send)
 
 
-def test_an_upgrade_converts_held_addresses_without_a_move(cluster):
+def test_a_restart_after_an_upgrade_converts_held_addresses_without_a_move(cluster):
     node = cluster["a"]
     node.vipctl("vip", "add", "10.77.1.1/16", "--name", "lan", "--wait")
     node.vipctl("vip", "add", "203.0.113.10/24", "--name", "wan", "--dev", "wan0", "--wait")

@@ -134,6 +134,9 @@ enum netlink_form netlink_check_form(struct netlink *nl, const struct netlink_it
     if (mirror_next(&nl->mirror, entry->next, addr) != NULL) {
         return NETLINK_FORM_NEEDS_REPLACING;
     }
+    if (item->keeps_form) {
+        return NETLINK_FORM_CORRECT;
+    }
     const struct mirror_address desired = netlink_desired_entry(nl, item, link);
     if (addr->family == 6 && entry->len != desired.len) {
         return NETLINK_FORM_NEEDS_REPLACING; /* An interface cannot have an IPv6 address twice, not even for a moment. */
