@@ -10,7 +10,7 @@ static bool address_is_free(const struct api_call *call, const struct vip_spec *
     const struct table *table = call->table;
     int other = table_vip_by_addr(table, &address->addr);
     const char *dev;
-    int user = cluster_find_unprobed_gateway(table, spec, &dev);
+    int user = cluster_find_foreign_gateway(table, spec, &dev);
 
     if (other == SLOT_NONE && (user == SLOT_NONE || call->request->force)) {
         return true;
@@ -18,8 +18,7 @@ static bool address_is_free(const struct api_call *call, const struct vip_spec *
     if (other == SLOT_NONE) {
         return api_deny(call, CONTROL_UNSAFE,
                         "choose an address that nobody has; --force does it nevertheless, where the VIP is to replace the gateway",
-                        "%s is the gateway of node %s, by %s, and would be taken without a test whether a router has it",
-                        ADDR_TEXT(&address->addr), table->nodes[user].name, dev);
+                        "%s is the gateway of node %s, by %s", ADDR_TEXT(&address->addr), table->nodes[user].name, dev);
     }
     /* Released programs get no hint for a VIP that is there; vipctl adds its own. */
     api_no(call, CONTROL_CONFLICT, table->vips[other].deleted ? "try again in a moment; vipctl vip del --wait waits for it" : NULL,

@@ -110,10 +110,11 @@ bool cluster_has_link(const struct table *table, int node, const struct vip_spec
 #define CLUSTER_DEV_SIZE 256
 const char *cluster_say_dev(const struct table *table, uint64_t nodes, const struct vip_spec *spec, char quote, char ret[CLUSTER_DEV_SIZE]);
 
-/* Tests whether a new VIP could take the address of a real router. Nodes may use a VIP as their gateway, so
- * only the probe before the VIP is taken can detect a router. Returns a node whose gateway the address is if
- * the VIP skips that probe, and sets *ret_dev to the node's interface. Otherwise returns SLOT_NONE. */
-int cluster_find_unprobed_gateway(const struct table *table, const struct vip_spec *spec, const char **ret_dev);
+/* Tests whether a new VIP could take the address of a real router. Nodes may use a VIP as their gateway. But if all nodes
+ * that may hold it do, none of them would have a route onwards, and if the VIP skips its probe, nothing would detect a
+ * router. In those cases, returns a node whose gateway the address is, and sets *ret_dev to the node's interface.
+ * Otherwise returns SLOT_NONE. */
+int cluster_find_foreign_gateway(const struct table *table, const struct vip_spec *spec, const char **ret_dev);
 
 #define CLUSTER_LINK_LIMIT_ADVICE \
     "delete unused interfaces, or name those for VIPs with interfaces: in the node's file; " \

@@ -137,21 +137,49 @@ static const struct wanted_group *group_of(const struct cluster_document *into, 
     return NULL;
 }
 
-int cluster_find_unprobed_gateway(const struct table *table, const struct vip_spec *spec, const char **ret_dev)
+static bool has_gateway(const struct node *node, const struct addr *addr)
+{
+    FOR_FIRST(link, node->links, node->n_links) {
+        FOR_FIRST(hop, link->hops, link->n_hops) {
+            if (addr_equal(hop, addr)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Returns whether some node that may hold the VIP does not use that address as its own gateway. */
+static bool has_possible_router(const struct table *table, const struct vip_spec *spec)
+{
+    for (int slot = 0; slot < NODES_MAX; slot++) {
+        const struct node *node = &table->nodes[slot];
+        bool may_hold = node->used && !node->witness && (spec->settings.nodes == 0 || has_bit(spec->settings.nodes, slot));
+        if (may_hold && cluster_has_link(table, slot, spec) && node->n_links > 0 && !has_gateway(node, &spec->address.addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int cluster_find_foreign_gateway(const struct table *table, const struct vip_spec *spec, const char **ret_dev)
 {
     const struct vip vip = {.address = spec->address, .settings = spec->settings};
 
-    if (!vip_skips_probe(&vip) || table_vip_by_addr(table, &spec->address.addr) != SLOT_NONE) {
+    if (table_vip_by_addr(table, &spec->address.addr) != SLOT_NONE) {
         return SLOT_NONE;
     }
-    return table_node_by_hop(table, &spec->address.addr, ret_dev);
+    int user = table_node_by_hop(table, &spec->address.addr, ret_dev);
+    if (user != SLOT_NONE && !vip_skips_probe(&vip) && has_possible_router(table, spec)) {
+        return SLOT_NONE;
+    }
+    return user;
 }
 
 static int refuse_gateway(struct cluster_reader *reader, const struct wanted_vip *vip, int node, const char *dev)
 {
-    int rv = config_refuse(&reader->config, cluster_place(vip->at, "address"),
-                           "%s is the gateway of node '%s', by %s, and would be taken without a test whether a router has it",
-                           ADDR_TEXT(&vip->item.spec.address.addr), reader->table->nodes[node].name, dev);
+    int rv = config_refuse(&reader->config, cluster_place(vip->at, "address"), "%s is the gateway of node '%s', by %s: expected an address that nobody has",
+        ADDR_TEXT(&vip->item.spec.address.addr), reader->table->nodes[node].name, dev);
 
     return cluster_hint(reader, CONTROL_UNSAFE, rv, "--force does it nevertheless, where the VIP is to replace the gateway");
 }
@@ -160,7 +188,7 @@ static int refuse_gateway(struct cluster_reader *reader, const struct wanted_vip
 int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *vip)
 {
     const char *dev;
-    int user = cluster_find_unprobed_gateway(reader->table, &vip->item.spec, &dev);
+    int user = cluster_find_foreign_gateway(reader->table, &vip->item.spec, &dev);
 
     if (user != SLOT_NONE && !reader->force) {
         return refuse_gateway(reader, vip, user, dev);

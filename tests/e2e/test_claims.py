@@ -152,16 +152,25 @@ def test_the_address_of_a_real_gateway_is_not_taken(fresh, address):
         ip("-n", fresh["b"].netns, "route", "del", "default", "via", gateway)
 
 
+def test_the_gateway_of_all_nodes_needs_force():
+    with Cluster(3, profile=CALM) as cluster:
+        node = cluster.start().wait_formed().any()
+        route_by(cluster, cluster, "10.77.0.250")
+        refused = node.vipctl_raw("vip", "add", "10.77.0.250/16")
+        assert refused.returncode == UNSAFE and "gateway of node" in refused.stderr and "--force" in refused.stderr, refused
+        node.vipctl("vip", "add", "10.77.0.250/16", "--disabled", "--force")
+
+
 @pytest.mark.parametrize("how", ["add", "apply"])
 def test_nodes_may_use_a_vip_as_their_gateway(how):
-    """The witness and both routers have the default route, because each router is the standby at times."""
+    """The witness and the standby router have the default route."""
     with Cluster(3, profile=CALM) as cluster:
         witness = cluster["c"]
         witness.extra["witness"] = "true"
         cluster.start().wait_formed()
         address = cluster.vip4(0)
         gateway = address.split("/")[0]
-        route_by(cluster, cluster, gateway)
+        route_by(cluster, [witness, cluster["b"]], gateway)
 
         if how == "add":
             witness.vipctl("vip", "add", address, "--name", "gate", "--wait")
