@@ -55,6 +55,7 @@ def test_an_address_that_comes_back(cluster):
     """As with a new lease of DHCP: the host has no address of the subnet for a moment, and no VIP moves."""
     node, moved = cluster["a"], cluster.any().vipctl("vip", "show", "free")["moved"]
     assert cluster.owner("free") is node
+    # The sleep is the moment itself, long enough for the daemon to see it.
     # One real-time shell does both steps: on a busy machine the moment must not become the five seconds after which VIPs move.
     steps = f"ip addr del {node.ip4}/16 dev eth0 && sleep 0.3 && ip addr add {node.ip4}/16 dev eth0"
     node.exec("chrt", "--rr", "1", "sh", "-c", steps)
