@@ -167,7 +167,7 @@ def restart():
                 owner.process.wait(DEADLINE_S)
                 owner.start()
                 cluster.wait_formed()
-            return [client.moves(), client.gap_ms()]
+            return [client.moves(), client.lost_pings(), client.gap_ms()]
 
 
 def keepalived_restart():
@@ -176,7 +176,7 @@ def keepalived_restart():
             first.terminate()
             first.start()
             client.wait_alone(first.node)
-        return [client.moves(), client.gap_ms()]
+        return [client.moves(), client.lost_pings(), client.gap_ms()]
 
 
 # -- memory pressure --
@@ -276,7 +276,7 @@ TRIALS = [
     ("drain, syncs of 400 ms", [("lost pings", 3)], lambda: drain(400), None),
     ("drain, syncs of 2 s", [("lost pings", 3)], lambda: drain(2000), None),
     ("service add and node add, syncs of 200 ms", NO_TRACE, change_members_and_services, None),
-    ("ten restarts", [("moves", 0), ("longest gap, ms", None)], restart, keepalived_restart),
+    ("ten restarts", [*NO_TRACE, ("longest gap, ms", None)], restart, keepalived_restart),
     ("three leaks", NO_TRACE, leak, keepalived_leak),
     ("three pauses of 1.5 s after the first", NO_TRACE, pauses, keepalived_pauses),
 ]
