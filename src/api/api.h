@@ -21,8 +21,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "api/metrics.h"
-#include "api/service.h"
+#include "api/cluster/metrics.h"
+#include "api/service/service.h"
 #include "table/command.h"
 #include "ownership/core.h"
 #include "placement/plan.h"
@@ -116,7 +116,7 @@ struct api_daemon
     const char *no_reset;           /* why connections cannot be reset here, or NULL */
     const struct api_services *services; /* NULL = none */
     const struct api_metrics *metrics;   /* NULL = none */
-    const struct api_notices *notices;   /* api/notices.h; NULL = none */
+    const struct api_notices *notices;   /* api/events/notices.h; NULL = none */
     uint64_t heard;        /* nodes, by slot, that anything was heard of lately */
     const char *dead_link; /* the interface with the address at which it listens, if that is down; else NULL */
     const char *data;      /* its data directory, and the room on that disk; NULL = not known */

@@ -3,7 +3,7 @@
 
 /* Within api/api*.c. */
 
-#include "api/notices.h"
+#include "api/events/notices.h"
 #include "ownership/standing.h"
 
 /* What was found so far, by whether it is well and by its place in the order of finding.c. */

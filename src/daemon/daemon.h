@@ -8,7 +8,7 @@
  *
  * A part has x_open(), which returns 0 or -errno if it can fail. It has x_close() if something of it is at work or in the kernel at the end. */
 
-#include "api/notices.h"
+#include "api/events/notices.h"
 #include "base/throttle.h"
 #include "io/control/control.h"
 #include "io/fence/fence.h"

@@ -8,7 +8,7 @@
  * its output (killed, with its group); it cannot even be killed (its place stays taken). The core waits for nobody longer than it
  * said, so nothing here can hold up a VIP for longer. For one VIP they run one after the other, in the order in which they were asked for. */
 
-#include "api/hook_event.h"
+#include "api/vip/hook_event.h"
 
 #include <sys/queue.h>
 

@@ -8,7 +8,7 @@
  * A new attribute of a VIP is a field of struct vip_settings (a text that few VIPs have: of struct vip_texts) and a row at the end of
  * VIP_ATTRIBUTES, with the next bit and the format that it comes with; zero is its default.
  * A new type of value has its functions beside those of the others: check_vip.c (what it may be), wire/table_fields.c,
- * document/cluster_attribute.c and document/cluster_value.c, api/attribute.c, client/attribute.c. */
+ * document/cluster_attribute.c and document/cluster_value.c, api/request/attribute.c, client/attribute.c. */
 
 #include "table/command.h"
 

@@ -172,7 +172,7 @@ static inline uint32_t own_failback(uint32_t failback_ms)
     return failback_ms + 1;
 }
 
-/* Results of applying a command; also what a client is told (api/api.c maps them to exit codes). */
+/* Results of applying a command; also what a client is told (api/request/api.c maps them to exit codes). */
 enum outcome_code
 {
     OUTCOME_DONE = 0,

@@ -17,7 +17,7 @@ import pytest
 from cluster import CALM, NOT_FOUND, PATIENCE_S, UNSAFE, VIPCTL, Cluster, wait_until
 
 TOP = Path(__file__).resolve().parents[2]
-TEXTS, SENTENCES = TOP / "src/table/texts.c", TOP / "src/api/event.c"
+TEXTS, SENTENCES = TOP / "src/table/texts.c", TOP / "src/api/events/event.c"
 ADDRESS, ADDRESS6 = "10.77.1.1", "fd77::1:1"
 
 

@@ -52,6 +52,12 @@ for folder, others in {
     MAY_INCLUDE[folder] = {"base", *PURE, *others}
 MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "web"}
 LAYERS = tuple(MAY_INCLUDE)
+# The layers whose sources are sorted into subfolders.
+SUBFOLDERS = {
+    "api": ("request", "vip", "cluster", "service", "document", "problems", "events"),
+    "daemon": ("cluster", "vip", "fence", "reach", "services", "control", "tools"),
+}
+LAYER_OF_FOLDER = {layer: layer for layer in LAYERS} | {f"{layer}/{name}": layer for layer, names in SUBFOLDERS.items() for name in names}
 
 # Third-party headers: pattern -> (what it is, which files may include it; None: any one file).
 THIRD_PARTY = {
@@ -121,14 +127,14 @@ def listing(archive):
 def sources(top):
     """The C sources of each layer: (layer, path relative to src/, text)."""
     for layer in LAYERS:
-        for path in sorted((top / "src" / layer).glob("*.[ch]")):
+        for path in sorted((top / "src" / layer).rglob("*.[ch]")):
             yield layer, str(path.relative_to(top / "src")), path.read_text(errors="replace")
 
 
 def folder_problems(top):
     """A folder that is no layer would be checked by nothing."""
     for folder in sorted({path.parent.relative_to(top / "src") for path in (top / "src").rglob("*.[ch]")}):
-        if str(folder) not in LAYERS:
+        if str(folder) not in LAYER_OF_FOLDER:
             yield f"src/{folder}: not one of the layers that tests/layers/check.py knows"
 
 
@@ -136,7 +142,7 @@ def include_problems(top):
     third_party = {}
     for layer, name, text in sources(top):
         for form, target in INCLUDE.findall(text):
-            first = target.rpartition("/")[0]
+            first = LAYER_OF_FOLDER.get(target.rpartition("/")[0])
             if ".." in target.split("/"):
                 yield f'src/{name}: #include "{target}" leaves its layer by a relative path'
             elif first in LAYERS and first != layer and first not in MAY_INCLUDE[layer]:

@@ -60,7 +60,7 @@ def test_pages_that_sources_name():
 
 def test_operations():
     """What a program may ask for stands in the library's header."""
-    named = set(re.findall(r'^    \{ "([a-z.]+)", ', (TOP / "src/api/operation.c").read_text(), re.MULTILINE)) - {"mark"}
+    named = set(re.findall(r'^    \{ "([a-z.]+)", ', (TOP / "src/api/request/operation.c").read_text(), re.MULTILINE)) - {"mark"}
     header = (TOP / "include/vipd/client.h").read_text()
     told = set(re.findall(r"[a-z.]+", " ".join(re.findall(r"^ \*   ([a-z][a-z., ]+)(?: \(own\))?(?:[:,]| ->|$)", header, re.MULTILINE))))
     assert len(named) > 70 and named - told == set()

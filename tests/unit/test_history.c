@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "api/metrics.h"
-#include "api/notices.h"
+#include "api/cluster/metrics.h"
+#include "api/events/notices.h"
 #include "table/apply.h"
 #include "table/history.h"
 #include "table_digest.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "api/hook_event.h"
+#include "api/vip/hook_event.h"
 #include "io/process/child.h"
 
 static const char *variable(const struct hook_text *text, const char *key)

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "api/notices.h"
+#include "api/events/notices.h"
 #include "base/secret.h"
 #include "base/utf8.h"
 #include "io/process/child.h"

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "api/service.h"
+#include "api/service/service.h"
 #include "table/command.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"

@@ -1,6 +1,6 @@
 /* What a hook's program is told of a VIP, as it is when the hook is asked for. */
 
-#include "api/hook_event.h"
+#include "api/vip/hook_event.h"
 
 #include "api/private.h"
 
