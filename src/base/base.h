@@ -53,7 +53,7 @@ static inline bool text_fill(char *to, size_t size, const char *text, size_t len
     return len < size;
 }
 
-static inline bool text_is(const char *a, const char *b)
+static inline bool streq(const char *a, const char *b)
 {
     return strcmp(a, b) == 0;
 }

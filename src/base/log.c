@@ -108,7 +108,7 @@ static bool wants_colour(void)
     const char *term = getenv("TERM");
     const char *refused = getenv("NO_COLOR");
 
-    return isatty(STDERR_FILENO) == 1 && term != NULL && !text_is(term, "dumb") &&
+    return isatty(STDERR_FILENO) == 1 && term != NULL && !streq(term, "dumb") &&
            (refused == NULL || refused[0] == '\0');
 }
 

@@ -13,11 +13,6 @@
 
 #define FOR_EACH(item, container) for (const struct vipd_value *item = vipd_first(container); item != NULL; item = vipd_next(item))
 
-static inline bool streq(const char *a, const char *b)
-{
-    return strcmp(a, b) == 0;
-}
-
 static inline const struct vipd_value *result_of(const struct vipd_reply *reply)
 {
     return reply == NULL ? NULL : vipd_reply_result(reply);
@@ -44,7 +39,7 @@ static inline const char *get_text(const struct vipd_value *map, const char *key
 
 static inline bool has_text(const struct vipd_value *map, const char *key, const char *text)
 {
-    return text_is(get_text(map, key), text);
+    return streq(get_text(map, key), text);
 }
 
 static inline uint64_t get_uint(const struct vipd_value *map, const char *key)

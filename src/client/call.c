@@ -48,7 +48,7 @@ static bool only_reads(const char *op)
     const char *word = strrchr(op, '.') != NULL ? strrchr(op, '.') + 1 : op;
 
     FOR_ALL(read, reads) {
-        if (text_is(*read, word)) {
+        if (streq(*read, word)) {
             return true;
         }
     }

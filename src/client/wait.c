@@ -44,7 +44,7 @@ static void wait_over(struct vipd_reply *reply, const struct vipd_reply *turn, u
     value_put_bool(&reply->arena, result, "changed", changed);
     for (const struct value *item = value_first(first); item != NULL; item = item->next) {
         struct value *own = value_nil(&reply->arena);
-        bool kept = !text_is(item->key, "changed") && !text_is(item->key, "wait") && value_get(told, item->key) == NULL;
+        bool kept = !streq(item->key, "changed") && !streq(item->key, "wait") && value_get(told, item->key) == NULL;
 
         if (own != NULL && kept) {
             *own = *item;

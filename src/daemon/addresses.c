@@ -105,7 +105,7 @@ void addresses_announce_on(struct daemon *d, const char *name)
     announce_again(d->announce, name);
     FOR_USED_VIPS(slot, vip, d->table) {
         const struct link *link = vip->settings.vmac ? core_link_for(d->core, slot) : NULL;
-        if (link && text_is(link->name, name) && host_has_vip(d, vip)) {
+        if (link && streq(link->name, name) && host_has_vip(d, vip)) {
             addresses_announce(d, (uint16_t)slot);
         }
     }

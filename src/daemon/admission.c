@@ -136,7 +136,7 @@ static int judge_name(struct daemon *d, const struct hello *hello, uint64_t know
     }
     if (!joining && (!d->founded || member_of(d, hello->from))) {
         bool was_renamed = d->founded && known && known == hello->identity; /* while it was down: it learns its name from the log */
-        return was_renamed || text_is(members_name(d, hello->from), hello->name) ? 0 : REFUSE("node %.40s is not known by this name and id", hello->name);
+        return was_renamed || streq(members_name(d, hello->from), hello->name) ? 0 : REFUSE("node %.40s is not known by this name and id", hello->name);
     }
     /* Who is not known here, though members are: by a table that is up to date, or, before there is one, by who told this node its id. */
     if (joining ? credentials_is_strange(d, hello->from) && admission_is_patient(d) : credentials_would_know(d)) {
@@ -184,7 +184,7 @@ void admission_turn_away(void *ud, const struct hello *hello, struct hello *answ
         if (judge_joining(d, hello, reason, &answer->to) == 0) {
             credentials_introduce(d, answer);
         }
-    } else if (text_is(members_name(d, hello->from), hello->name)) {
+    } else if (streq(members_name(d, hello->from), hello->name)) {
         answer->pinned = members_identity(d, hello->from);
     }
     answer->gone = was_removed(d, hello);

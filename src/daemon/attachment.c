@@ -107,7 +107,7 @@ static struct place visit_by_name(const struct attachment *attachment, const str
 {
     struct place place = visit(attachment, at, known, wanted);
     char name[IF_NAMESIZE];
-    bool renamed = !place.in_force && if_indextoname(at->if_index, name) && (!place.ifindex || !text_is(name, place.dev));
+    bool renamed = !place.in_force && if_indextoname(at->if_index, name) && (!place.ifindex || !streq(name, place.dev));
     const struct place *before = renamed ? find_before(attachment, at->if_index) : NULL;
     return before ? *before : place;
 }

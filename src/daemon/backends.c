@@ -135,7 +135,7 @@ static void probe(struct watched *watched, const struct addr *own)
 static void on_probed(void *ud, bool passed, const char *detail)
 {
     struct watched *watched = ud;
-    bool silent = !passed && text_is(detail, CHECK_SILENT);
+    bool silent = !passed && streq(detail, CHECK_SILENT);
 
     if (silent && !watched->probes_host) {
         check_abandon(&watched->probe);
@@ -151,7 +151,7 @@ static void on_probed(void *ud, bool passed, const char *detail)
 static void on_result(void *ud, bool passed, const char *detail)
 {
     struct watched *watched = ud;
-    bool missing = watched->as_vip ? !passed && text_is(detail, CHECK_SILENT) : passed && watched->lacks_vip;
+    bool missing = watched->as_vip ? !passed && streq(detail, CHECK_SILENT) : passed && watched->lacks_vip;
 
     if (watched->as_vip && passed) {
         choose_vip(watched, 1);

@@ -52,7 +52,7 @@ static void configure(struct daemon *d)
     struct file file = bgp->file;
 
     bird_config(&bgp->config, file.text);
-    int err = text_is(file.text, bgp->file.text) ? REQUESTER_BUSY : requester_ask(d->requester, write_file, &file, sizeof file);
+    int err = streq(file.text, bgp->file.text) ? REQUESTER_BUSY : requester_ask(d->requester, write_file, &file, sizeof file);
     if (err == 0 || err == REQUESTER_LATE) {
         bgp->file = file;
         bgp->anew = true;

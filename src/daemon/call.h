@@ -119,7 +119,7 @@ struct requests
 
 static inline bool call_is(const struct call *call, const char *op)
 {
-    return text_is(call->request.op, op);
+    return streq(call->request.op, op);
 }
 
 /* ---------------------------------------------------------------- call.c: the list */

@@ -104,7 +104,7 @@ void call_key(struct daemon *d, struct call *call)
     int slot = table_node_by_name(d->table, name);
 
     call_again(call, CALL_AGAIN_MS);
-    if (!call->local || text_is(name, d->name)) {
+    if (!call->local || streq(name, d->name)) {
         (void)call_aside(d, call, &(struct api_view){0}, read_file, answer);
     } else if (slot == SLOT_NONE) {
         refuse(d, call, CONTROL_NOT_FOUND, name, "there is no such node");

@@ -248,7 +248,7 @@ static int open_parts(struct daemon *d)
         return join_begin(d);
     }
     for (int i = 0; !d->self && i < d->config->n_peers; i++) { /* a founder's id is its place among them */
-        d->self = text_is(d->config->peers[i].name, d->name) ? (uint64_t)i + 1 : 0;
+        d->self = streq(d->config->peers[i].name, d->name) ? (uint64_t)i + 1 : 0;
     }
     return open_member(d);
 }

@@ -162,7 +162,7 @@ static void rename_self(struct daemon *d)
 {
     const struct node *self = member_of(d, d->self);
 
-    if (self && !text_is(self->name, d->name)) {
+    if (self && !streq(self->name, d->name)) {
         log_write(LOG_RENAMED, "node=%s name=%s", d->name, self->name);
         TEXT_COPY(d->name, self->name);
         storage_check(d, store_set(d->store, "node", d->name, strlen(d->name)));

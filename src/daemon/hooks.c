@@ -284,7 +284,7 @@ static struct look *look_of(struct hooks *h, const char *program)
     struct look *oldest = NULL;
 
     FOR_ALL(look, h->looks) {
-        if (text_is(look->program, program)) {
+        if (streq(look->program, program)) {
             return look;
         }
         oldest = !look->child && (!oldest || look->at_ms < oldest->at_ms) ? look : oldest;
@@ -320,7 +320,7 @@ void hooks_look(struct daemon *d)
     FOR_USED_VIPS(slot, vip, d->table) {
         for (int i = 0; i < HOOK_POINTS_N; i++) {
             const struct hook *hook = table_hook(d->table, vip, (enum hook_point)i);
-            if (hook && !text_is(hook->program, last)) {
+            if (hook && !streq(hook->program, last)) {
                 last = hook->program;
                 (void)fit(d, last, why, sizeof why);
             }

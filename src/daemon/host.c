@@ -77,7 +77,7 @@ static void pass_over(struct daemon *d, char noted[DEV_SIZE], const char *dev, b
 static char *find_passed(struct host *host, const char *dev)
 {
     FOR_ALL(name, host->passed_over) {
-        if (text_is(*name, dev)) {
+        if (streq(*name, dev)) {
             return *name;
         }
     }

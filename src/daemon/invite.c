@@ -163,7 +163,7 @@ static void judge(struct daemon *d, uint64_t guest, const struct addr *from, uin
                   struct value_arena *arena, struct control_reply *reply)
 {
     int64_t late_s = daemon_wall_ms() / 1000 - (int64_t)until_s;
-    if (!text_is(request->op, "join") || !request->id) {
+    if (!streq(request->op, "join") || !request->id) {
         api_refuse(arena, reply, CONTROL_USAGE, NULL, "an invitation is for joining, and for nothing else");
     } else if (late_s >= 0 || late_s < -(int64_t)INVITATION_TTL_MAX_MS / 1000) {
         api_refuse(arena, reply, CONTROL_FAILED, "on a member, vipctl invite prints a new one; where that fails likewise, a member's clock is wrong",

@@ -20,7 +20,7 @@ static bool has_vip_in(const struct daemon *d, const struct link *link, const st
 {
     FOR_USED_VIPS(slot, vip, d->table) {
         const struct link *on = prefix_contains(subnet, &vip->address.addr) ? core_link_for(d->core, slot) : NULL;
-        if (on && text_is(on->name, link->name) && (host_has_vip(d, vip) || may_hold(d, slot))) {
+        if (on && streq(on->name, link->name) && (host_has_vip(d, vip) || may_hold(d, slot))) {
             return true;
         }
     }
@@ -53,7 +53,7 @@ static uint64_t let_linger(struct daemon *d, struct report *report)
             lost[n] = (struct lost_subnet){.subnet = *subnet, .since_ms = now_ms};
             TEXT_COPY(lost[n].dev, link->name);
             FOR_FIRST(known, d->lost, d->n_lost) {
-                lost[n] = text_is(known->dev, link->name) && memcmp(&known->subnet, subnet, sizeof *subnet) == 0 ? *known : lost[n];
+                lost[n] = streq(known->dev, link->name) && memcmp(&known->subnet, subnet, sizeof *subnet) == 0 ? *known : lost[n];
             }
             if (prefix_is_subnet(subnet) && !link_carries(link, &subnet->addr) && now_ms - lost[n].since_ms < LINGERS_MS &&
                 !(subnet->addr.family == 6 && link->no_ipv6) && !has_moved(d, report, subnet) && has_vip_in(d, link, subnet)) {
@@ -239,7 +239,7 @@ void links_changed(struct daemon *d)
         if (link->up && !stays_up) {
             addresses_announce_on(d, link->name);
         }
-        if (!known || text_is(known->name, link->name)) { /* no alternative name */
+        if (!known || streq(known->name, link->name)) { /* no alternative name */
             TEXT_COPY(names[n_names++], link->name);
         }
         FOR_FIRST(own, link->prefixes, link->n_prefixes) {

@@ -338,7 +338,7 @@ static void unanswered(struct daemon *d, struct call *call)
     uint64_t leader = leader_by_raft(d);
     const char *to = call_open(d, call, NULL) ? value_get_string(call->request.args, "node", NULL) : NULL;
 
-    if (call->kind == API_DAEMON && leader != call->leader && (!to || (leader && text_is(members_name(d, leader), to)))) {
+    if (call->kind == API_DAEMON && leader != call->leader && (!to || (leader && streq(members_name(d, leader), to)))) {
         handed_over(d, call); /* asking the new leader would hand the leadership over once more */
     } else if (call->kind == API_CHANGE && !call->request.dry_run) {
         call_no_quorum(d, call);

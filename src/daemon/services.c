@@ -24,7 +24,7 @@ _Static_assert(BALANCE_SERVICES_MAX == SERVICES_MAX && BALANCE_BACKENDS_MAX == B
 /* What does not work, told when it is news; "": nothing. */
 static void tell(struct services *s, const char *what)
 {
-    if (what[0] && !text_is(s->trouble, what)) {
+    if (what[0] && !streq(s->trouble, what)) {
         log_write(LOG_SERVICES, "why=\"%s\"", what);
     }
     TEXT_COPY(s->trouble, what);

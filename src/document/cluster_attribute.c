@@ -74,9 +74,9 @@ static int parse_time(struct config_reader *reader, const struct document_node *
 static int parse_word(struct config_reader *reader, const struct document_node *value, void *of)
 {
     const struct attribute *row = row_of(reader);
-    bool yes = text_is(value->text, row->words[1]);
+    bool yes = streq(value->text, row->words[1]);
 
-    if (!yes && !text_is(value->text, row->words[0])) {
+    if (!yes && !streq(value->text, row->words[0])) {
         return config_refuse_word(reader, value, PHRASE("a value of %s", row->name), row->words, 2);
     }
     attribute_put(row, of, yes);
@@ -102,11 +102,11 @@ static int parse_failback(struct config_reader *reader, const struct document_no
     struct document_node time = *value;
     uint32_t ms = 0;
 
-    if (row->type == ATTRIBUTE_FAILBACK && text_is(value->text, "default")) {
+    if (row->type == ATTRIBUTE_FAILBACK && streq(value->text, "default")) {
         attribute_put(row, of, 0); /* as `vipctl vip set --failback` calls it */
         return 0;
     }
-    if (!text_is(value->text, words[0]) && !text_is(value->text, words[1])) {
+    if (!streq(value->text, words[0]) && !streq(value->text, words[1])) {
         time.text += strncmp(value->text, "after ", 6) == 0 ? 6 + strspn(value->text + 6, " ") : 0;
         if (time.text[0] < '0' || time.text[0] > '9') {
             char hint[NEAR_HINT_SIZE];
@@ -222,7 +222,7 @@ static int parse_checks(struct config_reader *reader, const struct document_node
     FOR_LISTED(item, value) {
         int i = 0, rv = cluster_read_scalar(reader, item, "a check's name");
 
-        while (rv == 0 && i < n && !text_is(names[i], item->text)) {
+        while (rv == 0 && i < n && !streq(names[i], item->text)) {
             i++;
         }
         if (rv == 0 && i == n) {
@@ -340,7 +340,7 @@ static int parse_link(struct config_reader *reader, const struct document_node *
         return config_refuse(reader, item, "'%s' %s", name, none ? "means that there is none: expected it alone" : "has a comma, and cannot be tracked");
     }
     for (const char *at = list; track_next(&at, name);) {
-        if (text_is(name, item->text)) {
+        if (streq(name, item->text)) {
             return config_refuse(reader, item, "'%s' is listed twice", name);
         }
     }
@@ -510,7 +510,7 @@ static int read_backend(struct config_reader *reader, const struct document_node
     const struct document_node *weight = item->kind == DOCUMENT_MAP ? item->first : NULL;
 
     if (!config_is_nothing(item) && (item->kind != DOCUMENT_MAP || item->n > 1 ||
-                                     (weight != NULL && (!text_is(weight->key->text, "weight") || weight->kind != DOCUMENT_SCALAR)))) {
+                                     (weight != NULL && (!streq(weight->key->text, "weight") || weight->kind != DOCUMENT_SCALAR)))) {
         return config_refuse(reader, item, "backend '%.60s': expected {} or {weight: 50}", item->key->text);
     }
     snprintf(ret, size, "%.60s%s%.16s", item->key->text, weight != NULL ? "=" : "", weight != NULL ? weight->text : "");

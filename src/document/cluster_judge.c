@@ -110,7 +110,7 @@ static int check_group(struct cluster_reader *reader, const struct wanted_vip *v
     }
     for (int i = 0; i < into->n_groups; i++) {
         names[i] = into->groups[i].group.name;
-        if (text_is(names[i], vip->item.spec.group)) {
+        if (streq(names[i], vip->item.spec.group)) {
             return 0;
         }
     }
@@ -163,7 +163,7 @@ static int refuse_required(struct cluster_reader *reader, int check)
     int rv = config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "checks"),
                            "check '%s' is not in checks, so it would be deleted, but %s '%s' requires it: expected it to be listed here",
                            table->checks[check].spec.name, what, name);
-    return cluster_hint(reader, CONTROL_CONFLICT, rv, text_is(what, "VIP") ? "vipctl vip set %s --require changes that; 'vips' of a document does, too"
+    return cluster_hint(reader, CONTROL_CONFLICT, rv, streq(what, "VIP") ? "vipctl vip set %s --require changes that; 'vips' of a document does, too"
                                                                                : "'groups' of a document changes what %s requires", name);
 }
 
@@ -206,7 +206,7 @@ static void changed_groups(struct cluster_reader *reader)
         bool listed = !group_says(&table->groups[slot]);
 
         for (int i = 0; i < into->n_groups && !listed; i++) {
-            listed = text_is(into->groups[i].group.name, table->groups[slot].name);
+            listed = streq(into->groups[i].group.name, table->groups[slot].name);
         }
         if (!listed && into->changes.n_groups < GROUPS_MAX) {
             struct group *gone = &into->changed_groups[into->changes.n_groups++];
@@ -220,7 +220,7 @@ static void changed_groups(struct cluster_reader *reader)
 static bool group_changes(const struct cluster_document *into, const char *name)
 {
     FOR_FIRST(changed_group, into->changed_groups, into->changes.n_groups) {
-        if (text_is(changed_group->name, name)) {
+        if (streq(changed_group->name, name)) {
             return true;
         }
     }
@@ -307,7 +307,7 @@ static int settle_url(struct cluster_reader *reader, int i)
     if (!receiver_is_hidden(receiver)) {
         return 0;
     }
-    if (slot != SLOT_NONE && text_is(receiver_public(&reader->table->receivers[slot], shown), receiver->target)) {
+    if (slot != SLOT_NONE && streq(receiver_public(&reader->table->receivers[slot], shown), receiver->target)) {
         memcpy(receiver->target, reader->table->receivers[slot].target, sizeof receiver->target);
         return 0;
     }
@@ -340,7 +340,7 @@ static int judge_notifications(struct cluster_reader *reader)
         bool listed = table->receivers[slot].name[0] == '\0';
 
         for (int i = 0; i < into->n_receivers && !listed; i++) {
-            listed = text_is(into->receivers[i].receiver.name, table->receivers[slot].name);
+            listed = streq(into->receivers[i].receiver.name, table->receivers[slot].name);
         }
         if (!listed) {
             into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.gone = true, .spec = table->receivers[slot]};
@@ -440,8 +440,8 @@ uint32_t cluster_differ(const struct vip_spec *a, const struct vip_spec *b)
 
     return (vip_settings_differ(&x, &y) & ~(uint32_t)VIP_SET_PINNED) | /* that is no configuration */
            vip_texts_differ(&a->texts, &b->texts) |
-           (!text_is(a->name, b->name) ? (uint32_t)VIP_SET_NAME : 0) |
-           (!text_is(a->group, b->group) ? (uint32_t)VIP_SET_GROUP : 0) |
+           (!streq(a->name, b->name) ? (uint32_t)VIP_SET_NAME : 0) |
+           (!streq(a->group, b->group) ? (uint32_t)VIP_SET_GROUP : 0) |
            (!hooks_equal(a->hooks, b->hooks) ? (uint32_t)VIP_SET_HOOKS : 0) |
            (a->address.len != b->address.len ? (uint32_t)VIP_SET_LEN : 0);
 }

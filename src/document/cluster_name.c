@@ -179,7 +179,7 @@ int cluster_settle_apart(struct cluster_reader *reader, const struct document_no
                 return config_refuse(&reader->config, item, "VIP '%s' is listed twice", item->text);
             }
         }
-        if (!config_is_request(&reader->config) && spec->group[0] != '\0' && text_is(spec->group, reader->into->vips[reader->into->by_slot[slot]].item.spec.group)) {
+        if (!config_is_request(&reader->config) && spec->group[0] != '\0' && streq(spec->group, reader->into->vips[reader->into->by_slot[slot]].item.spec.group)) {
             return config_refuse(&reader->config, item,
                 "VIPs '%s' and '%s' are in the same group, which moves together: expected one of another group, or of none",
                 map->key->text, item->text);

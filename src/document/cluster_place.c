@@ -76,7 +76,7 @@ const char *cluster_say_dev(const struct table *table, uint64_t nodes, const str
 
     TEXT_PRINT(name, "%.*s", (int)strcspn(dev, "@"), dev); /* ip shows "eth0@if12" */
     const char *near = find_near_link(table, nodes, name);
-    bool there = near != NULL && text_is(near, dev);
+    bool there = near != NULL && streq(near, dev);
     return text_format(ret, CLUSTER_DEV_SIZE, "interface %c%s%c%s for %s%s", quote, dev, quote,
              there && spec->address.addr.family == 6 ? " with IPv6" : "", PREFIX_TEXT(&spec->address),
              near_hint(there ? NULL : near, quote, hint));
@@ -130,7 +130,7 @@ static int check_node(struct cluster_reader *reader, const struct wanted_vip *vi
 static const struct wanted_group *group_of(const struct cluster_document *into, const struct wanted_vip *vip)
 {
     FOR_FIRST(group, into->groups, into->n_groups) {
-        if (text_is(group->group.name, vip->item.spec.group)) {
+        if (streq(group->group.name, vip->item.spec.group)) {
             return group;
         }
     }

@@ -155,7 +155,7 @@ int cluster_judge_services(struct cluster_reader *reader)
         bool listed = table->services[slot].name[0] == '\0';
 
         for (int i = 0; i < into->n_services && !listed; i++) {
-            listed = text_is(into->services[i].service.name, table->services[slot].name);
+            listed = streq(into->services[i].service.name, table->services[slot].name);
         }
         if (!listed) {
             into->changed_services[into->changes.n_services++] = (struct service_item){.gone = true, .spec = table->services[slot]};

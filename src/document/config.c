@@ -85,7 +85,7 @@ const struct config_key CONFIG_KEYS[CONFIG_KEYS_N] = {
 static const struct config_peer *find_peer(const struct config *config, const char *name)
 {
     FOR_FIRST(peer, config->peers, config->n_peers) {
-        if (text_is(peer->name, name)) {
+        if (streq(peer->name, name)) {
             return peer;
         }
     }

@@ -21,7 +21,7 @@ static struct document_node *new_node(struct value_arena *arena, const struct do
 static const char *text_of(struct value_arena *arena, const struct value *value)
 {
     size_t len = value->key != NULL ? strlen(value->key) : 0;
-    const char *unit = len > 3 && text_is(value->key + len - 3, "_ms") ? "ms" : "";
+    const char *unit = len > 3 && streq(value->key + len - 3, "_ms") ? "ms" : "";
 
     switch (value->type) {
     case VALUE_STRING:

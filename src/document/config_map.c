@@ -63,7 +63,7 @@ static const char *known_elsewhere(const char *word, const char *const words[], 
 
     for (size_t i = 0; i < LENGTH(names); i++) {
         for (int k = 0; strcasecmp(word, names[i][0]) == 0 && k < n; k++) {
-            if (text_is(words[k], names[i][1])) {
+            if (streq(words[k], names[i][1])) {
                 return words[k];
             }
         }
@@ -87,13 +87,13 @@ bool config_key_is(const char *name, const char *key)
         name++;
         key++;
     }
-    return *name == '\0' && (*key == '\0' || text_is(key, "_ms"));
+    return *name == '\0' && (*key == '\0' || streq(key, "_ms"));
 }
 
 static int find_key(const struct config_reader *reader, const struct config_key keys[], int n, const char *name)
 {
     for (int i = 0; i < n; i++) {
-        if (config_is_request(reader) ? config_key_is(keys[i].name, name) : text_is(keys[i].name, name)) {
+        if (config_is_request(reader) ? config_key_is(keys[i].name, name) : streq(keys[i].name, name)) {
             return i;
         }
     }
@@ -119,7 +119,7 @@ bool config_is_nothing(const struct document_node *value)
     static const char *const words[] = {"", "~", "null", "Null", "NULL"};
 
     for (int i = 0; value->kind == DOCUMENT_SCALAR && !value->quoted && i < (int)LENGTH(words); i++) {
-        if (text_is(value->text, words[i])) {
+        if (streq(value->text, words[i])) {
             return true;
         }
     }
@@ -162,7 +162,7 @@ static const char *named_meant(const struct document_node *value, const struct c
     const struct document_node *item = value->kind == DOCUMENT_LIST && (key->kinds & CONFIG_MAP) != 0 ? value->first : NULL;
     const struct document_node *name = item != NULL && item->kind == DOCUMENT_MAP ? item->first : NULL;
 
-    while (name != NULL && !text_is(name->key->text, "name")) {
+    while (name != NULL && !streq(name->key->text, "name")) {
         name = name->next;
     }
     ret[0] = '\0';

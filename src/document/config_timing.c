@@ -61,7 +61,7 @@ static int parse_profile(struct config_reader *reader, const struct document_nod
 {
     static const char *const words[TIMING_PROFILES_N + 1] = {"fast", "default", "wan", "auto"};
 
-    if (timing_profile(value->text) == NULL && !text_is(value->text, "auto")) {
+    if (timing_profile(value->text) == NULL && !streq(value->text, "auto")) {
         return config_refuse_word(reader, value, "a timing profile", words, TIMING_PROFILES_N + 1);
     }
     *(const char **)field = value->text;
@@ -97,7 +97,7 @@ int config_parse_chosen_timing(struct config_reader *reader, const struct docume
     struct wanted wanted = {is_changed ? *timing : *timing_profile("default"), "", is_changed && range->slowest_ms != 0 ? *range : timing_range_default()};
     struct config_key keys[TIMING_ATTRIBUTES_N + 1];
     int n = 0, rv = name != NULL ? parse_profile(reader, name, &wanted.profile) : 0;
-    bool chosen = text_is(wanted.profile, "auto") || (name == NULL && (find(value, "fastest") != NULL || find(value, "slowest") != NULL));
+    bool chosen = streq(wanted.profile, "auto") || (name == NULL && (find(value, "fastest") != NULL || find(value, "slowest") != NULL));
     char why[192];
 
     if (!chosen && wanted.profile[0] != '\0') {

@@ -130,7 +130,7 @@ int config_read_time(struct config_reader *reader, const struct document_node *v
     if (digits > 0 && value->text[digits] == '\0') {
         number -= *number == '\0';
         return config_refuse(reader, value, "'%.40s' lacks a unit: did you mean %.40s%s?", value->text, number,
-            strlen(number) > 2 || text_is(key, "interval") || text_is(key, "margin") ? "ms" : "s");
+            strlen(number) > 2 || streq(key, "interval") || streq(key, "margin") ? "ms" : "s");
     } else if (!duration_read(value->text, &ms)) {
         return config_refuse(reader, value, "'%.40s' is not a duration: expected a number and a unit (ms, s, m, h, d), like 200ms or 60s", value->text);
     }
@@ -142,7 +142,7 @@ int config_read_time(struct config_reader *reader, const struct document_node *v
 static int read_word(struct config_reader *reader, const struct document_node *value, const char *what, const char *const words[], int n)
 {
     for (int i = 0; i < n; i++) {
-        if (text_is(words[i], value->text)) {
+        if (streq(words[i], value->text)) {
             return i;
         }
     }
@@ -195,7 +195,7 @@ static bool is_interface(const char *text)
 {
     size_t len = strlen(text);
 
-    if (len == 0 || len >= DEV_SIZE || text_is(text, ".") || text_is(text, "..")) {
+    if (len == 0 || len >= DEV_SIZE || streq(text, ".") || streq(text, "..")) {
         return false;
     }
     for (; *text != '\0'; text++) {
@@ -227,7 +227,7 @@ int config_parse_interfaces(struct config_reader *reader, const struct document_
                 DEV_SIZE - 1);
         }
         FOR_FIRST(interface, config->interfaces, config->n_interfaces) {
-            if (text_is(*interface, item->text)) {
+            if (streq(*interface, item->text)) {
                 return config_refuse(reader, item, "interface '%s' is listed twice", item->text);
             }
         }

@@ -179,7 +179,7 @@ static int check_tag(struct reader *reader, const yaml_mark_t *mark, const yaml_
     static const char *const CORE[] = {YAML_STR_TAG, YAML_INT_TAG, YAML_BOOL_TAG, YAML_FLOAT_TAG, YAML_NULL_TAG, YAML_MAP_TAG, YAML_SEQ_TAG};
 
     for (size_t i = 0; tag != NULL && i < LENGTH(CORE); i++) { /* they say what is there anyway */
-        tag = text_is((const char *)tag, CORE[i]) ? NULL : tag;
+        tag = streq((const char *)tag, CORE[i]) ? NULL : tag;
     }
     if (tag != NULL) {
         return fault_at(reader, -EINVAL, mark, "tags (%.32s) are not supported: leave it out", (const char *)tag);
@@ -292,7 +292,7 @@ static bool is_text(const yaml_event_t *event)
 {
     const char *tag = (const char *)event->data.scalar.tag;
 
-    return tag != NULL ? text_is(tag, YAML_STR_TAG) : event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
+    return tag != NULL ? streq(tag, YAML_STR_TAG) : event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
 }
 
 static int add_scalar(struct reader *reader, const yaml_event_t *event)

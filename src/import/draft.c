@@ -36,7 +36,7 @@ const char *draft_unlike(struct import *import, const char *text, const void *ro
     for (int number = 2;; number++) {
         size_t i = 0;
 
-        while (i < n && !text_is(*(const char *const *)((const char *)rows + i * size), other)) { /* the name comes first */
+        while (i < n && !streq(*(const char *const *)((const char *)rows + i * size), other)) { /* the name comes first */
             i++;
         }
         if (i == n) {
@@ -51,7 +51,7 @@ int draft_node(struct import *import, const char *name, bool is_named, struct pl
     struct draft *draft = &import->draft;
 
     for (int i = 0; i < draft->n_nodes; i++) {
-        if (text_is(draft->nodes[i].name, name)) {
+        if (streq(draft->nodes[i].name, name)) {
             return i;
         }
     }
@@ -130,12 +130,12 @@ const char *draft_program(struct import *import, const char *folder, const char 
         const struct import_product *same = NULL;
 
         for (size_t j = 0; j < import->n_products && same == NULL; j++) {
-            same = text_is(import->products[j].path, path) ? &import->products[j] : NULL;
+            same = streq(import->products[j].path, path) ? &import->products[j] : NULL;
         }
         if (same == NULL) {
             draft_product(import, path, true, text);
         }
-        if (same == NULL || text_is(same->text, text)) {
+        if (same == NULL || streq(same->text, text)) {
             return own;
         }
     }

@@ -10,7 +10,7 @@
 static uint8_t family_of(const struct draft *draft, const char *vip)
 {
     for (size_t i = 0; i < draft->n_vips; i++) {
-        if (text_is(draft->vips[i].name, vip)) {
+        if (streq(draft->vips[i].name, vip)) {
             return draft->vips[i].address.addr.family;
         }
     }
@@ -32,7 +32,7 @@ static bool has_vip(const struct draft_service *service, const char *vip)
     bool has = false;
 
     for (size_t i = 0; i < service->n_vips; i++) {
-        has |= text_is(service->vips[i], vip);
+        has |= streq(service->vips[i], vip);
     }
     return has;
 }
@@ -143,7 +143,7 @@ static void fit_ports(struct import *import, struct draft_service *service, size
 
 static void fit_check(struct import *import, struct draft_service *service)
 {
-    if (service->check != NULL && text_is(service->check, "http") &&
+    if (service->check != NULL && streq(service->check, "http") &&
         (service->check_target[0] != '/' || strlen(service->check_target) > PATH_MAX_LEN || strpbrk(service->check_target, " \t\"") != NULL)) {
         note(import, IMPORT_LOST, service->at, "path", "the check asks for /: a path has at most %d bytes, and no blanks", PATH_MAX_LEN);
         service->check_target = "/";

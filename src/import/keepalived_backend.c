@@ -25,7 +25,7 @@ static const char *page_lines(struct import *import, const struct statement *che
 {
     struct arena *arena = &import->arena;
     struct text lines = {.arena = arena};
-    const char *port = statement_value(checker, "connect_port"), *scheme = text_is(checker->words[0], "SSL_GET") ? "https" : "http";
+    const char *port = statement_value(checker, "connect_port"), *scheme = streq(checker->words[0], "SSL_GET") ? "https" : "http";
     const char *at = port[0] == '\0' ? "$VIPD_BACKEND" : arena_print(arena, "${VIPD_BACKEND%%:*}:%u", (unsigned)strtoul(port, NULL, 10));
 
     FOR_STATEMENTS(url, checker, "url")
@@ -42,7 +42,7 @@ static const char *page_lines(struct import *import, const struct statement *che
 static void read_times(struct import *import, const struct statement *checker, struct look *look)
 {
     const char *kind = checker->words[0];
-    bool is_program = text_is(kind, "MISC_CHECK");
+    bool is_program = streq(kind, "MISC_CHECK");
     const struct statement *retry = inherited(checker, "retry") != NULL ? inherited(checker, "retry") : inherited(checker, "nb_get_retry");
     uint32_t loop_ms = value_seconds(import, inherited(checker, "delay_loop"), DELAY_LOOP_MS);
     uint32_t again_ms = value_seconds(import, inherited(checker, "delay_before_retry"), strstr(kind, "_GET") != NULL ? 3000 : 1000);
@@ -80,10 +80,10 @@ struct look look_read(struct import *import, const struct statement *real, bool 
     const char *port = statement_value(look.checker, "connect_port");
 
     read_times(import, look.checker, &look);
-    look.port = !text_is(port, statement_word(real, 2)) ? (unsigned)strtoul(port, NULL, 10) & 0xffff : 0;
+    look.port = !streq(port, statement_word(real, 2)) ? (unsigned)strtoul(port, NULL, 10) & 0xffff : 0;
     look.kind = is_udp ? "tcp" : NULL;
     if (url != NULL) {
-        look.kind = is_simple && text_is(look.checker->words[0], "HTTP_GET") ? "http" : "exec";
+        look.kind = is_simple && streq(look.checker->words[0], "HTTP_GET") ? "http" : "exec";
         look.target = statement_value(url, "path");
         look.lines = page_lines(import, look.checker);
     } else if (misc != NULL) {
@@ -107,7 +107,7 @@ void look_judge(struct import *import, const struct look *look)
 
 static bool same_text(const char *a, const char *b)
 {
-    return a == NULL || b == NULL ? a == b : text_is(a, b);
+    return a == NULL || b == NULL ? a == b : streq(a, b);
 }
 
 /* The lines of the backends' programs, by $VIPD_BACKEND where they differ. */

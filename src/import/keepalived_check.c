@@ -17,7 +17,7 @@ static const struct statement *same_definition(const struct ka_config *config, c
 {
     FOR_STATEMENTS(at, config->root, tracked->definition->words[0])
     {
-        if (text_is(statement_word(at, 1), tracked->name)) {
+        if (streq(statement_word(at, 1), tracked->name)) {
             return at;
         }
     }
@@ -44,12 +44,12 @@ static const char *command_of(const struct unit *unit, const struct ka_config *o
         {
             const char *word = line->words[0];
 
-            if (text_is(word, "script")) {
+            if (streq(word, "script")) {
                 const char *there = value_command(import, line);
 
-                differ |= !text_is(command, there);
+                differ |= !streq(command, there);
                 text_print(&cases, "%s) %s\n;;\n", import->draft.nodes[config->node].name, there);
-            } else if (!text_is(word, "weight") && !text_is(statement_value(tracked->definition, word), statement_word(line, 1))) {
+            } else if (!streq(word, "weight") && !streq(statement_value(tracked->definition, word), statement_word(line, 1))) {
                 note(import, IMPORT_LOST, line->at, word, "node %s has another one, which counts: a check is the same on all nodes", import->draft.nodes[own->node].name);
             }
         }
@@ -98,14 +98,14 @@ const char *tracked_check(const struct unit *unit, const struct ka_config *confi
 {
     struct import *import = unit->import;
     const struct statement *block = tracked->definition;
-    const char *keyword = text_is(block->words[0], "vrrp_script") ? "script" : "process";
+    const char *keyword = streq(block->words[0], "vrrp_script") ? "script" : "process";
     const struct statement *what = statement_last(block, keyword);
     struct draft_check check = {.name = NEW_NAME(import, checks, tracked->name), .fall = 1, .rise = 1, .at = block->at, .weight = weight, .origin = tracked->name, .origin_kind = keyword[0]};
 
     for (size_t i = 0; i < import->draft.n_checks; i++) {
         const struct draft_check *same = &import->draft.checks[i]; /* perhaps of another node's file */
 
-        if (same->weight == weight && same->origin_kind == check.origin_kind && text_is(same->origin, tracked->name)) {
+        if (same->weight == weight && same->origin_kind == check.origin_kind && streq(same->origin, tracked->name)) {
             return same->name;
         }
     }

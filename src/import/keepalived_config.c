@@ -7,7 +7,7 @@
 /* The interface that keepalived makes for the virtual MAC address, which has another name here: "vrrp.51", or what stands behind use_vmac. */
 static bool is_vmac_dev(const struct ka_instance *instance, const char *dev)
 {
-    return instance->has_vmac && (strncmp(dev, "vrrp.", 5) == 0 || text_is(dev, statement_value(instance->block, "use_vmac")));
+    return instance->has_vmac && (strncmp(dev, "vrrp.", 5) == 0 || streq(dev, statement_value(instance->block, "use_vmac")));
 }
 
 /* "10.0.0.50/24 dev eth0 label eth0:1" */
@@ -33,11 +33,11 @@ static void read_address(struct import *import, const struct statement *line, st
         if (row == NULL || row->use == KEYWORD_LOST) {
             note(import, row == NULL ? IMPORT_WARNING : IMPORT_LOST, line->at, word, "%s", row == NULL ? "nothing that belongs to an address" : row->instead);
         }
-        instance->has_vmac |= text_is(word, "use_vmac");
+        instance->has_vmac |= streq(word, "use_vmac");
         i += text_lists("dev brd broadcast scope label peer preferred_lft", word);
-        address.dev = text_is(word, "dev") && !is_vmac_dev(instance, statement_word(line, i)) ? statement_word(line, i) : address.dev;
+        address.dev = streq(word, "dev") && !is_vmac_dev(instance, statement_word(line, i)) ? statement_word(line, i) : address.dev;
     }
-    if (address.dev != NULL && text_is(address.dev, "lo")) {
+    if (address.dev != NULL && streq(address.dev, "lo")) {
         note(import, IMPORT_LOST, line->at, "dev", "a VIP cannot be on lo, where nobody would learn of it: it is on the interface of its instance");
         address.dev = NULL;
     }
@@ -84,10 +84,10 @@ static void read_tracked(struct import *import, const struct statement *root, co
 {
     const struct statement *definition = statement_find(root, kind, NULL), *said = line->n_words > 1 ? line : NULL;
 
-    while (definition != NULL && !text_is(statement_word(definition, 1), line->words[0])) {
+    while (definition != NULL && !streq(statement_word(definition, 1), line->words[0])) {
         definition = statement_find(root, kind, definition);
     }
-    if (definition == NULL || (definition->at.line > line->at.line && text_is(definition->at.file, line->at.file))) {
+    if (definition == NULL || (definition->at.line > line->at.line && streq(definition->at.file, line->at.file))) {
         NOTE_STATEMENT(import, IMPORT_WARNING, line, definition == NULL ? "there is no %s of that name" : "its %s stands below, and is unknown to keepalived here: it is left out, and can be added with `require`",
              kind);
         return;
@@ -128,15 +128,15 @@ static void read_tracks(struct import *import, const struct statement *root, con
         }
         FOR_LINES(line, at)
         {
-            if (text_is(at->words[0], "track_script")) {
+            if (streq(at->words[0], "track_script")) {
                 read_tracked(import, root, line, "vrrp_script", ret);
-            } else if (text_is(at->words[0], "track_process")) {
+            } else if (streq(at->words[0], "track_process")) {
                 read_tracked(import, root, line, "vrrp_track_process", ret);
-            } else if (!text_is(at->words[0], "track_interface")) {
+            } else if (!streq(at->words[0], "track_interface")) {
                 break;
             } else if (line->n_words > 1 || strlen(line->words[0]) >= DEV_SIZE) {
                 note(import, IMPORT_LOST, line->at, "track_interface", "an interface has no weight here: `track: [%.40s]` takes the VIP from a node where that is down", line->words[0]);
-            } else if (interface == NULL || !text_is(line->words[0], interface)) { /* that one is always watched */
+            } else if (interface == NULL || !streq(line->words[0], interface)) { /* that one is always watched */
                 APPEND(import, ret->interfaces, ret->n_interfaces, line->words[0]);
             }
         }
@@ -149,11 +149,11 @@ static void read_tracks(struct import *import, const struct statement *root, con
 static void read_state(struct import *import, const struct statement *block, struct ka_instance *instance)
 {
     const struct statement *priority = statement_last(block, "priority"), *no = NULL;
-    bool is_master = text_is(statement_value(block, "state"), "MASTER");
+    bool is_master = streq(statement_value(block, "state"), "MASTER");
 
     FOR_LINES(at, block)
     {
-        no = text_is(at->words[0], "nopreempt") ? at : text_is(at->words[0], "preempt") ? NULL : no; /* the last one counts */
+        no = streq(at->words[0], "nopreempt") ? at : streq(at->words[0], "preempt") ? NULL : no; /* the last one counts */
     }
     instance->priority = is_master ? PRIORITY_OWNER : PRIORITY_DEFAULT;
     instance->priority = priority != NULL ? value_number(import, priority, 1, 1, PRIORITY_OWNER, PRIORITY_DEFAULT) : instance->priority;
@@ -176,7 +176,7 @@ static const struct ka_sync *read_sync(struct import *import, const struct state
 
         for (const struct statement *line = group != NULL ? group->first : NULL; line != NULL; line = line->next) {
             FOR_FIRST(word, line->words, line->n_words) {
-                if (!text_is(*word, instance)) {
+                if (!streq(*word, instance)) {
                     continue;
                 }
                 struct ka_sync *sync = arena_take(&import->arena, sizeof *sync);

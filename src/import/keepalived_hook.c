@@ -27,9 +27,9 @@ static void add_calls(struct calls *calls, const struct ka_tracks *tracks, const
     for (size_t i = 0; i < 4 * tracks->n_notifies; i++) {
         const struct notify *notify = &tracks->notifies[i / 4];
 
-        if (text_is(notify->event, "notify")) {
+        if (streq(notify->event, "notify")) {
             text_print(states[i % 4].to, "%s %s %s %s %u\n", notify->command, type, shell_word(calls->take.arena, name), states[i % 4].state, priority);
-        } else if (text_is(notify->event, states[i % 4].event)) {
+        } else if (streq(notify->event, states[i % 4].event)) {
             text_print(states[i % 4].to, "%s\n", notify->command);
         }
     }
@@ -69,7 +69,7 @@ static const char *program(const struct unit *unit, const struct calls *calls, s
         const char *text = !is_take ? release(&import->arena, call) : call->take.len > 0 ? text_get(&call->take) : "";
 
         first = first != NULL ? first : text;
-        differ |= !text_is(first, text);
+        differ |= !streq(first, text);
         text_print(&cases, "%s)\n%s;;\n", import->draft.nodes[call->node].name, text);
     }
     return differ ? IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac\n", text_get(&cases)) : first != NULL && first[0] != '\0' ? first : NULL;
@@ -87,7 +87,7 @@ static const struct notify *first_notify(const struct unit *unit)
         for (size_t i = 0; i < 2 && both[i] != NULL; i++) {
             FOR_FIRST(notify, both[i]->notifies, both[i]->n_notifies) {
                 first = first != NULL ? first : notify;
-                if (notify->user != NULL && (first->user == NULL || !text_is(first->user, notify->user))) {
+                if (notify->user != NULL && (first->user == NULL || !streq(first->user, notify->user))) {
                     note(unit->import, IMPORT_LOST, notify->at, "user", "all notify scripts of a VIP run as the same user, %s", first->user != NULL ? first->user : "vipd");
                 }
             }

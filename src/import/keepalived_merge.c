@@ -144,7 +144,7 @@ static void join_by_name(struct merge *merge)
             bool same_node = merge->members[i].config == merge->members[j].config;
 
             if (same_node ? one->sync != NULL && other->sync != NULL && one->sync->block == other->sync->block
-                          : one->virtual_router_id != 0 && one->virtual_router_id == other->virtual_router_id && text_is(one->name, other->name)) {
+                          : one->virtual_router_id != 0 && one->virtual_router_id == other->virtual_router_id && streq(one->name, other->name)) {
                 join(merge, i, j);
             }
         }
@@ -169,7 +169,7 @@ static const char *link_local_dev(const struct merge *merge, const struct holdin
     for (size_t i = 1; i < n; i++) {
         const char *own = interface_of(merge->members[holding[i].member].instance, holding[i].address);
 
-        if (!text_is(own, dev)) {
+        if (!streq(own, dev)) {
             note(merge->import, IMPORT_WARNING, holding[i].address->at, own,
                  "a link-local VIP has one interface name for all nodes, so this node can hold it only after `ip link property add dev %s altname %s`", own, dev);
         }
@@ -186,7 +186,7 @@ static const char *dev_of(const struct merge *merge, const struct holding *holdi
         const struct ka_instance *instance = merge->members[holding[i].member].instance;
         const char *own = interface_of(instance, holding[i].address);
 
-        if (!is_interface_name(own) || (dev != NULL && !text_is(own, dev))) {
+        if (!is_interface_name(own) || (dev != NULL && !streq(own, dev))) {
             if (own != NULL) {
                 note(merge->import, IMPORT_NOTE, holding[i].address->at, own, "%s: the document names none, and each node takes the interface whose subnet contains the address",
                      dev != NULL ? "the nodes have different interfaces for this address" : "this is no interface's name");
@@ -203,14 +203,14 @@ static bool has_word(const char *const *words, size_t n, const char *word)
     bool has = false;
 
     for (size_t i = 0; i < n; i++) {
-        has |= text_is(words[i], word);
+        has |= streq(words[i], word);
     }
     return has;
 }
 
 static bool tracks(const struct ka_instance *instance, const char *interface)
 {
-    return (instance->interface != NULL && text_is(instance->interface, interface)) || has_word(instance->tracks.interfaces, instance->tracks.n_interfaces, interface) ||
+    return (instance->interface != NULL && streq(instance->interface, interface)) || has_word(instance->tracks.interfaces, instance->tracks.n_interfaces, interface) ||
            (instance->sync != NULL && has_word(instance->sync->tracks.interfaces, instance->sync->tracks.n_interfaces, interface));
 }
 
@@ -226,7 +226,7 @@ static void add_track(const struct merge *merge, const struct holding *holding, 
         }
         if (!by_all) {
             note(merge->import, IMPORT_LOST, holding->address->at, interface, "not every node tracks this interface, and `track` is for all of them: it is left out");
-        } else if ((vip->dev == NULL || !text_is(vip->dev, interface)) && !has_word(vip->track, vip->n_track, interface)) {
+        } else if ((vip->dev == NULL || !streq(vip->dev, interface)) && !has_word(vip->track, vip->n_track, interface)) {
             APPEND(merge->import, vip->track, vip->n_track, interface);
         }
     }
@@ -239,7 +239,7 @@ static unsigned vmac_of(struct merge *merge, const struct draft_vip *vip, unsign
     bool taken[256] = {true};
 
     FOR_FIRST(other, draft->vips, draft->n_vips) {
-        bool is_apart = vip->dev != NULL && other->dev != NULL && !text_is(vip->dev, other->dev);
+        bool is_apart = vip->dev != NULL && other->dev != NULL && !streq(vip->dev, other->dev);
 
         taken[other->vmac] |= !is_apart && other->address.addr.family == vip->address.addr.family;
     }
@@ -274,7 +274,7 @@ static void add_vip(struct merge *merge, const struct holding *holding, size_t n
         return;
     }
     vip.address.addr = holding->identity;
-    bool is_elsewhere = address->dev != NULL && instance->interface != NULL && !text_is(address->dev, instance->interface); /* not on the instance's vrrp.NN */
+    bool is_elsewhere = address->dev != NULL && instance->interface != NULL && !streq(address->dev, instance->interface); /* not on the instance's vrrp.NN */
     vip.vmac = instance->has_vmac && !is_elsewhere ? vmac_of(merge, &vip, instance->virtual_router_id) : 0;
     vip.name = NEW_NAME(import, vips, instance->n_addresses > 1 ? IMPORT_PRINT(import, "%s-%zu", name, (size_t)(address - instance->addresses) + 1) : name);
     for (size_t i = 0; i < n; i++) {
@@ -358,7 +358,7 @@ static void add_routes(struct import *import, const struct ka_instance *instance
             if (text_lists("protocol proto no_track", line->words[i])) {
                 i += line->words[i][0] == 'p';
             } else {
-                text_print(&text, "%s%s", i == 0 ? "" : " ", text_is(line->words[i], "gw") ? "via" : line->words[i]);
+                text_print(&text, "%s%s", i == 0 ? "" : " ", streq(line->words[i], "gw") ? "via" : line->words[i]);
             }
         }
         for (size_t i = 0; i < n && !is_done; i++) {

@@ -19,7 +19,7 @@ const struct statement *statement_find(const struct statement *block, const char
 {
     const struct statement *at = after != NULL ? after->next : block->first;
 
-    while (at != NULL && !text_is(at->words[0], word)) {
+    while (at != NULL && !streq(at->words[0], word)) {
         at = at->next;
     }
     return at;

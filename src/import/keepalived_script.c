@@ -119,7 +119,7 @@ void script_check(struct import *import, const char *command, const char *user, 
         memset(found != NULL ? found : bare, ' ', found != NULL ? strlen(SILENT[i]) : 0);
     }
     for (size_t i = 0; i < LENGTH(READERS) && strpbrk(bare, SHELL "\n") == NULL; i++) {
-        if (text_is(slash != NULL ? slash + 1 : path, READERS[i].command) && read_as(import, &READERS[i], bare, check)) {
+        if (streq(slash != NULL ? slash + 1 : path, READERS[i].command) && read_as(import, &READERS[i], bare, check)) {
             return;
         }
     }

@@ -29,7 +29,7 @@ static void add_front(struct import *import, const struct statement *line, int i
                                                         .address = {.addr = prefix.addr, .len = addr_bits(&prefix.addr)}, .group = -1, .wish.failback_ms = DRAFT_FAILBACK_UNSAID, .at = line->at});
     }
     for (size_t j = 0; j < service->n_ports && vip != NULL; j++) {
-        vip = service->ports[j] == port && text_is(service->vips[j], vip->name) ? NULL : vip; /* it is there twice */
+        vip = service->ports[j] == port && streq(service->vips[j], vip->name) ? NULL : vip; /* it is there twice */
     }
     if (vip != NULL) {
         APPEND(import, service->vips, service->n_vips, vip->name);
@@ -39,13 +39,13 @@ static void add_front(struct import *import, const struct statement *line, int i
 
 static void read_fronts(struct import *import, const struct statement *root, const struct statement *server, struct draft_service *service)
 {
-    if (!text_is(statement_word(server, 1), "group")) {
+    if (!streq(statement_word(server, 1), "group")) {
         add_front(import, server, 1, service);
         return;
     }
     FOR_STATEMENTS(group, root, "virtual_server_group")
     {
-        if (text_is(statement_word(group, 1), statement_word(server, 2))) {
+        if (streq(statement_word(group, 1), statement_word(server, 2))) {
             FOR_LINES(line, group)
             {
                 add_front(import, line, 0, service);
@@ -115,7 +115,7 @@ static const struct statement **read_backends(struct import *import, const struc
     FOR_STATEMENTS(real, server, "real_server")
     {
         const struct statement *weight = statement_last(real, "weight") != NULL ? statement_last(real, "weight") : usual;
-        bool is_direct = text_is(method_of(server, real), "DR"); /* there the port stays as it is */
+        bool is_direct = streq(method_of(server, real), "DR"); /* there the port stays as it is */
         struct draft_backend backend = {.port = is_direct ? 0 : port_of(statement_word(real, 2)), .weight = weight != NULL ? value_number(import, weight, 1, 0, 65535, 1) : 1};
 
         if (addr_parse(statement_word(real, 1), &backend.addr) != 0 || backend.weight == 0) {
@@ -144,7 +144,7 @@ static const struct statement *same_server(const struct ka_config *config, const
 {
     const struct statement *at = statement_find(config->root, "virtual_server", NULL);
 
-    while (at != NULL && (!text_is(statement_word(at, 1), statement_word(server, 1)) || !text_is(statement_word(at, 2), statement_word(server, 2)) ||
+    while (at != NULL && (!streq(statement_word(at, 1), statement_word(server, 1)) || !streq(statement_word(at, 2), statement_word(server, 2)) ||
                           strcasecmp(statement_value(at, "protocol"), statement_value(server, "protocol")) != 0)) {
         at = statement_find(config->root, "virtual_server", at);
     }
@@ -160,13 +160,13 @@ static bool is_own_server(const struct import *import, const struct ka_config *c
     struct addr own;
 
     if (real == NULL || statement_find(server, "real_server", real) != NULL || addr_parse(statement_word(real, 1), &own) != 0 ||
-        !text_is(statement_word(real, 2), statement_word(server, 2))) {
+        !streq(statement_word(real, 2), statement_word(server, 2))) {
         return false;
     }
     for (size_t i = 0; i < n; i++) { /* one that two nodes name is not theirs */
         const struct statement *same = &configs[i] != config ? same_server(&configs[i], server) : NULL;
 
-        if (same != NULL && !is_loopback(&own) && text_is(statement_word(statement_find(same, "real_server", NULL), 1), real->words[1])) {
+        if (same != NULL && !is_loopback(&own) && streq(statement_word(statement_find(same, "real_server", NULL), 1), real->words[1])) {
             return false;
         }
     }
@@ -178,7 +178,7 @@ static void require_server(struct import *import, const struct statement *server
 {
     const char *port = statement_word(server, 2), *at = IMPORT_PRINT(import, vip->address.addr.family == 6 ? "[::1]:%s" : "127.0.0.1:%s", port);
     struct look look = look_read(import, statement_find(server, "real_server", NULL), false);
-    bool is_http = look.kind != NULL && text_is(look.kind, "http");
+    bool is_http = look.kind != NULL && streq(look.kind, "http");
     struct draft_check check = {.name = NEW_NAME(import, checks, IMPORT_PRINT(import, "%s-%s", vip->name, port)), .kind = is_http ? CHECK_HTTP : CHECK_TCP, .at = server->at,
                                 .every_ms = look.every_ms, .timeout_ms = look.timeout_ms, .fall = look.fall, .rise = 1, .origin = "", .origin_kind = -1};
     struct draft_wish *wish = vip->group >= 0 ? &import->draft.groups[vip->group].wish : &vip->wish;
@@ -201,7 +201,7 @@ static void require_server(struct import *import, const struct statement *server
 static void read_server(struct import *import, const struct statement *root, const struct statement *server)
 {
     const char *protocol = statement_value(server, "protocol"), *sticky = statement_value(server, "persistence_timeout");
-    struct draft_service service = {.at = server->at, .is_udp = strcasecmp(protocol, "TCP") != 0, .is_sticky = sticky[0] != '\0' && !text_is(sticky, "0"),
+    struct draft_service service = {.at = server->at, .is_udp = strcasecmp(protocol, "TCP") != 0, .is_sticky = sticky[0] != '\0' && !streq(sticky, "0"),
                                     .keeps = statement_last(server, "inhibit_on_failure") != NULL};
 
     read_fronts(import, root, server, &service);
@@ -241,7 +241,7 @@ static bool same_block(const struct statement *a, const struct statement *b)
     int n = 0;
 
     for (int i = 0; i < a->n_words && same; i++) {
-        same = text_is(a->words[i], b->words[i]);
+        same = streq(a->words[i], b->words[i]);
     }
     FOR_LINES(at, b)
     {

@@ -45,7 +45,7 @@ static uint32_t read_announce(struct import *import, const struct ka_config *con
         {
             FOR_LINES(at, block)
             {
-                if (!text_is(at->words[0], name) && !text_is(at->words[0], global)) {
+                if (!streq(at->words[0], name) && !streq(at->words[0], global)) {
                     continue;
                 }
                 unsigned own = value_number(import, at, 1, 0, INT32_MAX, 0);
@@ -100,7 +100,7 @@ static void add_mail(struct import *import, struct place at, const char *word)
     struct draft *draft = &import->draft;
 
     FOR_FIRST(mail, draft->mails, draft->n_mails) {
-        if (text_is(*mail, word)) {
+        if (streq(*mail, word)) {
             return;
         }
     }

@@ -14,7 +14,7 @@ const char *script_user(const struct statement *root, const struct statement *sc
 /* A hook's script is told what happened, in one line. */
 static bool is_hook(const struct user_program *program)
 {
-    return text_is(program->kind, "hook");
+    return streq(program->kind, "hook");
 }
 
 const char *user_call(struct import *import, const struct user_program *program)

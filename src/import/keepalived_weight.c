@@ -56,7 +56,7 @@ static void add_object(struct sum *sum, const struct ka_config *config, const st
     int weight = abs(tracked->weight);
 
     for (size_t i = 0; i < sum->n_objects && object == NULL; i++) {
-        bool same = text_is(sum->objects[i].tracked.definition->words[0], tracked->definition->words[0]) && text_is(sum->objects[i].tracked.name, tracked->name);
+        bool same = streq(sum->objects[i].tracked.definition->words[0], tracked->definition->words[0]) && streq(sum->objects[i].tracked.name, tracked->name);
 
         object = same ? &sum->objects[i] : NULL;
     }

@@ -47,11 +47,11 @@ static const char *take_value(struct import *import, const char **text, const ch
 
 static void take_pair(struct manifest *manifest, const char *key, const char *value, struct place at)
 {
-    if (text_is(key, "name")) {
+    if (streq(key, "name")) {
         manifest->name = value;
         return;
     }
-    if (text_is(key, "value") && manifest->name != NULL) {
+    if (streq(key, "value") && manifest->name != NULL) {
         APPEND(manifest->import, manifest->settings, manifest->n, (struct setting){at, manifest->name, value});
     }
     manifest->name = NULL;
@@ -93,7 +93,7 @@ static const struct setting *find(const struct manifest *manifest, const char *n
     const struct setting *found = NULL;
 
     FOR_FIRST(at, manifest->settings, manifest->n) {
-        found = at->value[0] != '\0' && (text_is(at->name, name) || (older != NULL && text_is(at->name, older))) ? at : found;
+        found = at->value[0] != '\0' && (streq(at->name, name) || (older != NULL && streq(at->name, older))) ? at : found;
     }
     return found;
 }
@@ -163,7 +163,7 @@ static const char *check_of(const struct manifest *manifest, struct place at)
         }
     }
     for (size_t i = 0; i < import->draft.n_checks; i++) {
-        if (text_is(import->draft.checks[i].target, check.target)) {
+        if (streq(import->draft.checks[i].target, check.target)) {
             return import->draft.checks[i].name;
         }
     }
@@ -189,7 +189,7 @@ static void add_vip(const struct manifest *manifest, const struct setting *addre
     struct draft_vip *known = draft_vip_of(&import->draft, &prefix.addr);
     if (known != NULL) {
         known->nodes |= nodes;
-        known->dev = known->dev != NULL && dev != NULL && text_is(known->dev, dev) ? dev : NULL;
+        known->dev = known->dev != NULL && dev != NULL && streq(known->dev, dev) ? dev : NULL;
         return;
     }
     struct draft_vip vip = {.name = NEW_NAME(import, vips, "kube-api"), .address = prefix, .dev = dev, .is_bgp = is_bgp, .group = -1, .nodes = nodes, .wish.failback_ms = DRAFT_FAILBACK_UNSAID, .at = address->at};

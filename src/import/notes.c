@@ -39,7 +39,7 @@ static int compare_place(const void *a, const void *b)
 
 static bool same_meaning(const struct import_note *a, const struct import_note *b)
 {
-    return text_is(a->keyword, b->keyword) && text_is(a->text, b->text);
+    return streq(a->keyword, b->keyword) && streq(a->text, b->text);
 }
 
 void notes_sort(struct import *import)
@@ -58,7 +58,7 @@ void notes_sort(struct import *import)
             const struct import_note *last = kept > 0 ? &notes[kept - 1] : NULL;
             struct import_note one = notes[i + n];
 
-            if (distinct > 0 && last->line == one.line && text_is(last->file, one.file)) {
+            if (distinct > 0 && last->line == one.line && streq(last->file, one.file)) {
                 continue; /* a line that was read several times */
             }
             distinct++;

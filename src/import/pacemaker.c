@@ -34,7 +34,7 @@ struct cib
 
 static bool is(const struct xml_element *element, const char *name)
 {
-    return text_is(element->name, name);
+    return streq(element->name, name);
 }
 
 static const char *attribute(const struct xml_element *element, const char *name)
@@ -59,7 +59,7 @@ static const char *own_setting(const struct xml_element *element, const char *se
 {
     for (const struct xml_element *at = element != NULL ? element->first : NULL; at != NULL; at = at->next) {
         for (const struct xml_element *pair = is(at, set) ? at->first : NULL; pair != NULL && !is(pair, "rule"); pair = pair->next) {
-            if (text_is(attribute(pair, "name"), name)) {
+            if (streq(attribute(pair, "name"), name)) {
                 return attribute(pair, "value");
             }
         }
@@ -73,7 +73,7 @@ static const struct xml_element *template_of(const struct cib *cib, const struct
     const char *name = xml_attribute(element, "template");
     const struct xml_element *at = name != NULL ? cib->root : NULL;
 
-    while (at != NULL && (!is(at, "template") || !text_is(attribute(at, "id"), name))) {
+    while (at != NULL && (!is(at, "template") || !streq(attribute(at, "id"), name))) {
         at = xml_next(cib->root, at);
     }
     return at;
@@ -172,7 +172,7 @@ static void read_resource(struct cib *cib, const struct xml_element *element)
     const char *type = attribute(template != NULL ? template : element, "type"), *name = attribute(element, "id");
     bool is_address = text_lists("IPaddr2 IPaddr IPv6addr", type), is_clone = group != NULL && group->parent != NULL ? is(group->parent, "clone") : parent != NULL && is(parent, "clone");
 
-    if (!is_address && !text_is(type, "IPsrcaddr")) {
+    if (!is_address && !streq(type, "IPsrcaddr")) {
         note(cib->import, IMPORT_LOST, place_of(cib, element), name,
              "%s:%s stays with Pacemaker, or systemd starts it on every node; a check that the VIP requires takes it away where the service is not well", attribute(element, "class"), type);
     } else if (is_clone) {
@@ -194,7 +194,7 @@ static void collect(struct cib *cib)
         }
     }
     const char *symmetric = own_setting(find(cib, "crm_config"), "cluster_property_set", "symmetric-cluster");
-    cib->is_opt_in = symmetric != NULL && text_is(symmetric, "false");
+    cib->is_opt_in = symmetric != NULL && streq(symmetric, "false");
 }
 
 /* ------------------------------------------------------------------ what moves together */
@@ -202,7 +202,7 @@ static void collect(struct cib *cib)
 /* Whether a constraint that speaks of `name` means the address: by its own name or its group's. */
 static bool means(const struct address *address, const char *name)
 {
-    return text_is(address->name, name) || (address->group != NULL && text_is(attribute(address->group, "id"), name));
+    return streq(address->name, name) || (address->group != NULL && streq(attribute(address->group, "id"), name));
 }
 
 static void join(struct cib *cib, size_t a, size_t b)
@@ -281,8 +281,8 @@ static const char *location_node(const struct xml_element *location, int *ret_sc
 {
     const struct xml_element *rule = location->first, *expression = rule != NULL ? rule->first : NULL;
     const char *node = xml_attribute(location, "node");
-    bool is_name = expression != NULL && rule->next == NULL && expression->next == NULL && text_is(attribute(expression, "attribute"), "#uname") &&
-                   text_is(attribute(expression, "operation"), "eq");
+    bool is_name = expression != NULL && rule->next == NULL && expression->next == NULL && streq(attribute(expression, "attribute"), "#uname") &&
+                   streq(attribute(expression, "operation"), "eq");
 
     *ret_score = score_of(attribute(node != NULL ? location : rule != NULL ? rule : location, "score"));
     return xml_attribute(location, "rsc") == NULL ? NULL : node != NULL ? node : is_name ? xml_attribute(expression, "value") : NULL;
@@ -421,7 +421,7 @@ static void read_cib(struct cib *cib)
         judge(cib, cib->constraints[i]);
     }
     for (const struct xml_element *at = cib->root; at != NULL; at = xml_next(cib->root, at)) {
-        if (is(at, "primitive") && text_is(attribute(at, "type"), "IPsrcaddr")) {
+        if (is(at, "primitive") && streq(attribute(at, "type"), "IPsrcaddr")) {
             read_source(cib, at);
         }
     }

@@ -171,7 +171,7 @@ bool source_name_is_taken(const struct import *import, const char *name)
     bool taken = false;
 
     FOR_FIRST(node, import->draft.nodes, import->draft.n_nodes) {
-        taken |= text_is(node->name, name);
+        taken |= streq(node->name, name);
     }
     return taken;
 }

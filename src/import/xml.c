@@ -76,7 +76,7 @@ struct xml_element *xml_read(struct import *import, const struct source *source)
 const char *xml_attribute(const struct xml_element *element, const char *name)
 {
     for (int i = 0; i < element->n_attributes; i += 2) {
-        if (text_is(element->attributes[i], name)) {
+        if (streq(element->attributes[i], name)) {
             return element->attributes[i + 1];
         }
     }

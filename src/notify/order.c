@@ -18,12 +18,12 @@ static bool take_line(struct order *order, char *line)
         return false;
     }
     line[value++ - line] = '\0';
-    if (text_is(line, "to") && order->n_to < ORDER_TO_MAX) {
+    if (streq(line, "to") && order->n_to < ORDER_TO_MAX) {
         order->to[order->n_to++] = value;
         return true;
     }
     for (size_t i = 0; i < LENGTH(words); i++) {
-        if (text_is(line, words[i].word) && *words[i].to == NULL) {
+        if (streq(line, words[i].word) && *words[i].to == NULL) {
             *words[i].to = value;
             return true;
         }
@@ -83,7 +83,7 @@ bool order_is_local(const struct order *order)
         return false;
     }
     if (name[0] == '[') {
-        return text_is(name, "[::1");
+        return streq(name, "[::1");
     }
     return strcasecmp(name, "localhost") == 0 || strcasecmp(name, "localhost.") == 0 ||
            (inet_pton(AF_INET, name, &addr) == 1 && ntohl(addr.s_addr) >> 24 == 127);

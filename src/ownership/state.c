@@ -188,7 +188,7 @@ static const struct link *without_ipv6(const struct core *core, const struct vip
         return NULL; /* another one has it, and is down */
     }
     FOR_FIRST(link, owner->links, owner->n_links) {
-        if (link->up && link->no_ipv6 && (!v->settings.dev[0] || text_is(link->name, v->settings.dev))) {
+        if (link->up && link->no_ipv6 && (!v->settings.dev[0] || streq(link->name, v->settings.dev))) {
             return link;
         }
     }

@@ -203,7 +203,7 @@ static struct places remembered(const struct plan *plan, struct networks *networ
     struct answer_of *answer = &networks->answers[(in ^ in >> 4 ^ (uint64_t)vip->settings.dev[0]) % ANSWERS];
     if (!answer->known || answer->family != vip->address.addr.family || answer->networks != in ||
         answer->bgp != vip->settings.bgp || answer->attached != vip_is_attached(vip) ||
-        !text_is(answer->dev, vip->settings.dev)) {
+        !streq(answer->dev, vip->settings.dev)) {
         answer->known = true;
         answer->family = vip->address.addr.family;
         answer->networks = in;

@@ -82,7 +82,7 @@ static bool checks_may(const struct apply *apply, uint64_t *ret_coming, uint64_t
             return false;
         }
         for (uint32_t k = 0; k < i && is_new; k++) {
-            holder = text_is(wanted->checks[k].spec.name, item->spec.name) ? wanted->checks[k].slot : holder;
+            holder = streq(wanted->checks[k].spec.name, item->spec.name) ? wanted->checks[k].slot : holder;
         }
         if (is_new && holder != SLOT_NONE) {
             return refuse(apply, OUTCOME_CONFLICT, "the name %s is in use by another check", item->spec.name);
@@ -117,7 +117,7 @@ static bool nobody_requires(const struct apply *apply)
         bool stays = table->groups[i].name[0] != '\0';
 
         for (uint32_t k = 0; k < wanted->n_groups && stays; k++) {
-            stays = !text_is(wanted->groups[k].name, table->groups[i].name);
+            stays = !streq(wanted->groups[k].name, table->groups[i].name);
         }
         user = stays && (table->groups[i].checks & apply->checks_going) != 0 ? table->groups[i].name : NULL;
     }

@@ -22,7 +22,7 @@ static bool check_founders(const struct apply *apply)
         }
         voters += nodes[i].role == ROLE_VOTER;
         FOR_FIRST(node, nodes, i) {
-            if (node->id == nodes[i].id || text_is(node->name, nodes[i].name)) {
+            if (node->id == nodes[i].id || streq(node->name, nodes[i].name)) {
                 return refuse(apply, OUTCOME_INVALID, "node %s is named twice", nodes[i].name);
             }
         }
@@ -324,7 +324,7 @@ void apply_report(const struct apply *apply)
     report_neighbors(apply, slot);
     if (node->identity == 0 || node->witness != command->report.witness ||
         node->reads_first != command->report.reads_first || node->reads_last != command->report.reads_last ||
-        !text_is(node->version, command->report.version) ||
+        !streq(node->version, command->report.version) ||
         memcmp(node->credential, command->report.credential, CREDENTIAL_SIZE) != 0) {
         memcpy(node->credential, command->report.credential, CREDENTIAL_SIZE);
         node->reads_first = command->report.reads_first;

@@ -24,7 +24,7 @@ static void put(const struct apply *apply, int slot, const struct receiver *want
     struct receiver *at = &apply->table->receivers[slot], receiver = *wanted;
     bool is_new = at->name[0] == '\0';
 
-    if (!is_new && text_is(at->name, wanted->name) && receiver_equal(at, wanted)) {
+    if (!is_new && streq(at->name, wanted->name) && receiver_equal(at, wanted)) {
         return;
     }
     apply_note(apply, is_new ? HISTORY_NOTIFY_ADD : HISTORY_NOTIFY_SET, wanted->name);

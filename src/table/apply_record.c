@@ -56,7 +56,7 @@ void apply_node_changed(const struct apply *apply, enum history_kind kind, enum 
 void apply_history_set(const struct apply *apply, enum reason reason, const struct vip *vip, const char *was,
                        uint32_t set)
 {
-    bool renamed = !text_is(was, vip->name), enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
+    bool renamed = !streq(was, vip->name), enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
 
     if (!renamed && joins(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name, set, enabled)) {
         return;

@@ -198,7 +198,7 @@ bool command_node_is_so(const struct node *node, const struct command *command)
 
     return ((set & NODE_SET_AT) == 0 || (node->at.port == at->port && addr_equal(&node->at.addr, &at->addr))) &&
            ((set & NODE_SET_WISH) == 0 || node->wish == command->node_set.wish) &&
-           ((set & NODE_SET_NAME) == 0 || text_is(node->name, command->node_set.name));
+           ((set & NODE_SET_NAME) == 0 || streq(node->name, command->node_set.name));
 }
 
 void apply_node_set(const struct apply *apply)

@@ -155,7 +155,7 @@ static void note_changed(const struct apply *apply, const struct service *was, c
     size_t used = 0;
     int n = 0;
 
-    if (!text_is(was->name, now->name)) {
+    if (!streq(was->name, now->name)) {
         keys[n++] = "name";
     }
     for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
@@ -178,7 +178,7 @@ static void put(const struct apply *apply, int slot, const struct service *wante
     struct service *at = &table->services[slot], service = *wanted, was = *at;
     bool is_new = slot >= table->services_end || at->name[0] == '\0';
 
-    if (!is_new && text_is(at->name, wanted->name) && service_equal(at, wanted)) {
+    if (!is_new && streq(at->name, wanted->name) && service_equal(at, wanted)) {
         return;
     }
     service.created = is_new ? apply->index : at->created;
@@ -307,7 +307,7 @@ bool apply_vip_unserved(const struct apply *apply, int vip)
 static const struct service_item *item_of(const struct apply_command *wanted, const char *name)
 {
     FOR_FIRST(service, wanted->services, wanted->n_services) {
-        if (text_is(service->spec.name, name)) {
+        if (streq(service->spec.name, name)) {
             return service;
         }
     }

@@ -190,7 +190,7 @@ void apply_vip_add(const struct apply *apply)
 /* What lies apart aside. */
 static bool same_attributes(const struct vip *a, const struct vip *b)
 {
-    return text_is(a->name, b->name) && a->address.len == b->address.len && a->group == b->group &&
+    return streq(a->name, b->name) && a->address.len == b->address.len && a->group == b->group &&
            vip_settings_differ(&a->settings, &b->settings) == 0;
 }
 
@@ -223,7 +223,7 @@ static uint32_t differing(const struct table *table, int slot, const struct vip 
     const struct vip_texts texts = table_vip_texts(table, slot);
 
     return set & (vip_settings_differ(&old->settings, &vip->settings) | vip_texts_differ(&texts, &spec->texts) |
-                  (!text_is(old->name, vip->name) ? VIP_SET_NAME : 0) | (old->group != vip->group ? VIP_SET_GROUP : 0) |
+                  (!streq(old->name, vip->name) ? VIP_SET_NAME : 0) | (old->group != vip->group ? VIP_SET_GROUP : 0) |
                   (hooks_equal(table_vip_hooks(table, slot), spec->hooks) ? 0 : VIP_SET_HOOKS));
 }
 
@@ -234,7 +234,7 @@ void apply_vip_set(const struct apply *apply)
     int slot = command->vip_set.vip;
 
     if (slot >= VIPS_MAX || !vip_is_there(&table->vips[slot]) ||
-        !text_is(table->vips[slot].name, command->vip_set.name)) {
+        !streq(table->vips[slot].name, command->vip_set.name)) {
         refuse(apply, OUTCOME_STALE, "VIP %s was deleted or renamed meanwhile", command->vip_set.name);
         return;
     }

@@ -319,7 +319,7 @@ uint32_t vip_texts_differ(const struct vip_texts *a, const struct vip_texts *b)
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         size_t offset = attribute->offset;
 
-        if (attribute_is_text(attribute) && !text_is((const char *)a + offset, (const char *)b + offset)) {
+        if (attribute_is_text(attribute) && !streq((const char *)a + offset, (const char *)b + offset)) {
             set |= attribute->bit;
         }
     }
@@ -370,7 +370,7 @@ void check_spec_assign(struct check_spec *to, const struct check_spec *from)
 
 bool check_spec_equal(const struct check_spec *a, const struct check_spec *b)
 {
-    bool same = text_is(a->target, b->target) && a->kind == b->kind;
+    bool same = streq(a->target, b->target) && a->kind == b->kind;
 
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
         same &= attribute_number(&CHECK_ATTRIBUTES[i], a) == attribute_number(&CHECK_ATTRIBUTES[i], b);

@@ -8,7 +8,7 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
 
     for (unsigned i = 0; i < n_a && equal; i++) {
         equal = endpoint_equal(&a[i].at, &b[i].at) && a[i].as == b[i].as && a[i].up == b[i].up &&
-                text_is(a[i].dev, b[i].dev) && text_is(a[i].why, b[i].why);
+                streq(a[i].dev, b[i].dev) && streq(a[i].why, b[i].why);
     }
     return equal;
 }

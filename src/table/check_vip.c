@@ -84,11 +84,11 @@ bool check_vip_name(const struct apply *apply, struct vip *vip, int slot, const 
     if (name[0] == '\0') {
         name = text;
     }
-    if (!text_is(name, text) && !check_name(apply, "VIP", name)) {
+    if (!streq(name, text) && !check_name(apply, "VIP", name)) {
         return false;
     }
     if (addr_parse(name, &addr) == 0) {
-        if (!text_is(ADDR_TEXT(&addr), text)) {
+        if (!streq(ADDR_TEXT(&addr), text)) {
             return refuse(apply, OUTCOME_INVALID, "the name %s is another address than the VIP's own", name);
         }
         name = text;
@@ -234,7 +234,7 @@ static bool name_may(const struct apply *apply, const struct vip_item *item)
     if (addr_parse(name, &addr) != 0) {
         return check_name(apply, "VIP", name);
     }
-    if (!text_is(ADDR_TEXT(&item->spec.address.addr), name)) {
+    if (!streq(ADDR_TEXT(&item->spec.address.addr), name)) {
         return refuse(apply, OUTCOME_INVALID, "the name %s is another address than the VIP's own", name);
     }
     return true;

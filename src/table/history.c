@@ -114,7 +114,7 @@ bool history_may_name(const struct table *table, uint64_t entry, const char *nam
     const struct history *at = entry_at(table, entry);
     uint64_t begin = at->names_at % HISTORY_NAMES_BYTES;
 
-    return text_is(at->subject, name) || begin + at->names_len > HISTORY_NAMES_BYTES || /* the ring's end is in between */
+    return streq(at->subject, name) || begin + at->names_len > HISTORY_NAMES_BYTES || /* the ring's end is in between */
            memmem(table->history_names + begin, at->names_len, name, strlen(name) + 1) != NULL;
 }
 

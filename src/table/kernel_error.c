@@ -42,7 +42,7 @@ bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, boo
 
     TEXT_COPY(error.text, text);
     kernel_error_replace_unprintable(error.text);
-    if (index != NOT_FOUND && text_is(errors->items[index].text, error.text)) {
+    if (index != NOT_FOUND && streq(errors->items[index].text, error.text)) {
         return false;
     }
     if (index == NOT_FOUND && errors->n == KERNEL_ERRORS_MAX && is_about_address) {
@@ -77,7 +77,7 @@ bool kernel_errors_equal(const struct kernel_errors *a, const struct kernel_erro
         const struct kernel_error *one = &a->items[i];
         const struct kernel_error *other = &b->items[i];
 
-        if (!addr_equal(&one->vip, &other->vip) || one->is_about_address != other->is_about_address || !text_is(one->text, other->text)) {
+        if (!addr_equal(&one->vip, &other->vip) || one->is_about_address != other->is_about_address || !streq(one->text, other->text)) {
             return false;
         }
     }

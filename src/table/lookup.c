@@ -121,7 +121,7 @@ int table_vip_by_name(const struct table *table, const char *name)
     for (uint32_t at = home_of_name(name); table->by_name[at] != 0; at = (at + 1) & MASK) {
         int slot = table->by_name[at] - 1;
 
-        if (text_is(table->vips[slot].name, name)) {
+        if (streq(table->vips[slot].name, name)) {
             return slot;
         }
     }
@@ -157,7 +157,7 @@ int table_vip_find(const struct table *table, const char *name_or_addr)
 int table_node_by_name(const struct table *table, const char *name)
 {
     FOR_EACH_NODE(slot, node, table) {
-        if (text_is(node->name, name)) {
+        if (streq(node->name, name)) {
             return slot;
         }
     }
@@ -244,7 +244,7 @@ bool table_may_have(const struct table *table, uint64_t id)
 int slot_named(const void *first, size_t n, size_t size, const char *name)
 {
     for (size_t slot = 0; slot < n; slot++) {
-        if (text_is((const char *)first + slot * size, name)) {
+        if (streq((const char *)first + slot * size, name)) {
             return (int)slot;
         }
     }
@@ -316,7 +316,7 @@ bool link_has_subnet(const struct link *link)
 const struct link *link_named(const struct link *links, unsigned n, const char *name)
 {
     FOR_FIRST(link, links, n) {
-        if (text_is(link->name, name)) {
+        if (streq(link->name, name)) {
             return link;
         }
     }
@@ -373,7 +373,7 @@ static enum fit fit_of(const struct link *link, const struct vip *vip)
     if (link->no_ipv6 && address->addr.family == 6) {
         return FITS_NOT;
     }
-    if (vip->settings.dev[0] != '\0' && !text_is(link->name, vip->settings.dev)) {
+    if (vip->settings.dev[0] != '\0' && !streq(link->name, vip->settings.dev)) {
         return FITS_NOT;
     }
     if (vip->settings.bgp) {

@@ -8,7 +8,7 @@ bool node_fault_set(char fault[NODE_FAULT_TEXT_SIZE], const char *reason)
 
     TEXT_COPY(text, reason);
     kernel_error_replace_unprintable(text);
-    if (text_is(fault, text)) {
+    if (streq(fault, text)) {
         return false;
     }
     memcpy(fault, text, sizeof text);
@@ -17,5 +17,5 @@ bool node_fault_set(char fault[NODE_FAULT_TEXT_SIZE], const char *reason)
 
 bool node_faults_equal(const struct node_faults *a, const struct node_faults *b)
 {
-    return text_is(a->fence, b->fence) && text_is(a->services, b->services);
+    return streq(a->fence, b->fence) && streq(a->services, b->services);
 }

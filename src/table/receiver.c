@@ -183,7 +183,7 @@ const char *receiver_read(struct receiver *receiver, int key, const char *text)
     if (key == RECEIVER_KEY_SEVERITY) {
         return read_severity(receiver, text);
     }
-    if (filters && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0 || text_is(text, "*"))) {
+    if (filters && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0 || streq(text, "*"))) {
         return NULL;
     }
     if (key == RECEIVER_KEY_EXEC ? len > HOOK_PROGRAM_MAX_LEN || !target_is_program(text)
@@ -231,15 +231,15 @@ bool receiver_is_hidden(const struct receiver *receiver)
 {
     const char *host = receiver->way == RECEIVER_WEBHOOK ? behind_scheme(receiver->target) : NULL;
 
-    return host != NULL && text_is(host + strcspn(host, "/?#"), "/" RECEIVER_HIDDEN);
+    return host != NULL && streq(host + strcspn(host, "/?#"), "/" RECEIVER_HIDDEN);
 }
 
 /* ------------------------------------------------------------------ comparing */
 
 bool receiver_equal(const struct receiver *a, const struct receiver *b)
 {
-    return a->way == b->way && a->severity == b->severity && text_is(a->target, b->target) && text_is(a->vips, b->vips) &&
-           text_is(a->groups, b->groups) && text_is(a->nodes, b->nodes);
+    return a->way == b->way && a->severity == b->severity && streq(a->target, b->target) && streq(a->vips, b->vips) &&
+           streq(a->groups, b->groups) && streq(a->nodes, b->nodes);
 }
 
 /* Goes back to the last star only, so it takes at most as many steps as both lengths multiplied. */

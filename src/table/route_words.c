@@ -28,7 +28,7 @@ bool route_words_next(struct route_words *words)
 
 bool route_word_is(const struct route_words *words, const char *word)
 {
-    return text_is(words->word, word);
+    return streq(words->word, word);
 }
 
 int route_word_among(const struct route_words *words, const char *list)

@@ -8,7 +8,7 @@
 int table_service_by_name(const struct table *table, const char *name)
 {
     for (int i = 0; i < table->services_end && name[0] != '\0'; i++) {
-        if (text_is(table->services[i].name, name)) {
+        if (streq(table->services[i].name, name)) {
             return i;
         }
     }

@@ -55,7 +55,7 @@ void service_default(struct service *service)
 static bool number(const char *text, const char *unit, uint64_t *ret)
 {
     size_t digits = strspn(text, "0123456789");
-    if (digits == 0 || digits > 9 || !text_is(text + digits, unit)) {
+    if (digits == 0 || digits > 9 || !streq(text + digits, unit)) {
         return false;
     }
     *ret = strtoul(text, NULL, 10);
@@ -278,7 +278,7 @@ static const char *read_check(struct service *service, int attribute, const char
     if (attribute == SERVICE_EXEC && (len >= sizeof check->target || !target_is_program(text))) {
         return "is no program's name: expected one in the nodes' checks-dir, without a path";
     }
-    if (attribute == SERVICE_CONNECT && !text_is(text, "true") && text[0] != '\0') {
+    if (attribute == SERVICE_CONNECT && !streq(text, "true") && text[0] != '\0') {
         return "is not expected here: tcp asks the backend's port; 'port' asks another one";
     }
     memset(check->target, 0, sizeof check->target);

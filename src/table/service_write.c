@@ -99,7 +99,7 @@ bool service_same(const struct service *a, const struct service *b, int attribut
         return same_allowed(a, b);
     }
     if (SERVICE_ATTRIBUTES[attribute].type == ATTRIBUTE_SERVICE_PROBE) {
-        return a->check.kind == b->check.kind && text_is(a->check.target, b->check.target);
+        return a->check.kind == b->check.kind && streq(a->check.target, b->check.target);
     }
     return attribute_number(&SERVICE_ATTRIBUTES[attribute], a) == attribute_number(&SERVICE_ATTRIBUTES[attribute], b);
 }

@@ -64,7 +64,7 @@ void table_copy(struct table *to, const struct table *from)
 
 bool check_spec_runs_same(const struct check_spec *a, const struct check_spec *b)
 {
-    return text_is(a->name, b->name) && text_is(a->target, b->target) && a->kind == b->kind &&
+    return streq(a->name, b->name) && streq(a->target, b->target) && a->kind == b->kind &&
            a->timeout_ms == b->timeout_ms;
 }
 

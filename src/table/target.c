@@ -106,7 +106,7 @@ const char *target_parse(enum check_kind kind, const char *text, struct target *
         wrong = text[0] == '/' && utf8_is_word(text) ? NULL : "an absolute path, without blanks";
         break;
     case CHECK_PING:
-        wrong = text_is(text, "gateway") || addr_parse(text, &target.at.addr) == 0 ? NULL : "an address, or gateway";
+        wrong = streq(text, "gateway") || addr_parse(text, &target.at.addr) == 0 ? NULL : "an address, or gateway";
         break;
     }
     if (wrong == NULL) {

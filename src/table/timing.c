@@ -36,7 +36,7 @@ int timing_step_of(uint32_t interval_ms)
 uint32_t timing_step_named(const char *name)
 {
     for (int i = 0; i < TIMING_STEPS_N; i++) {
-        if (text_is(name, STEP_NAMES[i]) || text_is(name, PHRASE("%ums", STEPS[i].interval_ms))) {
+        if (streq(name, STEP_NAMES[i]) || streq(name, PHRASE("%ums", STEPS[i].interval_ms))) {
             return STEPS[i].interval_ms;
         }
     }
@@ -90,7 +90,7 @@ uint32_t timing_bears_ms(const struct timing *timing)
 const struct timing *timing_profile(const char *name)
 {
     for (int i = 0; i < TIMING_PROFILES_N; i++) {
-        if (text_is(TIMING_PROFILES[i], name)) {
+        if (streq(TIMING_PROFILES[i], name)) {
             return TIMINGS[i];
         }
     }

@@ -18,7 +18,7 @@ static bool is_listed(const char *track, const char *end, const char *name)
     char other[DEV_SIZE];
 
     while (track < end && track_next(&track, other)) {
-        if (track <= end && text_is(other, name)) {
+        if (track <= end && streq(other, name)) {
             return true;
         }
     }
@@ -52,7 +52,7 @@ static unsigned insert(char names[TRACKED_MAX][DEV_SIZE], unsigned n, const char
     while (at < n && strcmp(names[at], name) < 0) {
         at++;
     }
-    if (at < n && text_is(names[at], name)) {
+    if (at < n && streq(names[at], name)) {
         return n;
     }
     if (n == TRACKED_MAX) {
@@ -84,7 +84,7 @@ bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct trac
     bool equal = n_a == n_b;
 
     for (unsigned i = 0; i < n_a && equal; i++) {
-        equal = a[i].up == b[i].up && text_is(a[i].name, b[i].name);
+        equal = a[i].up == b[i].up && streq(a[i].name, b[i].name);
     }
     return equal;
 }
@@ -92,7 +92,7 @@ bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct trac
 static const struct tracked_link *find(const struct node *node, const char *name)
 {
     for (unsigned i = 0; i < node->n_tracked; i++) {
-        if (text_is(node->tracked[i].name, name)) {
+        if (streq(node->tracked[i].name, name)) {
             return &node->tracked[i];
         }
     }

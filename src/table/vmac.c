@@ -58,7 +58,7 @@ const char *vmac_format(const struct addr *addr, uint16_t vmac, char ret[VMAC_TE
 
 bool vmac_clash(const struct addr *a, const struct vip_settings *of_a, const struct addr *b, const struct vip_settings *of_b)
 {
-    bool apart = of_a->dev[0] != '\0' && of_b->dev[0] != '\0' && !text_is(of_a->dev, of_b->dev);
+    bool apart = of_a->dev[0] != '\0' && of_b->dev[0] != '\0' && !streq(of_a->dev, of_b->dev);
 
     return of_a->vmac != 0 && of_b->vmac != 0 && a->family == b->family && !apart && vmac_number(a, of_a->vmac) == vmac_number(b, of_b->vmac);
 }

@@ -93,10 +93,10 @@ enum access users_check(struct users *users, uint64_t client, const char *header
     struct user *user = NULL;
 
     for (unsigned i = 0; i < users->n; i++) {
-        if (header != NULL && users->user[i].header[0] != '\0' && text_is(users->user[i].header, header)) {
+        if (header != NULL && users->user[i].header[0] != '\0' && streq(users->user[i].header, header)) {
             return ACCESS_GRANTED;
         }
-        user = name != NULL && text_is(users->user[i].name, name) ? &users->user[i] : user;
+        user = name != NULL && streq(users->user[i].name, name) ? &users->user[i] : user;
     }
     if (header == NULL || name == NULL || password == NULL) {
         return ACCESS_REFUSED;

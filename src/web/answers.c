@@ -129,7 +129,7 @@ void answers_watch(struct answers *answers, const struct route *route)
 
 static unsigned status_of(const struct asked *asked, const struct route *route)
 {
-    if (text_is(route->command, "health") && asked->code != 0) {
+    if (streq(route->command, "health") && asked->code != 0) {
         return MHD_HTTP_SERVICE_UNAVAILABLE;
     }
     if (!asked->refused) {
@@ -152,7 +152,7 @@ static unsigned status_of(const struct asked *asked, const struct route *route)
 
 static struct MHD_Response *response_of(const struct asked *asked, const struct route *route)
 {
-    bool text = text_is(route->options, ROUTE_TEXT);
+    bool text = streq(route->options, ROUTE_TEXT);
     struct MHD_Response *response = MHD_create_response_from_buffer(asked->len, asked->text, MHD_RESPMEM_MUST_FREE);
 
     if (response == NULL) {

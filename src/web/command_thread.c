@@ -32,7 +32,7 @@ uint64_t command_now_us(void)
 static const struct command *command_of(const char *words)
 {
     FOR_FIRST(command, commands, commands_n) {
-        if (text_is(command->words, words) && !command->changes) {
+        if (streq(command->words, words) && !command->changes) {
             return command;
         }
     }
@@ -43,13 +43,13 @@ static const struct command *command_of(const char *words)
 static int run(struct cli *cli, const struct route *route)
 {
     const char *args[ROUTE_ARGS_MAX + 1] = { NULL };
-    bool health = text_is(route->command, HEALTH_COMMAND);
+    bool health = streq(route->command, HEALTH_COMMAND);
 
     cli->command = health ? NULL : command_of(route->command);
     cli->args = args;
     cli->n_args = route->n_args;
     cli->n_given = 0;
-    cli->format = text_is(route->command, "metrics") && text_is(route->options, ROUTE_TEXT) ? FORMAT_TABLE : FORMAT_JSON;
+    cli->format = streq(route->command, "metrics") && streq(route->options, ROUTE_TEXT) ? FORMAT_TABLE : FORMAT_JSON;
     cli->options = (struct vipd_options){ .timeout_ms = COMMAND_TIMEOUT_MS, .dry_run = true }; /* whoever runs the page, its visitors change nothing, and see no more than readers */
     cli->local = cli->quiet = false;
     cli->depth = 0;

@@ -12,11 +12,11 @@ static const struct vipd_value *find_grave(const struct vipd_value *result)
 
     FOR_EACH (row, vipd_get(result, "rows")) {
         const char *check = get_text(row, "check");
-        if (!text_is(vipd_text(vipd_get(row, "node"), self), self)) {
+        if (!streq(vipd_text(vipd_get(row, "node"), self), self)) {
             continue;
         }
         for (size_t i = 0; i < LENGTH(grave) && !vipd_bool(vipd_get(row, "ok"), true); i++) {
-            if (text_is(grave[i], check)) {
+            if (streq(grave[i], check)) {
                 return row;
             }
         }

@@ -89,16 +89,16 @@ bool route_option(struct route *route, const char *name, const char *value)
 
 bool route_equal(const struct route *a, const struct route *b)
 {
-    if (!text_is(a->command, b->command) || !text_is(a->options, b->options) || a->n_args != b->n_args || a->n_options != b->n_options) {
+    if (!streq(a->command, b->command) || !streq(a->options, b->options) || a->n_args != b->n_args || a->n_options != b->n_options) {
         return false;
     }
     for (int i = 0; i < a->n_args; i++) {
-        if (!text_is(a->args[i], b->args[i])) {
+        if (!streq(a->args[i], b->args[i])) {
             return false;
         }
     }
     for (int i = 0; i < a->n_options; i++) {
-        if (!text_is(a->given[i].name, b->given[i].name) || !text_is(a->given[i].value, b->given[i].value)) {
+        if (!streq(a->given[i].name, b->given[i].name) || !streq(a->given[i].value, b->given[i].value)) {
             return false;
         }
     }

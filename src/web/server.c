@@ -172,14 +172,14 @@ static enum MHD_Result answer(struct server *server, struct request *request, co
     struct route route = { .command = "metrics", .options = ROUTE_TEXT };
     struct query query = { .route = &route };
 
-    if (text_is(path, "/metrics")) {
+    if (streq(path, "/metrics")) {
         return ask(server, request, &route);
     }
-    if (text_is(path, "/healthz")) {
+    if (streq(path, "/healthz")) {
         route.command = HEALTH_COMMAND;
         return ask(server, request, &route);
     }
-    if (text_is(path, "/api") || text_is(path, "/api/")) {
+    if (streq(path, "/api") || streq(path, "/api/")) {
         return send_paths(request->connection);
     }
     if (!route_find(path, &route)) {
@@ -253,14 +253,14 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     if (!let_in(server, connection, &r)) {
         return r;
     }
-    if (!text_is(method, MHD_HTTP_METHOD_GET) && !text_is(method, MHD_HTTP_METHOD_HEAD)) {
+    if (!streq(method, MHD_HTTP_METHOD_GET) && !streq(method, MHD_HTTP_METHOD_HEAD)) {
         return refuse(connection, MHD_HTTP_METHOD_NOT_ALLOWED, VIPD_USAGE, "this only shows, and changes nothing", "use GET, or vipctl for changes",
                       MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     }
-    if (text_is(path, "/")) {
+    if (streq(path, "/")) {
         return send_page(connection);
     }
-    if (text_is(path, "/events")) {
+    if (streq(path, "/events")) {
         return send_events(server, connection, client);
     }
     request = calloc(1, sizeof *request);
@@ -334,7 +334,7 @@ static void on_status(void *context, const struct asked *asked)
     size_t len = asked->text == NULL ? 0 : strcspn(asked->text, "\n");
 
     fingerprint_of(asked->text == NULL ? "" : asked->text, fingerprint);
-    if (!text_is(fingerprint, server->fingerprint)) {
+    if (!streq(fingerprint, server->fingerprint)) {
         memcpy(server->fingerprint, fingerprint, sizeof fingerprint);
         server->changed_us = asked->begun_us;
     }

@@ -272,7 +272,7 @@ int raft_message_check_configuration(const void *data, size_t len)
         }
         voters = voters || role == RAFT_VOTER;
         for (uint64_t j = 0; j < i; j++) {
-            if (ids[j] == ids[i] || text_is(addresses[j], addresses[i])) {
+            if (ids[j] == ids[i] || streq(addresses[j], addresses[i])) {
                 return -EBADMSG;
             }
         }

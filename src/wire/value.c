@@ -312,7 +312,7 @@ const struct value *value_get(const struct value *map, const char *key)
         return NULL;
     }
     for (const struct value *item = map->items.first; item != NULL; item = item->next) {
-        if (text_is(item->key, key)) {
+        if (streq(item->key, key)) {
             return item;
         }
     }
@@ -360,7 +360,7 @@ static bool items_equal(const struct value *a, const struct value *b)
     const struct value *x = a->items.first, *y = b->items.first;
 
     for (; x != NULL && y != NULL; x = x->next, y = y->next) {
-        if (a->type == VALUE_MAP && !text_is(x->key, y->key)) {
+        if (a->type == VALUE_MAP && !streq(x->key, y->key)) {
             return false;
         }
         if (!value_equal(x, y)) {
@@ -385,7 +385,7 @@ bool value_equal(const struct value *a, const struct value *b)
     case VALUE_UINT:
         return a->unsigned_integer == b->unsigned_integer;
     case VALUE_STRING:
-        return text_is(a->string, b->string);
+        return streq(a->string, b->string);
     case VALUE_ARRAY:
     case VALUE_MAP:
         return items_equal(a, b);

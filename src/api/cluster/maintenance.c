@@ -309,8 +309,8 @@ static bool resume(const struct api_call *call, const struct maintenance *m, str
 {
     const char *again = api_arg_text(call, "again");
 
-    c->again = again == NULL ? AGAIN_PLAIN : text_is(again, "retry") ? AGAIN_RETRY : AGAIN_DONE;
-    if (c->again == AGAIN_DONE && !text_is(again, "done")) {
+    c->again = again == NULL ? AGAIN_PLAIN : streq(again, "retry") ? AGAIN_RETRY : AGAIN_DONE;
+    if (c->again == AGAIN_DONE && !streq(again, "done")) {
         return api_deny(call, CONTROL_USAGE, "retry or done", "there is no \"%.100s\" of a command", again);
     }
     if (m->lost && c->again == AGAIN_PLAIN && m->at != SLOT_NONE && m->steps[m->at].state == STEP_RUNNING) {
@@ -333,7 +333,7 @@ bool api_maintenance_change(const struct api_call *call, struct command *command
 
     command->type = COMMAND_MAINTENANCE;
     c->op = MAINTENANCE_CLAIM;
-    while (!text_is(ops[c->op], strchr(call->request->op, '.') + 1)) {
+    while (!streq(ops[c->op], strchr(call->request->op, '.') + 1)) {
         c->op++;
     }
     c->run = value_as_uint(api_arg(call, "run"), m->run);
@@ -346,7 +346,7 @@ bool api_maintenance_change(const struct api_call *call, struct command *command
         return api_deny(call, CONTROL_CONFLICT, "vipctl maintenance status shows it", "that maintenance is over; another one is under way");
     }
     if ((c->op == MAINTENANCE_CLAIM || c->op == MAINTENANCE_END) &&
-        (node == NULL || m->at == SLOT_NONE || !text_is(m->steps[m->at].name, node))) {
+        (node == NULL || m->at == SLOT_NONE || !streq(m->steps[m->at].name, node))) {
         return api_deny(call, CONTROL_CONFLICT, "vipctl maintenance status shows whose it is",
                         "it is not that node's turn, or not any more");
     }

@@ -75,7 +75,7 @@ bool api_node_remove(const struct api_call *call, struct command *command)
 static bool read_role(const struct api_call *call, const char *role, enum node_wish *ret)
 {
     for (int wish = WISH_AUTO; wish <= WISH_SPARE; wish++) {
-        if (text_is(node_wish_text((enum node_wish)wish), role)) {
+        if (streq(node_wish_text((enum node_wish)wish), role)) {
             *ret = (enum node_wish)wish;
             return true;
         }
@@ -126,14 +126,14 @@ bool api_member_settled(const struct api_view *view, const struct value *args, i
     const char *role = value_get_string(args, "role", NULL);
     const struct node *n = &view->table->nodes[node];
 
-    if (text_is(until, "node.remove")) {
+    if (streq(until, "node.remove")) {
         snprintf(why, size, "%.63s is still being removed: it is %s, a %s", n->name, api_node_state_text(api_node_state(view, node)),
                  node_role_text(n->role));
         return false; /* it is still there */
     }
-    if (text_is(until, "node.set") && role != NULL) {
+    if (streq(until, "node.set") && role != NULL) {
         snprintf(why, size, "%.63s is a %s", n->name, node_role_text(n->role));
-        return text_is(role, "voter") ? n->role == ROLE_VOTER : !text_is(role, "spare") || n->role == ROLE_SPARE;
+        return streq(role, "voter") ? n->role == ROLE_VOTER : !streq(role, "spare") || n->role == ROLE_SPARE;
     }
     snprintf(why, size, "%.63s is not up yet: it has to be started", n->name);
     return api_node_state(view, node) == NODE_STATE_UP;

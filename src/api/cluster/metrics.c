@@ -35,7 +35,7 @@ struct api_check_count *api_metrics_check(struct api_metrics *metrics, const str
     struct api_check_count *count = &metrics->checks[check];
     const char *name = table->checks[check].spec.name;
 
-    if (!text_is(count->name, name)) {
+    if (!streq(count->name, name)) {
         *count = (struct api_check_count){ .name = "" };
         memcpy(count->name, name, sizeof count->name);
     }
@@ -124,7 +124,7 @@ static void put_checks(struct writing *to, const struct api_metrics *metrics)
         for (int i = 0; i < CHECKS_MAX && view->daemon->checks != NULL; i++) {
             const struct api_check_count *count = &metrics->checks[i];
             const char *name = view->table->checks[i].spec.name;
-            if (!view->daemon->checks[i].runs || !text_is(name, count->name)) {
+            if (!view->daemon->checks[i].runs || !streq(name, count->name)) {
                 continue;
             }
             if (!any) {

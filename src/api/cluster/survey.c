@@ -6,7 +6,7 @@
 
 bool api_has_survey(const char *op)
 {
-    return text_is(op, "status") || text_is(op, "doctor");
+    return streq(op, "status") || streq(op, "doctor");
 }
 
 static bool is_current(const struct api_view *view, const struct api_survey *survey)

@@ -9,7 +9,7 @@ static const char *nodes_of(const struct api_call *call, const char *version)
     const char *names = "";
 
     FOR_EACH_NODE(slot, node, call->table) {
-        if (text_is(node->version, version)) {
+        if (streq(node->version, version)) {
             names = api_phrase(call, "%s%s%s", names, names[0] != '\0' ? ", " : "", node->name);
         }
     }
@@ -25,7 +25,7 @@ const char *api_mixed_versions(const struct api_call *call)
         const struct node *node = &call->table->nodes[slot];
         bool seen = !node->used || node->version[0] == '\0';
         for (int before = 0; before < slot && !seen; before++) {
-            seen = call->table->nodes[before].used && text_is(call->table->nodes[before].version, node->version);
+            seen = call->table->nodes[before].used && streq(call->table->nodes[before].version, node->version);
         }
         if (!seen) {
             text = api_phrase(call, "%s%s%s on %s", text, n++ > 0 ? "; " : "", node->version, nodes_of(call, node->version));

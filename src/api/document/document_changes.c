@@ -18,8 +18,8 @@ static struct value *push(const struct api_call *call, struct value *list, const
         }
         cluster_value(call->table, NULL, &rows[i], now, from);
         cluster_value(call->table, document, &rows[i], wanted, to);
-        bool hidden = rows == RECEIVER_ATTRIBUTES && now != NULL && !text_is(receiver_value(now, i), receiver_value(wanted, i));
-        if (hidden || !text_is(from, to)) {
+        bool hidden = rows == RECEIVER_ATTRIBUTES && now != NULL && !streq(receiver_value(now, i), receiver_value(wanted, i));
+        if (hidden || !streq(from, to)) {
             api_push(call, attributes,
                      api_row(call, "key %s, from %s, to %s", rows[i].name, from[0] != '\0' ? from : NULL, to[0] != '\0' ? to : NULL));
         }

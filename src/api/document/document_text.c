@@ -7,7 +7,7 @@
 
 bool api_has_document(const char *op)
 {
-    return text_is(op, "apply") || text_is(op, "diff") || text_is(op, "rollback");
+    return streq(op, "apply") || streq(op, "diff") || streq(op, "rollback");
 }
 
 /* The pieces of `text`, joined; NULL after the refusal. */
@@ -68,7 +68,7 @@ static char *kept_text(const struct api_call *call, size_t *ret_len)
 
 void api_document_source(const struct control_request *request, char ret[API_SOURCE_SIZE])
 {
-    if (text_is(request->op, "rollback")) {
+    if (streq(request->op, "rollback")) {
         snprintf(ret, API_SOURCE_SIZE, "revision %ju", value_get_uint(request->args, "revision", 0));
     } else {
         snprintf(ret, API_SOURCE_SIZE, "%s", value_get_string(request->args, "name", "document"));
@@ -80,7 +80,7 @@ int api_document_text(const struct api_view *view, const struct control_request 
 {
     struct control_reply reply = { .code = CONTROL_FAILED };
     const struct api_call call = api_begin(view, request, arena, &reply);
-    char *text = text_is(request->op, "rollback") ? kept_text(&call, ret_len) : join(&call, ret_len);
+    char *text = streq(request->op, "rollback") ? kept_text(&call, ret_len) : join(&call, ret_len);
 
     if (text == NULL) {
         *ret_reply = reply;
@@ -97,7 +97,7 @@ static bool has_secrets(const struct table *table)
     bool has = false;
 
     for (int i = 0; i < RECEIVERS_MAX && !has; i++) {
-        has = !text_is(receiver_public(&table->receivers[i], shown), table->receivers[i].target);
+        has = !streq(receiver_public(&table->receivers[i], shown), table->receivers[i].target);
     }
     return has;
 }

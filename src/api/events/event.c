@@ -101,7 +101,7 @@ static const struct history *fault_before(const struct table *table, int node, c
         bool is_refused_program = entry->kind == HISTORY_FENCE_REFUSED ||
                                   (entry->kind == HISTORY_SERVICES_REFUSED && slot != SLOT_NONE && table_service_of_vip(table, slot) != NULL);
         if ((check != SLOT_NONE && has_bit(checks, check)) || entry->kind == HISTORY_LINKS || is_refused_program ||
-            ((entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REFUSED) && text_is(entry->subject, vip))) {
+            ((entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REFUSED) && streq(entry->subject, vip))) {
             return entry;
         }
     }

@@ -113,7 +113,7 @@ static void find_names(const struct table *table, struct filter *filter, uint64_
         const struct history *event = &table->history[at % HISTORY_MAX];
         const char *was;
 
-        if (event->kind != HISTORY_VIP_SET || !text_is(event->subject, filter->names[filter->n - 1].name)) {
+        if (event->kind != HISTORY_VIP_SET || !streq(event->subject, filter->names[filter->n - 1].name)) {
             continue;
         }
         was = table_history_was(table, at % HISTORY_MAX);
@@ -157,7 +157,7 @@ static bool is_named(const struct table *table, struct filter *filter, const str
 {
     const char *name = name_in(table, filter, event->entry);
 
-    return name != NULL && text_is(event->subject, name);
+    return name != NULL && streq(event->subject, name);
 }
 
 static bool is_of_service(enum history_kind kind)
@@ -181,8 +181,8 @@ static bool history_matches(const struct table *table, const struct history_even
     if (filter->n > 0) {
         return is_of_all(entry) || is_named(table, filter, event);
     }
-    return filter->subject == NULL || text_is(event->subject, filter->subject) ||
-           (filter->other_name != NULL && text_is(event->subject, filter->other_name));
+    return filter->subject == NULL || streq(event->subject, filter->subject) ||
+           (filter->other_name != NULL && streq(event->subject, filter->other_name));
 }
 
 /* Back to an entry that may tell of the VIP: those of one to which little happens are far back. */

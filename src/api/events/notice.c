@@ -17,7 +17,7 @@ static void add_vip(const struct table *table, struct notice_item *item, const c
     int slot = table_vip_by_name(table, name);
     const char *address = slot != SLOT_NONE ? ADDR_TEXT(&table->vips[slot].address.addr) : name;
 
-    buffer_print(&names, !text_is(address, name) ? "%s%s (%s)" : "%s%s", names.used > 0 ? ", " : "", name, address);
+    buffer_print(&names, !streq(address, name) ? "%s%s (%s)" : "%s%s", names.used > 0 ? ", " : "", name, address);
 }
 
 static bool goes_with(const struct notice_item *item, const struct history *entry)
@@ -121,7 +121,7 @@ static void put_problem(const struct value *row, struct buffer *text)
     buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
     for (size_t i = 0; i < LENGTH(more); i++) {
         const char *line = value_as_string(value_get(row, more[i]), "");
-        if (line[0] != '\0' && (i != 2 || !text_is(line, command))) {
+        if (line[0] != '\0' && (i != 2 || !streq(line, command))) {
             buffer_print(text, "    %s\n", line);
         }
     }

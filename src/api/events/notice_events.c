@@ -106,9 +106,9 @@ bool notice_wants(const struct table *table, const struct receiver *receiver, co
     bool of_vip = (EVENT_KINDS[entry->kind].is & EVENT_OF_VIP) != 0;
 
     if (entry->kind == HISTORY_NOTIFY_TEST) {
-        return text_is(entry->subject, receiver->name);
+        return streq(entry->subject, receiver->name);
     }
-    if (entry->kind == HISTORY_NOTIFY_LOST && text_is(entry->subject, receiver->name)) {
+    if (entry->kind == HISTORY_NOTIFY_LOST && streq(entry->subject, receiver->name)) {
         return true; /* it hears of what it did not hear */
     }
     if (event->severity < receiver->severity || (!of_vip && (receiver->vips[0] != '\0' || receiver->groups[0] != '\0'))) {
@@ -146,7 +146,7 @@ static uint32_t count_unheld(const struct api_view *view, const struct receiver 
  * something to lose for ever. */
 static bool is_idle(const struct receiver *receiver, const struct history *entry)
 {
-    return entry->kind == HISTORY_NOTIFY_LOST && (text_is(entry->subject, receiver->name) || receiver->lost_ms > receiver->sent_ms);
+    return entry->kind == HISTORY_NOTIFY_LOST && (streq(entry->subject, receiver->name) || receiver->lost_ms > receiver->sent_ms);
 }
 
 /* A VIP that nobody holds is told whatever the event was by which it came to that, and so is that all are held again. */
@@ -169,7 +169,7 @@ void notice_due(const struct api_view *view, const struct receiver *receiver, ui
 bool notice_has_test(const struct table *table, const struct receiver *receiver, uint64_t from, uint64_t end)
 {
     FOR_ENTRIES_BEFORE(entry, table, end, end > from ? end - from : 0) {
-        if (entry->kind == HISTORY_NOTIFY_TEST && text_is(entry->subject, receiver->name)) {
+        if (entry->kind == HISTORY_NOTIFY_TEST && streq(entry->subject, receiver->name)) {
             return true;
         }
     }

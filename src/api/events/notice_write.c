@@ -163,7 +163,7 @@ static bool has_ended(const struct notice *notice, unsigned i)
 
     for (unsigned k = i + 1; k < notice->n_items && (EVENT_KINDS[item->entry->kind].is & EVENT_LASTS) != 0; k++) {
         const struct history *other = notice->items[k].entry;
-        if (notice->items[k].over && other->to == item->entry->to && text_is(other->subject, item->entry->subject)) {
+        if (notice->items[k].over && other->to == item->entry->to && streq(other->subject, item->entry->subject)) {
             return true;
         }
     }

@@ -97,7 +97,7 @@ bool api_notify_is_so(const struct table *table, const struct command *command)
     int slot = command->notify.name[0] == '\0' ? SLOT_NONE : table_receiver_by_name(table, command->notify.name);
 
     return command->type == COMMAND_NOTIFY_SET && slot != SLOT_NONE &&
-           text_is(command->notify.spec.name, command->notify.name) && receiver_equal(&command->notify.spec, &table->receivers[slot]);
+           streq(command->notify.spec.name, command->notify.name) && receiver_equal(&command->notify.spec, &table->receivers[slot]);
 }
 
 void api_put_test(const struct api_call *call, const struct outcome *outcome, struct value *result)

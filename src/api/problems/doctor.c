@@ -106,7 +106,7 @@ static void find_reported(const struct api_call *call, int asked)
             bool ok = value_get_bool(row, "ok", false);
 
             /* The leader knows better how another node stands with the rest. */
-            if (slot == asked || (!ok && !text_is(check, "quorum") && !text_is(check, "node"))) {
+            if (slot == asked || (!ok && !streq(check, "quorum") && !streq(check, "node"))) {
                 api_find(call, slot == asked ? text : api_phrase(call, "node %s: %s", name, text), check, ok, name, value_get_string(row, "vip", NULL),
                          value_get_int(row, "since_ms", 0), value_get_string(row, "effect", NULL), value_get_string(row, "command", NULL),
                          value_get_string(row, "advice", NULL));
@@ -176,7 +176,7 @@ static void find_foreign(const struct api_call *call)
 static int64_t fails_since(const struct table *table, const char *check, uint64_t nodes)
 {
     FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_LOOK_BACK) {
-        if (entry->kind == HISTORY_CHECK_FAILS && entry->to >= 0 && has_bit(nodes, entry->to) && text_is(entry->subject, check)) {
+        if (entry->kind == HISTORY_CHECK_FAILS && entry->to >= 0 && has_bit(nodes, entry->to) && streq(entry->subject, check)) {
             return entry->at_ms;
         }
     }
@@ -370,7 +370,7 @@ static void find_redundancy(const struct api_call *call)
             int node = table_node_by_name(table, value_get_string(cause, "node", ""));
 
             if (node != SLOT_NONE && would_help(table, node, !quorum, vip)) {
-                api_fill(call, cause, "effect %s", api_phrase(call, "until %s, %s", text_is(CAUSES[i], "drain") ? "that ends" : "it is back", effect));
+                api_fill(call, cause, "effect %s", api_phrase(call, "until %s, %s", streq(CAUSES[i], "drain") ? "that ends" : "it is back", effect));
                 return;
             }
         }

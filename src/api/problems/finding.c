@@ -34,7 +34,7 @@ static size_t place_of(const char *check)
 {
     size_t i = 0;
 
-    while (i < LENGTH(ORDER) && !text_is(ORDER[i].check, check)) {
+    while (i < LENGTH(ORDER) && !streq(ORDER[i].check, check)) {
         i++;
     }
     return i;
@@ -95,7 +95,7 @@ const char *api_names(const struct api_call *call, uint64_t nodes, unsigned max)
 
 const char *api_since(const struct api_call *call, int64_t since_ms)
 {
-    bool today = text_is(CLOCK_TEXT(since_ms, "%F"), CLOCK_TEXT(call->view->wall_ms, "%F"));
+    bool today = streq(CLOCK_TEXT(since_ms, "%F"), CLOCK_TEXT(call->view->wall_ms, "%F"));
 
     return since_ms <= 0 ? "" : api_phrase(call, " since %s", CLOCK_TEXT(since_ms, today ? "%T" : "%F %T"));
 }

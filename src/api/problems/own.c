@@ -79,11 +79,11 @@ static void check_fence(const struct api_call *call)
 {
     const char *why = call->daemon->fence_why;
 
-    if (text_is(call->daemon->fence, "none")) {
+    if (streq(call->daemon->fence, "none")) {
         bool is_witness = core_report(call->core)->witness;
         api_find(call, why, "fence", .ok = is_witness, .effect = is_witness ? "a witness does not need it" : "the node votes, but holds no VIP",
                  .advice = is_witness ? NULL : "boot a kernel that accepts the fence, or install a version of vipd that this kernel accepts");
-    } else if (text_is(call->daemon->fence, "kernel") && why == NULL) {
+    } else if (streq(call->daemon->fence, "kernel") && why == NULL) {
         api_well(call, "fence", "the kernel enforces the end of the lease");
     } else {
         api_wrong(call, "fence",
@@ -105,7 +105,7 @@ static void check_links(const struct api_call *call)
     }
     FOR_FIRST(link, report->links, report->n_links) {
         subnets += link_has_subnet(link);
-        bool told = call->daemon->dead_link != NULL && !api_has_quorum(call->view) && text_is(call->daemon->dead_link, link->name);
+        bool told = call->daemon->dead_link != NULL && !api_has_quorum(call->view) && streq(call->daemon->dead_link, link->name);
         if (call->daemon->names_interfaces && !link->up && !told) {
             api_find(call, api_phrase(call, "interface %s is down, or there is none of that name: it carries no VIP", link->name), "interfaces",
                      .command = api_phrase(call, "ip link show %s", link->name),

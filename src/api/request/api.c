@@ -63,7 +63,7 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
     reply.retry = outcome->code == OUTCOME_STALE || outcome->code == OUTCOME_NO_QUORUM;
     if (outcome->code != OUTCOME_DONE) {
         const char *detail = outcome->detail[0] != '\0' ? outcome->detail : "refused";
-        if (outcome->code == OUTCOME_UNSAFE && text_is(request->op, "vip.move")) {
+        if (outcome->code == OUTCOME_UNSAFE && streq(request->op, "vip.move")) {
             reply.hint = "--force has it go there as soon as it can";
         }
         reply.error = value_as_string(value_string(arena, detail), "refused; there was no memory to say why");
@@ -94,7 +94,7 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
 
         value_put(arena, result, "vips", vips);
         api_put_noted(&call, result);
-        if (text_is(request->op, "vip.add") || text_is(request->op, "vip.set")) {
+        if (streq(request->op, "vip.add") || streq(request->op, "vip.set")) {
             api_warn_of_links(&call, result);
             api_put_warnings(arena, result, request->dry_run ? NULL : api_groups_split(view->table, arena, vips));
         }

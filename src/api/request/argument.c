@@ -69,7 +69,7 @@ static const char *object_at(const struct table *table, enum api_noun noun, int 
 static int object_slot(const struct table *table, enum api_noun noun, const char *name)
 {
     for (int i = 0; i < NOUNS[noun].n && name[0] != '\0'; i++) {
-        if (text_is(object_at(table, noun, i), name)) {
+        if (streq(object_at(table, noun, i), name)) {
             return i;
         }
     }
@@ -94,7 +94,7 @@ int api_look_up(const struct api_call *call, enum api_noun noun, const char *nam
         return api_no(call, CONTROL_USAGE, NULL, "the request names no %s", NOUNS[noun].what);
     }
     int slot = find(table, noun, name);
-    if (slot == SLOT_NONE && noun == NOUN_NODE && text_is(name, "self")) { /* the node that the client is at */
+    if (slot == SLOT_NONE && noun == NOUN_NODE && streq(name, "self")) { /* the node that the client is at */
         slot = table_node_by_name(table, call->view->asked != NULL ? call->view->asked : call->daemon->node);
     }
     if (slot != SLOT_NONE) {
@@ -301,7 +301,7 @@ const char *api_named(const struct control_request *request, const struct value 
 {
     const char *renamed = value_get_string(value_get(request->args, "set"), "name", "");
 
-    if (text_is(request->op, "vip.set") && renamed[0] != '\0') {
+    if (streq(request->op, "vip.set") && renamed[0] != '\0') {
         return renamed;
     }
     const char *address = value_get_string(item, "address", "");

@@ -152,7 +152,7 @@ bool api_drain(const struct api_call *call, struct command *command)
         command->type = COMMAND_DRAIN;
         command->drain.node = (int8_t)node;
         command->drain.id = call->table->nodes[node].id;
-        command->drain.on = text_is(call->request->op, "drain");
+        command->drain.on = streq(call->request->op, "drain");
     }
     return node != SLOT_NONE;
 }

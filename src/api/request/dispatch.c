@@ -26,7 +26,7 @@ static void say_local(const struct api_call *call)
         }
     }
     api_fill(call, result, "local %d?",
-             reply->code == CONTROL_DONE && value_is(result, VALUE_MAP) && !text_is(call->request->op, "status"));
+             reply->code == CONTROL_DONE && value_is(result, VALUE_MAP) && !streq(call->request->op, "status"));
 }
 
 void api_read(const struct api_view *view, const struct control_request *request, struct value_arena *arena,
@@ -39,7 +39,7 @@ void api_read(const struct api_view *view, const struct control_request *request
     if (operation == NULL || operation->answer == NULL) {
         api_no(&call, CONTROL_USAGE, "vipctl version tells which node runs which version",
                "node %s (vipd %s) does not know the operation \"%s\": upgrade it first", view->daemon->node, VIPD_VERSION, request->op);
-    } else if (view->table->cluster_id == 0 && operation->kind == API_READ && !text_is(request->op, "status") && !text_is(request->op, "doctor")) {
+    } else if (view->table->cluster_id == 0 && operation->kind == API_READ && !streq(request->op, "status") && !streq(request->op, "doctor")) {
         api_no_quorum(view, &reply); /* an empty table would be shown as the cluster's */
         reply.retry = false;
     } else {

@@ -89,7 +89,7 @@ static const struct api_operation operations[] = {
 const struct api_operation *api_operation(const char *op)
 {
     FOR_ALL(operation, operations) {
-        if (text_is(operation->op, op)) {
+        if (streq(operation->op, op)) {
             return operation;
         }
     }

@@ -34,7 +34,7 @@ static bool vip_filter(const struct api_call *call, struct vip_filter *ret)
     }
     *ret = (struct vip_filter){ .nodes = slot != SLOT_NONE ? 1ull << slot : node == NULL ? UINT64_MAX : 0, .nobody = node == NULL || node[0] == '\0',
                                 .state = state, .group = group };
-    for (int i = VIP_HELD; state != NULL && !text_is(api_vip_state_text((enum vip_state)i), state); i++) {
+    for (int i = VIP_HELD; state != NULL && !streq(api_vip_state_text((enum vip_state)i), state); i++) {
         if (i == VIP_STATES_N - 1) {
             return api_deny(call, CONTROL_USAGE, "held, moving, attaching, unheld, disabled or unknown", "there is no state \"%.100s\"",
                          state);
@@ -51,10 +51,10 @@ static bool vip_passes(const struct api_call *call, int slot, const struct vip_f
     if (!vip_is_there(vip) || !(vip->owner == SLOT_NONE ? filter->nobody : has_bit(filter->nodes, vip->owner))) {
         return false;
     }
-    if (filter->group != NULL && !text_is(vip->group == SLOT_NONE ? "" : call->table->groups[vip->group].name, filter->group)) {
+    if (filter->group != NULL && !streq(vip->group == SLOT_NONE ? "" : call->table->groups[vip->group].name, filter->group)) {
         return false;
     }
-    return filter->state == NULL || text_is(api_vip_state_text(api_vip_state(call->view, slot, why)), filter->state);
+    return filter->state == NULL || streq(api_vip_state_text(api_vip_state(call->view, slot, why)), filter->state);
 }
 
 /* {rows, next?: {after}} */

@@ -51,14 +51,14 @@ static void assume_tracked(struct table *after)
 
         memcpy(known, node->tracked, sizeof known);
         for (unsigned i = 0; i < n; i++) {
-            struct tracked_link link = { .up = !text_is(names[i], "lo") };
+            struct tracked_link link = { .up = !streq(names[i], "lo") };
 
             memcpy(link.name, names[i], sizeof link.name);
             for (unsigned k = 0; k < node->n_links; k++) {
-                link.up = text_is(node->links[k].name, names[i]) ? node->links[k].up : link.up;
+                link.up = streq(node->links[k].name, names[i]) ? node->links[k].up : link.up;
             }
             for (unsigned k = 0; k < n_known; k++) {
-                link.up = text_is(known[k].name, names[i]) ? known[k].up : link.up;
+                link.up = streq(known[k].name, names[i]) ? known[k].up : link.up;
             }
             node->tracked[i] = link;
         }

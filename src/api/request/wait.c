@@ -13,8 +13,8 @@ static bool changes_routes(const struct control_request *request)
     static const char *const ATTRIBUTES[] = {"route", "rule", "source", "dev"};
     const struct value *set = value_get(request->args, "set");
 
-    if (!text_is(request->op, "vip.set")) {
-        return text_is(request->op, "vip.add");
+    if (!streq(request->op, "vip.set")) {
+        return streq(request->op, "vip.add");
     }
     for (size_t i = 0; i < LENGTH(ATTRIBUTES); i++) {
         if (value_get(set, ATTRIBUTES[i]) != NULL) {
@@ -41,7 +41,7 @@ struct value *api_wait_for(struct value_arena *arena, const struct control_reque
         value_put(arena, wait, "vips", names);
     }
     value_fill(arena, wait, "to %s?", to);
-    if (text_is(request->op, "node.set") && value_get(request->args, "name") != NULL) {
+    if (streq(request->op, "node.set") && value_get(request->args, "name") != NULL) {
         node = value_get_string(request->args, "name", node); /* so it is called then */
     }
     if (strncmp(request->op, "service.", 8) == 0) {
@@ -51,7 +51,7 @@ struct value *api_wait_for(struct value_arena *arena, const struct control_reque
                    value_get_string(request->args, "backend", NULL));
     }
     value_fill(arena, wait, "node %s?", node);
-    if (text_is(request->op, "node.set")) {
+    if (streq(request->op, "node.set")) {
         value_put_string(arena, wait, "role", value_get_string(request->args, "role", NULL));
     }
     if (changes_routes(request)) {
@@ -71,7 +71,7 @@ static int tombstone(const struct table *table, const char *name)
         slot = zone_find_vip(table, name, NULL);
     }
     for (int i = 0; slot == SLOT_NONE && i < table->vips_end; i++) {
-        if (table->vips[i].used && table->vips[i].deleted && text_is(table->vips[i].name, name)) {
+        if (table->vips[i].used && table->vips[i].deleted && streq(table->vips[i].name, name)) {
             slot = i;
         }
     }
@@ -129,7 +129,7 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
 static bool is_carried_out(const struct api_view *view, const char *until, uint64_t index, int slot, char why[WHY_SIZE])
 {
     snprintf(why, WHY_SIZE, "%.63s may be about to move, or its node does not have the change yet", view->table->vips[slot].name);
-    return (!text_is(until, "vip.set") && !text_is(until, "apply")) || !core_change_pending(view->core, slot, index);
+    return (!streq(until, "vip.set") && !streq(until, "apply")) || !core_change_pending(view->core, slot, index);
 }
 
 static bool routes_settled(const struct api_view *view, int slot, char why[WHY_SIZE])
@@ -155,8 +155,8 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
     const char *to_name = value_get_string(args, "to", NULL);
     int to = to_name == NULL ? SLOT_NONE : table_node_find(view->table, to_name);
     const char *until = value_get_string(args, "until", "");
-    bool gone = text_is(until, "vip.del");
-    bool awaits_routes = value_get_bool(args, "routes", false) || text_is(until, "apply");
+    bool gone = streq(until, "vip.del");
+    bool awaits_routes = value_get_bool(args, "routes", false) || streq(until, "apply");
 
     FOR_ITEMS(item, vips) {
         const char *name = value_as_string(item, "");
@@ -201,11 +201,11 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
     if (strncmp(until, "node.", 5) == 0) {
         return api_member_settled(view, args, node, why, WHY_SIZE);
     }
-    if (text_is(until, "undrain")) {
+    if (streq(until, "undrain")) {
         snprintf(why, WHY_SIZE, "%.63s is not up yet", name);
         return api_node_state(view, node) == NODE_STATE_UP;
     }
-    if (text_is(until, "leader.transfer")) {
+    if (streq(until, "leader.transfer")) {
         snprintf(why, WHY_SIZE, "%.63s does not lead yet", name);
         return core_leader(view->core) == view->table->nodes[node].id;
     }
@@ -254,7 +254,7 @@ static bool settled(const struct api_view *view, const struct control_request *r
     if (strncmp(until, "maintenance.", 12) == 0) {
         return api_maintenance_settled(view, why, WHY_SIZE);
     }
-    if (text_is(until, "rebalance")) {
+    if (streq(until, "rebalance")) {
         snprintf(why, WHY_SIZE, "the loads are being evened out");
         return view->table->rebalance == 0 && !any_moves(view);
     }
@@ -265,7 +265,7 @@ bool api_awaits_removal(const struct table *table, const struct control_request 
 {
     int slot = table_node_find(table, value_get_string(request->args, "node", ""));
 
-    return text_is(value_get_string(request->args, "until", ""), "node.remove") && (slot == SLOT_NONE || table->nodes[slot].id == id);
+    return streq(value_get_string(request->args, "until", ""), "node.remove") && (slot == SLOT_NONE || table->nodes[slot].id == id);
 }
 
 static bool is_bad(const struct control_request *request)

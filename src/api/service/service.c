@@ -277,7 +277,7 @@ bool api_service_settled(const struct api_view *view, const struct value *args, 
     if (service_endpoint(value_get_string(args, "backend", ""), &at)) {
         backend = service_backend(service, &at);
     }
-    if (backend >= 0 && text_is(until, "service.drain")) {
+    if (backend >= 0 && streq(until, "service.drain")) {
         int64_t left = service->backends[backend].draining ? left_of(&call, slot, backend, value_get_uint(args, "index", 0)) : 0;
 
         if (left < 0) {
@@ -292,7 +292,7 @@ bool api_service_settled(const struct api_view *view, const struct value *args, 
     FOR_BITS(node, api_service_owners(view->table, service)) {
         const struct api_service *said = api_service_said(&call, node, slot);
 
-        if (said == NULL || (said->changed < service->changed && !text_is(until, "service.check"))) {
+        if (said == NULL || (said->changed < service->changed && !streq(until, "service.check"))) {
             snprintf(why, size, "node %.63s has not taken up the service yet", view->table->nodes[node].name);
             return false;
         }

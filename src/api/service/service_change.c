@@ -142,7 +142,7 @@ static bool may_drain(const struct api_call *call, int slot, int backend, const 
 
 bool api_service_drain(const struct api_call *call, struct command *command)
 {
-    bool on = text_is(call->request->op, "service.drain");
+    bool on = streq(call->request->op, "service.drain");
     const char *text = api_arg_text(call, "backend");
     int slot = api_find_service(call, api_arg_text(call, "name"));
     struct endpoint at;
@@ -178,6 +178,6 @@ bool api_service_is_so(const struct table *table, const struct command *command)
         int backend = service_backend(now, &command->service_drain.at);
         return backend >= 0 && now->backends[backend].draining == command->service_drain.on;
     }
-    return command->type == COMMAND_SERVICE_SET && text_is(command->service.spec.name, now->name) &&
+    return command->type == COMMAND_SERVICE_SET && streq(command->service.spec.name, now->name) &&
            service_equal(&command->service.spec, now);
 }

@@ -73,7 +73,7 @@ struct value *api_group_show(const struct api_call *call)
 static bool is_concerned(const struct value *rows, const char *group)
 {
     FOR_ITEMS(row, rows) {
-        if (text_is(value_get_string(row, "group", ""), group)) {
+        if (streq(value_get_string(row, "group", ""), group)) {
             return true;
         }
     }

@@ -45,7 +45,7 @@ static void look_at_program(const struct api_call *call,  struct seen *seen,
     char why[192];
 
     for (unsigned i = 0; i < seen->n; i++) {
-        if (text_is(seen->programs[i], program)) {
+        if (streq(seen->programs[i], program)) {
             return;
         }
     }

@@ -119,7 +119,7 @@ static bool is_told_of(const struct table *table, const char *dev)
         bool told = link_named(node->links, node->n_links, dev) != NULL;
 
         for (int i = 0; i < node->n_tracked; i++) {
-            told |= node->tracked[i].up && text_is(node->tracked[i].name, dev);
+            told |= node->tracked[i].up && streq(node->tracked[i].name, dev);
         }
         if (told) {
             return true;
@@ -141,7 +141,7 @@ void api_warn_of_links(const struct api_call *call, struct value *result)
 
     for (const struct value *item = first; item != NULL; item = item == track ? NULL : item->next) {
         const char *dev = value_as_string(item, ""), *near = near_name(dev, names, n);
-        if ((near == NULL || !text_is(near, dev)) && !is_told_of(call->table, dev)) {
+        if ((near == NULL || !streq(near, dev)) && !is_told_of(call->table, dev)) {
             api_fill(call, result, "warning %p",
                      api_text(call,
                               "%s has no such interface, and no node has told of an interface \"%s\": a VIP that tracks it is held only "

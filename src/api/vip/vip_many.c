@@ -64,7 +64,7 @@ static bool set_many(const struct api_call *call, const struct value *first, str
 
 static bool wants_able(const struct api_call *call, int slot, struct vip_settings *ret)
 {
-    ret->enabled = text_is(call->request->op, "vip.enable");
+    ret->enabled = streq(call->request->op, "vip.enable");
     return true;
 }
 

@@ -37,7 +37,7 @@ static void sort_in(uint32_t id, struct balance_tables *ret)
     uint32_t len = sizeof info;
     AUTO_CLOSE int fd = bpf_map_get_fd_by_id(id);
     for (enum balance_table i = 0; i < BALANCE_TABLES_N && fd >= 0 && bpf_obj_get_info_by_fd(fd, &info, &len) == 0; i++) {
-        if (ret->fds[i] < 0 && text_is(info.name, NAMES[i])) {
+        if (ret->fds[i] < 0 && streq(info.name, NAMES[i])) {
             ret->fds[i] = fd_take(&fd);
         }
     }

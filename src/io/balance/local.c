@@ -33,7 +33,7 @@ static int open_mounted(void)
     FILE *mounts = setmntent("/proc/self/mounts", "re");
     int fd = -1;
     for (const struct mntent *mount; mounts && fd < 0 && (mount = getmntent(mounts));) {
-        if (text_is(mount->mnt_type, "cgroup2")) {
+        if (streq(mount->mnt_type, "cgroup2")) {
             fd = open(mount->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         }
     }

@@ -233,7 +233,7 @@ static bool is_process(const char *pid, const char *name)
         return false;
     }
     *end = '\0';
-    return text_is(open + 1, name);
+    return streq(open + 1, name);
 }
 
 static int look_for_process(const char *name)

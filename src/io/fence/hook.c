@@ -66,7 +66,7 @@ static bool visit_filter(void *ud, const struct nlmsghdr *message)
         hook->n_others++;
         return true;
     }
-    bool bpf = text_is(filter.kind, "bpf");
+    bool bpf = streq(filter.kind, "bpf");
     note_place(search->kind, hook, tc, priority, bpf);
     if (tc->tcm_handle == 0) {
         return true;
@@ -113,7 +113,7 @@ static bool visit_qdisc(void *ud, const struct nlmsghdr *message)
         return true;
     }
     if (qdisc.header.tcm_ifindex == search->ifindex && qdisc.header.tcm_parent == TC_H_CLSACT) {
-        search->qdisc = text_is(qdisc.kind, "clsact") ? FENCE_QDISC_CLSACT : FENCE_QDISC_INGRESS;
+        search->qdisc = streq(qdisc.kind, "clsact") ? FENCE_QDISC_CLSACT : FENCE_QDISC_INGRESS;
     }
     return true;
 }

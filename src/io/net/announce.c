@@ -214,7 +214,7 @@ static int send_parts(struct announce *an, uint16_t key, int parts)
 {
     const struct vip_entry *vip = &an->vips[key];
 
-    if (!text_is(an->device.name, vip->dev)) {
+    if (!streq(an->device.name, vip->dev)) {
         TEXT_COPY(an->device.name, vip->dev);
         an->device.err = device_address(an->handles.fd, vip->dev, &an->device.is);
         an->device.forwards = 0;
@@ -415,14 +415,14 @@ void announce_stop(struct announce *an, uint16_t key)
 
 bool announce_is_elsewhere(const struct announce *an, uint16_t key, const char *dev)
 {
-    return an->vips[key].active && !text_is(an->vips[key].dev, dev);
+    return an->vips[key].active && !streq(an->vips[key].dev, dev);
 }
 
 void announce_again(struct announce *an, const char *dev)
 {
     for (int key = 0; key < an->end; key++) {
         struct vip_entry *vip = &an->vips[key];
-        if (vip->active && text_is(vip->dev, dev)) {
+        if (vip->active && streq(vip->dev, dev)) {
             vip->left = burst_count(vip);
             vip->users = false;
             vip->users_at = 0;

@@ -142,7 +142,7 @@ int mirror_put_link(struct mirror *mirror, const struct mirror_link *link)
     int p = link_position(mirror, link->ifindex);
     struct mirror_link *at = mirror->links + p;
     bool is_new = !mirror_link(mirror, link->ifindex);
-    bool same = !is_new && at->up == link->up && at->port == link->port && at->loopback == link->loopback && text_is(at->name, link->name) &&
+    bool same = !is_new && at->up == link->up && at->port == link->port && at->loopback == link->loopback && streq(at->name, link->name) &&
                 memcmp(at->mac, link->mac, sizeof at->mac) == 0 && memcmp(at->altnames, link->altnames, sizeof at->altnames) == 0;
 
     if (is_new && mirror->n_links == MIRROR_LINKS_MAX) {
@@ -172,11 +172,11 @@ const struct mirror_link *mirror_link_named(const struct mirror *mirror, const c
     const struct mirror_link *by_altname = NULL;
 
     FOR_MIRROR_LINKS(link, mirror) {
-        if (text_is(link->name, name)) {
+        if (streq(link->name, name)) {
             return link;
         }
         for (int i = 0; i < MIRROR_ALTNAMES_MAX && link->altnames[i][0]; i++) {
-            by_altname = text_is(link->altnames[i], name) ? link : by_altname;
+            by_altname = streq(link->altnames[i], name) ? link : by_altname;
         }
     }
     return by_altname;

@@ -89,7 +89,7 @@ void netlink_take_link(struct netlink *nl, const struct mirror_link *link, bool 
         nl->links_dirty |= mirror_remove_link(&nl->mirror, now.ifindex);
         return;
     }
-    bool renamed = before && !text_is(before->name, now.name);
+    bool renamed = before && !streq(before->name, now.name);
     now.mac_changed = before && (before->mac_changed || memcmp(before->mac, now.mac, sizeof now.mac) != 0);
     nl->macs_dirty |= now.mac_changed;
     nl->links_new |= !before || before->up != now.up || renamed;

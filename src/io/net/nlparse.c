@@ -142,7 +142,7 @@ static bool parse_link_info(struct nlattr *info, struct parsed_link *link)
     }
     link->kind = get_string(attrs[IFLA_INFO_KIND]);
     link->master_kind = get_string(attrs[IFLA_INFO_SLAVE_KIND]);
-    if (!text_is(link->kind, "vrf")) {
+    if (!streq(link->kind, "vrf")) {
         return true;
     }
     if (!parse_nested(attrs[IFLA_INFO_DATA], VRF_POLICY, vrf_attrs, LENGTH(vrf_attrs))) {
@@ -208,7 +208,7 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
 bool nlparse_link_is_port(const struct parsed_link *link)
 {
     /* A VRF is a master too, but its interfaces keep their packets and their addresses. */
-    return link->master_kind[0] != '\0' && !text_is(link->master_kind, "vrf");
+    return link->master_kind[0] != '\0' && !streq(link->master_kind, "vrf");
 }
 
 /* ------------------------------------------------------------------ addresses */
@@ -441,7 +441,7 @@ bool nlparse_tc(const struct nlmsghdr *message, struct parsed_tc *ret)
     tc.chain = get_u32(attrs[TCA_CHAIN], 0);
 
     /* The format of TCA_OPTIONS depends on the kind. */
-    bool is_bpf_filter = message->nlmsg_type == RTM_NEWTFILTER && text_is(tc.kind, "bpf");
+    bool is_bpf_filter = message->nlmsg_type == RTM_NEWTFILTER && streq(tc.kind, "bpf");
     struct nlattr *bpf_options = is_bpf_filter ? attrs[TCA_OPTIONS] : NULL;
     if (!parse_nested(bpf_options, BPF_POLICY, bpf_attrs, LENGTH(bpf_attrs))) {
         return false;

@@ -184,7 +184,7 @@ static bool find_vrf(void *ud, const struct nlmsghdr *message)
     struct vrf_search *search = ud;
     struct parsed_link link;
 
-    if (nlparse_link(message, &link) && text_is(link.name, search->name)) {
+    if (nlparse_link(message, &link) && streq(link.name, search->name)) {
         search->table = link.vrf_table;
     }
     return search->table == 0;

@@ -282,7 +282,7 @@ static int open_port(struct watch *watch, const char *name, int ifindex, uint16_
 /* Returns whether the port belongs to the interface, which is named "*" and has ANY_IFINDEX for unbound ones. */
 static bool is_port_of(const struct port *port, const struct watched_link *link)
 {
-    return port->ifindex == link->ifindex && text_is(port->name, link->name);
+    return port->ifindex == link->ifindex && streq(port->name, link->name);
 }
 
 static bool is_protocol_wanted(const struct watch *watch, uint16_t protocol)

@@ -206,7 +206,7 @@ bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[
         REFUSE("vipd %.20s of node %.30s reads formats %u to %u, this one %u to %u", hello->version, hello->name,
                hello->protocol_min, hello->protocol_max, PROTOCOL_MIN, PROTOCOL_MAX);
     }
-    if (!text_is(hello->cluster, peers->cluster)) {
+    if (!streq(hello->cluster, peers->cluster)) {
         REFUSE("of another cluster: %s", hello->cluster);
     }
     if (hello->cluster_id != 0 && peers->hello.cluster_id != 0 && hello->cluster_id != peers->hello.cluster_id) {

@@ -18,7 +18,7 @@ static bool note_reason(char last[2][HELLO_REASON_SIZE], enum refusal refusal, c
 {
     char *same = last[refusal == REFUSAL_BY_PEER];
 
-    if ((refusal != REFUSAL_HELLO && refusal != REFUSAL_BY_PEER) || text_is(same, reason)) {
+    if ((refusal != REFUSAL_HELLO && refusal != REFUSAL_BY_PEER) || streq(same, reason)) {
         return false;
     }
     snprintf(same, HELLO_REASON_SIZE, "%s", reason);

@@ -30,7 +30,7 @@ int manager_kept(const char *name)
     char **names = NULL;
     int n = sd_listen_fds_with_names(0, &names), found = -1;
     for (int i = 0; i < n; i++) {
-        if (found < 0 && text_is(names[i], name)) {
+        if (found < 0 && streq(names[i], name)) {
             found = SD_LISTEN_FDS_START + i;
         }
         free(names[i]);

@@ -196,7 +196,7 @@ static int next_configuration(const struct consensus *c, const struct consensus_
         if (new != NULL) {
             r = add(ret, new);
         }
-        if (r == 0 && (new == NULL || new->role != old->role || !text_is(new->address, old->address))) {
+        if (r == 0 && (new == NULL || new->role != old->role || !streq(new->address, old->address))) {
             ++*ret_changes;
         }
     }

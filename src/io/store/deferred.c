@@ -35,7 +35,7 @@ static struct store_value **find_link(struct store *store, const char *key)
 {
     struct store_value **link = &store->deferred.cache;
 
-    while (*link != NULL && !text_is((*link)->key, key)) {
+    while (*link != NULL && !streq((*link)->key, key)) {
         link = &(*link)->next;
     }
     return link;

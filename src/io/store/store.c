@@ -98,7 +98,7 @@ static int check_name(struct store *store, const char *key, const char *wanted, 
                       char text[STORE_TEXT_SIZE])
 {
     char name[256] = "";
-    bool is_node = text_is(key, "node");
+    bool is_node = streq(key, "node");
     size_t len;
 
     int r = store_get(store, key, name, sizeof name - 1, &len);
@@ -107,7 +107,7 @@ static int check_name(struct store *store, const char *key, const char *wanted, 
                                  : store_refuse(store, r, text);
     }
     name[len] = '\0';
-    if (!text_is(name, wanted)) {
+    if (!streq(name, wanted)) {
         snprintf(text, STORE_TEXT_SIZE,
                  "the data directory %.300s belongs to %s \"%.63s\", and the configuration says \"%.63s\": give this "
                  "node a directory of its own, or correct the name%s%.63s%s%.63s",
@@ -123,7 +123,7 @@ static int check_made(struct store *store, const struct store_options *options, 
     char verdict[160] = "";
 
     int r = sql_query(&store->sql, "PRAGMA journal_mode", NULL, verdict, sizeof verdict);
-    if (r == 0 && !text_is(verdict, "wal")) {
+    if (r == 0 && !streq(verdict, "wal")) {
         TEXT_PRINT(store->sql.error, "SQLite's write-ahead log cannot be used here");
         r = -EIO;
     }
@@ -134,7 +134,7 @@ static int check_made(struct store *store, const struct store_options *options, 
     if (r < 0) {
         return store_refuse(store, r, text);
     }
-    if (!text_is(verdict, "ok")) {
+    if (!streq(verdict, "ok")) {
         return store_damaged(store, text, "%.150s", verdict);
     }
     r = prepare(store);
