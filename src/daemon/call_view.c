@@ -1,6 +1,7 @@
 /* What the answers to clients are made of: the table, the core, and what this node knows of itself. What each node alone can know it also reports to the
  * leader, which tells people of any node (api/problems/own.c, docs/design/problems.md). */
 
+#include "base/fnv.h"
 #include "daemon/call.h"
 #include "daemon/kernel.h"
 #include "daemon/services.h"
@@ -198,7 +199,7 @@ void reports_tell(struct daemon *d)
     if (value_failed(&arena) || value_encode(args, 0, SENT_BYTES, &bytes, &len)) {
         return;
     }
-    uint64_t hash = fnv_bytes(FNV_BASIS, bytes, len);
+    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, bytes, len);
     if ((r->told_leader != leader || r->told_hash != hash || daemon_now_ms() >= r->told_ms + AGAIN_MS) && requests_tell(d, "node.report", args, &arena)) {
         r->told_leader = leader;
         r->told_hash = hash;

@@ -6,6 +6,7 @@
  * link any more, or the link could not be asked: told as failed, and the core asks again; somebody answers: io/net/watch sees
  * it as it sees any other claim; somebody asks for it at the same time: likewise (RFC 5227 2.1.1). */
 
+#include "base/fnv.h"
 #include "daemon/kernel.h"
 #include "table/vmac.h"
 #include "table/zone.h"
@@ -68,7 +69,7 @@ static void on_sought(void *ud, const struct addr *target, const struct addr *us
     if (table_vip_by_addr(d->table, addr) == SLOT_NONE || netlink_has_mac(d->netlink, mac)) {
         return;
     }
-    struct use *near = &d->others->uses[(fnv_bytes(fnv_bytes(FNV_BASIS, addr, sizeof *addr), user, sizeof *user) >> 16) % USERS_MAX];
+    struct use *near = &d->others->uses[(fnv64_update(fnv64_update(FNV64_OFFSET_BASIS, addr, sizeof *addr), user, sizeof *user) >> 16) % USERS_MAX];
     struct use *place = near + d->others->turn++ % NEAR; /* another one gives way, unless there is room */
     FOR_FIRST(use, near, NEAR) {
         if (use->vip.family == 0 || (addr_equal(&use->vip, addr) && addr_equal(&use->user.addr, user))) {

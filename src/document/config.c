@@ -1,5 +1,6 @@
 /* The node's file: its keys as a table, and what must hold between them. */
 
+#include "base/fnv.h"
 #include "document/config_schema.h"
 
 #include "base/near.h"
@@ -181,33 +182,23 @@ int config_parse(const char *name, const void *bytes, size_t size, struct config
     return rv != 0 ? rv : judge(document, false, ret, error);
 }
 
-static uint64_t fnv(uint64_t hash, const void *bytes, size_t size)
-{
-    const uint8_t *b = bytes;
-
-    for (size_t i = 0; i < size; i++) {
-        hash = (hash ^ b[i]) * 0x100000001b3;
-    }
-    return hash;
-}
-
 static uint64_t fnv_number(uint64_t hash, uint32_t number)
 {
     uint8_t bytes[4] = {(uint8_t)number, (uint8_t)(number >> 8), (uint8_t)(number >> 16), (uint8_t)(number >> 24)};
 
-    return fnv(hash, bytes, sizeof(bytes));
+    return fnv64_update(hash, bytes, sizeof(bytes));
 }
 
 uint64_t config_founding_digest(const struct config *config)
 {
-    uint64_t hash = 0xcbf29ce484222325;
+    uint64_t hash = FNV64_OFFSET_BASIS;
     char text[ENDPOINT_TEXT_MAX];
 
-    hash = fnv(hash, config->cluster, strlen(config->cluster) + 1);
+    hash = fnv64_update(hash, config->cluster, strlen(config->cluster) + 1);
     FOR_FIRST(peer, config->peers, config->n_peers) {
-        hash = fnv(hash, peer->name, strlen(peer->name) + 1);
+        hash = fnv64_update(hash, peer->name, strlen(peer->name) + 1);
         endpoint_format(&peer->at, text);
-        hash = fnv(hash, text, strlen(text) + 1);
+        hash = fnv64_update(hash, text, strlen(text) + 1);
     }
     FOR_ALL(row, TIMING_ATTRIBUTES) {
         hash = fnv_number(hash, (uint32_t)attribute_number(row, &config->timing));

@@ -1,22 +1,13 @@
 /* Who is where in the table: two hash indexes over the VIPs (linear probing, slot + 1, 0 = empty), and plain searches
  * over what is small. */
 
+#include "base/fnv.h"
 #include "table/lookup.h"
 #include "table/track.h"
 
 #define MASK (TABLE_HASH - 1u)
 
 _Static_assert((TABLE_HASH & MASK) == 0 && TABLE_HASH >= 2 * VIPS_MAX, "an index is never nearly full");
-
-uint64_t fnv_bytes(uint64_t hash, const void *bytes, size_t len)
-{
-    const uint8_t *at = bytes;
-
-    for (size_t i = 0; i < len; i++) {
-        hash = (hash ^ at[i]) * 0x100000001b3ull;
-    }
-    return hash;
-}
 
 static uint32_t fold(uint64_t hash)
 {
@@ -25,14 +16,14 @@ static uint32_t fold(uint64_t hash)
 
 static uint32_t home_of_name(const char *name)
 {
-    return fold(fnv_bytes(FNV_BASIS, name, strlen(name)));
+    return fold(fnv64_update(FNV64_OFFSET_BASIS, name, strlen(name)));
 }
 
 static uint32_t home_of_addr(const struct addr *addr)
 {
-    uint64_t hash = fnv_bytes(FNV_BASIS, &addr->family, 1);
+    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, &addr->family, 1);
 
-    return fold(fnv_bytes(hash, addr->bytes, sizeof addr->bytes));
+    return fold(fnv64_update(hash, addr->bytes, sizeof addr->bytes));
 }
 
 static uint32_t home_of(const struct table *table, const uint16_t *index, int slot)

@@ -1,10 +1,11 @@
+#include "base/fnv.h"
 #include "table/zone.h"
 
 #include "table/lookup.h"
 
 uint32_t zone_of_interface(const char *name)
 {
-    uint64_t hash = fnv_bytes(FNV_BASIS, name, strnlen(name, DEV_SIZE));
+    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, name, strnlen(name, DEV_SIZE));
     uint32_t zone = (uint32_t)(hash >> 32) ^ (uint32_t)hash;
 
     return zone != 0 ? zone : 1;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fnv.h"
 #include "web/fingerprint.h"
 
 /* Times go on by themselves, as members whose name ends with _ms and in sentences ("not heard for 5s"): their digits do not count, and neither do
@@ -11,7 +12,7 @@
 void fingerprint_of(const char *status, char ret[FINGERPRINT_SIZE])
 {
     static const char counters[] = "\"counters\": ", time[] = "_ms\": ";
-    uint64_t hash = 14695981039346656037u; /* FNV-1a */
+    uint64_t hash = FNV64_OFFSET_BASIS;
     bool quoted = false, sentence = false;
 
     for (const char *at = status; *at != '\0'; at++) {
@@ -26,7 +27,7 @@ void fingerprint_of(const char *status, char ret[FINGERPRINT_SIZE])
         if (sentence && isdigit((unsigned char)*at)) {
             continue;
         }
-        hash = (hash ^ (unsigned char)*at) * 1099511628211u;
+        hash = fnv64_update(hash, at, 1);
         if (quoted && strncmp(at, time, sizeof time - 1) == 0) {
             at += sizeof time - 2; /* to the blank */
             at += strspn(at + 1, "0123456789");

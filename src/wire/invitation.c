@@ -1,3 +1,4 @@
+#include "base/fnv.h"
 #include "wire/invitation.h"
 
 #include "base/big_endian.h"
@@ -10,16 +11,6 @@
 _Static_assert(sizeof INVITATION_PREFIX + (BYTES_MAX * 4 + 2) / 3 <= INVITATION_TEXT_MAX, "the longest invitation fits");
 
 static const char DIGITS[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-static uint32_t sum(const uint8_t *bytes, size_t len)
-{
-    uint32_t hash = 2166136261u;
-
-    FOR_FIRST(byte, bytes, len) {
-        hash = (hash ^ *byte) * 16777619u;
-    }
-    return hash;
-}
 
 const char *invitation_format(const struct invitation *invitation, char ret[INVITATION_TEXT_MAX])
 {
@@ -51,7 +42,7 @@ const char *invitation_format(const struct invitation *invitation, char ret[INVI
         memcpy(at, invitation->proof, invitation->proof_len);
         at += invitation->proof_len;
     }
-    at = big_endian_put(at, sum(bytes, (size_t)(at - bytes)), SUM_SIZE);
+    at = big_endian_put(at, fnv32_hash(bytes, (size_t)(at - bytes)), SUM_SIZE);
     size_t len = (size_t)(at - bytes);
     at[0] = at[1] = 0;
     memcpy(ret, INVITATION_PREFIX, sizeof INVITATION_PREFIX);
@@ -140,7 +131,7 @@ int invitation_parse(const char *text, struct invitation *ret)
         return -EBADMSG;
     }
     const uint8_t *end = bytes + len - SUM_SIZE, *told = end;
-    if (big_endian_take(&told, SUM_SIZE) != sum(bytes, len - SUM_SIZE)) {
+    if (big_endian_take(&told, SUM_SIZE) != fnv32_hash(bytes, len - SUM_SIZE)) {
         return -EBADMSG;
     }
     invitation.until_s = big_endian_take(&at, 8);

@@ -4,6 +4,7 @@
 /* table_digest(): a hash of everything that is replicated, for tests that compare tables. It does not use the rows of wire/, so it notices a member
  * that these leave out. */
 
+#include "base/fnv.h"
 #include "table/table.h"
 #include "table/format.h"
 #include "table/lookup.h"
@@ -21,12 +22,12 @@ static uint64_t digest_number(uint64_t hash, uint64_t value)
 
 static uint64_t digest_text(uint64_t hash, const char *value)
 {
-    return fnv_bytes(hash, value, strlen(value) + 1);
+    return fnv64_update(hash, value, strlen(value) + 1);
 }
 
 static uint64_t digest_addr(uint64_t hash, const struct addr *addr)
 {
-    return fnv_bytes(digest_number(hash, addr->family), addr->bytes, sizeof addr->bytes);
+    return fnv64_update(digest_number(hash, addr->family), addr->bytes, sizeof addr->bytes);
 }
 
 static uint64_t digest_prefers(uint64_t hash, const struct prefer *prefers, unsigned n)
@@ -44,7 +45,7 @@ static uint64_t digest_links(uint64_t hash, const struct link *links, unsigned n
     hash = digest_number(hash, n);
     FOR_FIRST(link, links, n) {
         hash = digest_number(digest_text(hash, link->name), (uint64_t)link->up | (uint64_t)link->no_ipv6 << 1 | (uint64_t)link->bgp << 2 | (uint64_t)link->out << 4);
-        hash = fnv_bytes(hash, link->mac, sizeof link->mac);
+        hash = fnv64_update(hash, link->mac, sizeof link->mac);
         hash = link->alone_ms == 0 && !link->answered ? hash : digest_number(hash, (uint64_t)link->alone_ms); /* of the third format: never in earlier ones */
         hash = digest_number(hash, link->n_prefixes);
         FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
@@ -94,7 +95,7 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
         hash = digest_text(digest_text(hash, node->faults.fence), node->faults.services);
     }
     if (node_has_credential(node)) { /* of the second */
-        hash = fnv_bytes(hash, node->credential, sizeof node->credential);
+        hash = fnv64_update(hash, node->credential, sizeof node->credential);
     }
     if (node->drained_ms != 0) { /* of the third */
         hash = digest_text(digest_number(hash, (uint64_t)node->drained_ms), node->drained_by);
@@ -136,7 +137,7 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
                             (uint64_t)vip->settings.no_reset << 3);
     hash = digest_hooks(hash, table_vip_hooks(table, slot));
     hash = digest_number(hash, vip->settings.failback);
-    hash = digest_number(fnv_bytes(hash, vip->conflict.mac, sizeof vip->conflict.mac), vip->conflict.kind);
+    hash = digest_number(fnv64_update(hash, vip->conflict.mac, sizeof vip->conflict.mac), vip->conflict.kind);
     hash = digest_number(digest_number(hash, vip->conflict.error), vip->refused);
     hash = digest_number(hash, (uint64_t)vip->conflict.at_ms);
     if (table->format < 2) {
@@ -173,7 +174,7 @@ static uint64_t digest_history(uint64_t hash, const struct table *table, uint64_
     hash = digest_number(digest_number(hash, entry->index), (uint64_t)entry->at_ms);
     hash = digest_number(digest_number(hash, entry->kind), entry->reason);
     hash = digest_number(digest_number(hash, (uint64_t)entry->from), (uint64_t)entry->to);
-    hash = digest_number(fnv_bytes(hash, entry->mac, sizeof entry->mac), entry->took_ms);
+    hash = digest_number(fnv64_update(hash, entry->mac, sizeof entry->mac), entry->took_ms);
     hash = digest_number(hash, (uint64_t)entry->set | (uint64_t)entry->enabled << 32);
     hash = digest_number(digest_number(digest_number(hash, entry->number), entry->n_names), entry->names_at);
     hash = entry->missed != 0 ? digest_number(hash, (uint64_t)entry->missed << 1 | entry->no_majority) : hash;
@@ -188,7 +189,7 @@ static uint64_t digest_maintenance(uint64_t hash, const struct maintenance *m)
     hash = digest_number(hash, (uint64_t)m->lost | (uint64_t)m->held << 1 | (uint64_t)m->restart << 2 |
                             (uint64_t)m->force << 3);
     hash = digest_number(digest_number(digest_number(hash, m->settle_ms), m->drain_ms), m->return_ms);
-    hash = fnv_bytes(digest_number(hash, m->words_size), m->words, m->words_size);
+    hash = fnv64_update(digest_number(hash, m->words_size), m->words, m->words_size);
     hash = digest_number(digest_number(hash, (uint64_t)m->at), m->n_steps);
     FOR_FIRST(step, m->steps, m->n_steps) {
         hash = digest_text(digest_number(digest_number(hash, (uint64_t)step->node), step->id), step->name);
@@ -307,12 +308,12 @@ static uint64_t digest_sessions(uint64_t hash, const struct sessions *sessions)
         hash = digest_number(digest_number(digest_number(hash, session->request), session->index), session->at);
         hash = digest_number(digest_number(digest_number(hash, session->code), session->answer_at), session->answer_size);
     }
-    return fnv_bytes(hash, sessions->answers, MIN(sessions->answered, SESSIONS_ANSWERS_BYTES));
+    return fnv64_update(hash, sessions->answers, MIN(sessions->answered, SESSIONS_ANSWERS_BYTES));
 }
 
 static inline uint64_t table_digest(const struct table *table)
 {
-    uint64_t hash = digest_head(FNV_BASIS, table);
+    uint64_t hash = digest_head(FNV64_OFFSET_BASIS, table);
 
     for (int i = 0; i < NODES_MAX; i++) {
         if (table->nodes[i].used) {
@@ -339,7 +340,7 @@ static inline uint64_t table_digest(const struct table *table)
     }
     hash = digest_number(hash, table->checks_index);
     hash = digest_number(digest_number(hash, table->n_history), table->n_events);
-    hash = fnv_bytes(digest_number(hash, table->n_history_names), table->history_names,
+    hash = fnv64_update(digest_number(hash, table->n_history_names), table->history_names,
                      table->n_history_names < HISTORY_NAMES_BYTES ? table->n_history_names : HISTORY_NAMES_BYTES);
     for (uint64_t i = 0; i < table->n_history && i < HISTORY_MAX; i++) {
         hash = digest_history(hash, table, i);
@@ -351,7 +352,7 @@ static inline uint64_t table_digest(const struct table *table)
     hash = digest_number(hash, table->n_kept);
     for (uint64_t i = 0; i < table->n_kept && i < KEPT_MAX; i++) {
         hash = digest_number(digest_number(hash, table->kept[i].revision), (uint64_t)table->kept[i].until_ms);
-        hash = fnv_bytes(digest_number(hash, table->kept[i].size), table->kept[i].text, table->kept[i].size);
+        hash = fnv64_update(digest_number(hash, table->kept[i].size), table->kept[i].text, table->kept[i].size);
     }
     hash = digest_receivers(digest_services(hash, table), table);
     return digest_sessions(digest_maintenance(hash, &table->maintenance), &table->sessions);

@@ -1,3 +1,4 @@
+#include "base/fnv.h"
 #include "io/process/host.h"
 
 #include <sys/stat.h>
@@ -13,5 +14,5 @@ uint64_t host_id(void)
     if (len <= 0 || stat("/proc/self/ns/net", &net) < 0) {
         return 0;
     }
-    return fnv_bytes(FNV_BASIS ^ net.st_ino, boot, (size_t)len);
+    return fnv64_update(FNV64_OFFSET_BASIS ^ net.st_ino, boot, (size_t)len);
 }
