@@ -1,11 +1,11 @@
 /* All that vipctl prints on standard output: texts, and values as JSON or YAML. A terminal gets no control sequences but vipctl's own, whoever chose
  * the names and texts. */
 
-#include <ctype.h>
 #include <poll.h>
 #include <unistd.h>
 
 #include "base/utf8.h"
+#include "base/yaml_scalar.h"
 #include "cli/cli.h"
 
 /* ------------------------------------------------------------------------------------------------------------- texts */
@@ -104,24 +104,10 @@ void json_text(FILE *to, const char *text)
     fputc('"', to);
 }
 
-bool yaml_is_ambiguous(const char *text)
-{
-    static const char *const words[] = { "y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan", "inf" };
-    const char *dot = strchr(text, '.');
-
-    FOR_ALL(word, words) {
-        if (strcasecmp(*word, text) == 0) {
-            return true;
-        }
-    }
-    return isdigit((unsigned char)text[0]) && (dot == NULL || strchr(dot + 1, '.') == NULL);
-}
-
 /* In YAML without quotes, where no reader can take it for something else. */
 static void put_text(struct cli *cli, const char *text)
 {
-    bool plain = cli->format == FORMAT_YAML && isalpha((unsigned char)text[0]) && text[strlen(text) - 1] != ' ' && !yaml_is_ambiguous(text) &&
-                 text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./+(), ")] == '\0';
+    bool plain = cli->format == FORMAT_YAML && !yaml_needs_quotes(text, YAML_CONTEXT_BLOCK);
 
     plain ? (void)fputs(text, cli->out) : json_text(cli->out, text);
 }

@@ -1,42 +1,15 @@
 /* Values as they stand in a document: words, lists, and those of attributes, by their rows. What they write, cluster_attribute.c reads as the same. */
 
+#include "base/yaml_scalar.h"
 #include "document/cluster_document.h"
 #include "table/service_text.h"
 #include "table/timing.h"
 #include "table/vmac.h"
 
-#include <ctype.h>
-
-/* Whether every YAML library takes it for a text: version 1.1, which most of them read, has more words for true and false, octal
- * numbers, dates and more. */
-static bool is_plain(const char *word)
-{
-    static const char *const others[] = {"y", "n", "yes", "no", "on", "off", "true", "false", "null", "none", "nan", "inf"};
-    size_t letters = strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._/-");
-    const char *dot = strchr(word, '.');
-
-    FOR_ALL(other, others) {
-        if (strcasecmp(word, *other) == 0) {
-            return false;
-        }
-    }
-    return word[0] != '\0' && word[letters] == '\0' &&
-           (isalpha((unsigned char)word[0]) || word[0] == '/' || /* or an IPv4 address */
-            (isdigit((unsigned char)word[0]) && dot != NULL && strchr(dot + 1, '.') != NULL));
-}
-
 /* A name or an address; in quotes where a reader could take it for something else. */
 void cluster_put_word(struct buffer *to, const char *word)
 {
-    if (is_plain(word)) {
-        buffer_put(to, word);
-        return;
-    }
-    buffer_put(to, "\"");
-    for (; *word != '\0'; word++) {
-        buffer_print(to, *word == '"' || *word == '\\' ? "\\%c" : "%c", *word);
-    }
-    buffer_put(to, "\"");
+    yaml_append_scalar(to, word);
 }
 
 static void put_ms(struct buffer *to, uint32_t ms)

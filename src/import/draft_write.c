@@ -1,6 +1,7 @@
 /* A draft as a document of the cluster, as docs/cluster-document.md describes it. */
 
 #include "base/buffer.h"
+#include "base/yaml_scalar.h"
 #include "import/import_private.h"
 
 #define WEIGHT_MAX 1000 /* of a backend */
@@ -9,19 +10,11 @@
 
 const char *draft_word(struct import *import, const char *text)
 {
-    bool plain = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._/-") == strlen(text) &&
-                 strspn(text, "0123456789") < strlen(text) && text[0] != '-' && text[0] != '.';
+    size_t size = YAML_QUOTED_SIZE(strlen(text));
+    struct buffer scalar = buffer_of(arena_take(&import->arena, size), size);
 
-    if (plain && !text_lists("true True TRUE false False FALSE yes Yes YES no No NO on On ON off Off OFF null Null NULL y Y n N", text)) {
-        return text;
-    }
-    struct text quoted = {.arena = &import->arena};
-    text_add(&quoted, "\"", 1);
-    for (const char *c = text; *c != '\0'; c++) {
-        text_print(&quoted, *c == '"' || *c == '\\' ? "\\%c" : "%c", *c);
-    }
-    text_add(&quoted, "\"", 1);
-    return text_get(&quoted);
+    yaml_append_scalar(&scalar, text);
+    return scalar.bytes;
 }
 
 static const char *duration(struct import *import, uint32_t ms)
