@@ -348,8 +348,11 @@ static void host_bits(const struct prefix *prefix, bool *ret_zero, bool *ret_one
     *ret_zero = *ret_one = true;
     for (unsigned bit = prefix->len; bit < addr_bits(&prefix->addr); bit++) {
         bool on = prefix->addr.bytes[bit / 8] >> (7 - bit % 8) & 1;
-        *ret_zero = *ret_zero && !on;
-        *ret_one = *ret_one && on;
+        if (on) {
+            *ret_zero = false;
+        } else {
+            *ret_one = false;
+        }
     }
 }
 

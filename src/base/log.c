@@ -141,7 +141,18 @@ static const char *level_text(enum log_level level)
 
 static const char *level_colour(enum log_level level)
 {
-    return level == LOG_ERROR ? "\033[1;31m" : level == LOG_WARN ? "\033[33m" : level == LOG_NOTE ? "" : "\033[2m";
+    switch (level) {
+    case LOG_ERROR:
+        return "\033[1;31m";
+    case LOG_WARN:
+        return "\033[33m";
+    case LOG_NOTE:
+        return "";
+    case LOG_INFO:
+    case LOG_TRACE:
+        break;
+    }
+    return "\033[2m";
 }
 
 /* LEASE_LOST -> lease-lost */
@@ -226,7 +237,10 @@ static size_t next_field(const char **fields, char *buf, size_t size)
         if (word > 0 && c[word] == '=') {
             break;
         }
-        c += word + (c[word] == '=');
+        c += word;
+        if (*c == '=') {
+            c++;
+        }
     }
     for (const char *p = "VIPD_"; *p != '\0' && n < size; p++) {
         buf[n++] = *p;
@@ -237,9 +251,15 @@ static size_t next_field(const char **fields, char *buf, size_t size)
     if (n < size) {
         buf[n++] = *c++;
     }
-    char end = *c == '"' ? *c++ : ' ';
+    char end = ' ';
+    if (*c == '"') {
+        end = '"';
+        c++;
+    }
     for (; *c != '\0' && *c != end && n < size; c++) {
-        c += end == '"' && *c == '\\' && c[1] != '\0';
+        if (end == '"' && *c == '\\' && c[1] != '\0') {
+            c++;
+        }
         buf[n++] = *c;
     }
     *fields = *c != '\0' ? c + 1 : c;
@@ -253,7 +273,7 @@ static bool write_journal(const struct message *message, const char *name, const
     char text[LINE_SIZE], priority[32], id[64], node[NODE_MAX + 16], advice[256], entry[ENTRY_SIZE];
     const char *own[OWN_FIELDS] = {text, priority, id, "SYSLOG_IDENTIFIER=vipd", node, advice};
     struct iovec iov[OWN_FIELDS + FIELDS_MAX];
-    size_t used = 0, len;
+    size_t used = 0;
     int n = OWN_FIELDS;
 
     TEXT_PRINT(text, "MESSAGE=%s", sentence);
@@ -264,7 +284,11 @@ static bool write_journal(const struct message *message, const char *name, const
     for (int i = 0; i < OWN_FIELDS; i++) {
         iov[i] = (struct iovec){.iov_base = (void *)(uintptr_t)own[i], .iov_len = strlen(own[i])};
     }
-    while (n < OWN_FIELDS + FIELDS_MAX && (len = next_field(&fields, entry + used, sizeof(entry) - used)) > 0) {
+    while (n < OWN_FIELDS + FIELDS_MAX) {
+        size_t len = next_field(&fields, entry + used, sizeof(entry) - used);
+        if (len == 0) {
+            break;
+        }
         iov[n++] = (struct iovec){.iov_base = entry + used, .iov_len = len};
         used += len;
     }

@@ -14,9 +14,13 @@ void cluster_put_word(struct buffer *to, const char *word)
 
 static void put_ms(struct buffer *to, uint32_t ms)
 {
-    bool minutes = ms % 60000 == 0 && ms > 60000, seconds = ms % 1000 == 0;
-
-    buffer_print(to, "%u%s", ms / (minutes ? 60000 : seconds ? 1000 : 1), minutes ? "m" : seconds ? "s" : "ms");
+    if (ms % 60000 == 0 && ms > 60000) {
+        buffer_print(to, "%um", ms / 60000);
+    } else if (ms % 1000 == 0) {
+        buffer_print(to, "%us", ms / 1000);
+    } else {
+        buffer_print(to, "%ums", ms);
+    }
 }
 
 static int compare_texts(const void *a, const void *b)
@@ -41,7 +45,10 @@ static void put_list(struct buffer *to, const char *list)
         TEXT_PRINT(item, "%.*s", n, at);
         buffer_put(to, at > list ? ", " : "");
         cluster_put_word(to, item);
-        at += n + (at[n] == ',');
+        at += n;
+        if (*at == ',') {
+            at++;
+        }
     }
     buffer_put(to, "]");
 }
@@ -62,8 +69,12 @@ const char *cluster_failback(uint32_t failback_ms, char ret[CLUSTER_SETTING_SIZE
 {
     struct buffer to = buffer_of(ret, CLUSTER_SETTING_SIZE);
 
-    buffer_put(&to, failback_ms == 0 ? "never" : failback_ms == 1 ? "auto" : "after ");
-    if (failback_ms > 1) {
+    if (failback_ms == 0) {
+        buffer_put(&to, "never");
+    } else if (failback_ms == 1) {
+        buffer_put(&to, "auto");
+    } else {
+        buffer_put(&to, "after ");
         put_ms(&to, failback_ms);
     }
     return ret;
@@ -80,7 +91,9 @@ static void put_names(struct cluster_text *text, enum attribute_type type, uint6
     FOR_BITS(slot, set) {
         names[n++] = type == ATTRIBUTE_NODES ? text->table->nodes[slot].name : cluster_check_name(text->table, text->document, slot);
     }
-    cluster_sort_names(names, type == ATTRIBUTE_NODES ? 0 : n);
+    if (type != ATTRIBUTE_NODES) {
+        cluster_sort_names(names, n);
+    }
     buffer_put(&text->to, "[");
     for (size_t i = 0; i < n; i++) {
         buffer_put(&text->to, i > 0 ? ", " : "");
@@ -139,38 +152,97 @@ static void put_timing(struct cluster_text *text, const struct settings *setting
     }
 }
 
+/* Returns true if the attribute is an empty list, an empty string, or a number with its default value. */
+static bool is_empty_or_default_number(const struct attribute *row, const void *of, bool can_omit_number)
+{
+    if (row->n_offset != 0) {
+        return *((const uint8_t *)of + row->n_offset) == 0;
+    }
+    if (row->size > sizeof(uint64_t)) {
+        return *((const char *)of + row->offset) == '\0';
+    }
+    return can_omit_number && attribute_number(row, of) == row->standard;
+}
+
 /* Settings, times and counts are written always: what they are is worth seeing. What is written as a text says so itself. */
 bool cluster_is_default(const struct attribute *row, const void *of)
 {
-    const char *field = (const char *)of + row->offset;
-
-    return row->type >= ATTRIBUTE_SECTION || (row >= SETTING_ATTRIBUTES && row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N) ? false
-           : row->type == ATTRIBUTE_TARGET ? CHECK_ATTRIBUTES + ((const struct check_spec *)of)->kind != row
-           : row->type == ATTRIBUTE_HOOKS  ? !hooks_any((const struct hook *)field)
-           : row->n_offset != 0            ? *((const uint8_t *)of + row->n_offset) == 0
-           : row->size > sizeof(uint64_t)  ? field[0] == '\0'
-           : row->type == ATTRIBUTE_NUMBER ? row->standard == 0 && attribute_number(row, of) == 0
-           : row->type == ATTRIBUTE_PINNED ? true /* that is no configuration */
-                                           : row->type != ATTRIBUTE_TIME && attribute_number(row, of) == row->standard;
+    if (row >= SETTING_ATTRIBUTES && row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N) {
+        return false;
+    }
+    switch (row->type) {
+    case ATTRIBUTE_TARGET:
+        return CHECK_ATTRIBUTES + ((const struct check_spec *)of)->kind != row;
+    case ATTRIBUTE_HOOKS:
+        return !hooks_any((const struct hook *)((const char *)of + row->offset));
+    case ATTRIBUTE_PINNED:
+        return true; /* A pin is state, not configuration. */
+    case ATTRIBUTE_NUMBER:
+        return is_empty_or_default_number(row, of, row->standard == 0);
+    case ATTRIBUTE_BOOL:
+    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_WORD:
+    case ATTRIBUTE_FAILBACK:
+    case ATTRIBUTE_DEV:
+    case ATTRIBUTE_VMAC:
+    case ATTRIBUTE_NODES:
+    case ATTRIBUTE_CHECKS:
+    case ATTRIBUTE_PREFERS:
+    case ATTRIBUTE_APART:
+    case ATTRIBUTE_PROGRAM:
+    case ATTRIBUTE_LINKS:
+    case ATTRIBUTE_ROUTES:
+    case ATTRIBUTE_RULES:
+    case ATTRIBUTE_ADDRESS:
+    case ATTRIBUTE_NAME:
+    case ATTRIBUTE_GROUP:
+    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_TIMING:
+        return is_empty_or_default_number(row, of, true);
+    case ATTRIBUTE_TIME:
+    case ATTRIBUTE_SECTION:
+    case ATTRIBUTE_SERVICE_VIPS:
+    case ATTRIBUTE_SERVICE_WORD:
+    case ATTRIBUTE_SERVICE_TIME:
+    case ATTRIBUTE_SERVICE_NUMBER:
+    case ATTRIBUTE_SERVICE_PROBE:
+    case ATTRIBUTE_SERVICE_LIST:
+    case ATTRIBUTE_SERVICE_BACKENDS:
+    case ATTRIBUTE_RECEIVER:
+    case ATTRIBUTE_RECEIVER_LIST:
+        break;
+    }
+    return false;
 }
 
-/* Of services and notifications: nothing where they have the default. */
-static void put_text(struct cluster_text *text, const struct attribute *row, const void *of)
+/* Writes an attribute of a service, or nothing if it has its default value. Only a probe's target may need quotes. */
+static void put_service_value(struct cluster_text *text, const struct attribute *row, const struct service *service)
 {
-    char buf[SERVICE_VALUE_SIZE > RECEIVER_TARGET_SIZE ? SERVICE_VALUE_SIZE : RECEIVER_TARGET_SIZE];
-    const char *value = buf;
+    char value[SERVICE_VALUE_SIZE];
 
-    if (row->type < ATTRIBUTE_RECEIVER) {
-        service_write(of, (int)(row - SERVICE_ATTRIBUTES), buf);
-    } else {
-        value = receiver_value(of, (int)(row - RECEIVER_ATTRIBUTES));
-    }
-    if (value[0] != '\0' && row->type == ATTRIBUTE_RECEIVER_LIST) {
-        put_list(&text->to, value);
-    } else if (value[0] != '\0' && (row->type == ATTRIBUTE_RECEIVER || row->type == ATTRIBUTE_SERVICE_PROBE)) {
-        cluster_put_word(&text->to, row == &RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK] && text->hides ? receiver_public(of, buf) : value);
+    service_write(service, (int)(row - SERVICE_ATTRIBUTES), value);
+    if (value[0] != '\0' && row->type == ATTRIBUTE_SERVICE_PROBE) {
+        cluster_put_word(&text->to, value);
     } else {
         buffer_put(&text->to, value);
+    }
+}
+
+/* Writes an attribute of a notification, or nothing if it is empty. */
+static void put_receiver_value(struct cluster_text *text, const struct attribute *row, const struct receiver *receiver)
+{
+    char redacted[RECEIVER_TARGET_SIZE];
+    const char *value = receiver_value(receiver, (int)(row - RECEIVER_ATTRIBUTES));
+
+    if (value[0] == '\0') {
+        return;
+    }
+    if (row->type == ATTRIBUTE_RECEIVER_LIST) {
+        put_list(&text->to, value);
+    } else if (row == &RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK] && text->hides) {
+        cluster_put_word(&text->to, receiver_public(receiver, redacted));
+    } else {
+        cluster_put_word(&text->to, value);
     }
 }
 
@@ -182,7 +254,7 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
     uint8_t n = ((const uint8_t *)of)[row->n_offset];
     char failback[CLUSTER_SETTING_SIZE];
 
-    switch ((int)row->type) {
+    switch (row->type) {
     case ATTRIBUTE_BOOL:
     case ATTRIBUTE_NOT:
         buffer_put(to, attribute_says(row, of) ? "true" : "false");
@@ -198,8 +270,10 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
         put_ms(to, (uint32_t)number);
         break;
     case ATTRIBUTE_FAILBACK:
+        buffer_put(to, cluster_failback((uint32_t)number - 1, failback));
+        break;
     case ATTRIBUTE_FAILBACK_OF_ALL:
-        buffer_put(to, cluster_failback((uint32_t)number - (row->type == ATTRIBUTE_FAILBACK), failback));
+        buffer_put(to, cluster_failback((uint32_t)number, failback));
         break;
     case ATTRIBUTE_DEV:
     case ATTRIBUTE_PROGRAM:
@@ -211,7 +285,11 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
         cluster_put_word(to, ((const struct check_spec *)of)->target);
         break;
     case ATTRIBUTE_ADDRESS:
-        (text->is_file ? cluster_put_word : buffer_put)(to, PREFIX_TEXT(field));
+        if (text->is_file) {
+            cluster_put_word(to, PREFIX_TEXT(field));
+        } else {
+            buffer_put(to, PREFIX_TEXT(field));
+        }
         break;
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
@@ -239,12 +317,24 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
         break;
     case ATTRIBUTE_SECTION: /* nothing where there is nothing in it */
         cluster_put_attributes(text, row + 1, (int)row->max, of);
-        buffer_cut(to, to->used - (to->used >= 2 && to->bytes[to->used - 2] == '{' ? 2 : 0));
+        if (to->used >= 2 && to->bytes[to->used - 2] == '{') {
+            buffer_cut(to, to->used - 2);
+        }
         break;
     case ATTRIBUTE_PINNED:
         break;
-    default:
-        put_text(text, row, of);
+    case ATTRIBUTE_SERVICE_WORD:
+    case ATTRIBUTE_SERVICE_TIME:
+    case ATTRIBUTE_SERVICE_NUMBER:
+    case ATTRIBUTE_SERVICE_PROBE:
+    case ATTRIBUTE_SERVICE_LIST:
+    case ATTRIBUTE_SERVICE_BACKENDS:
+        put_service_value(text, row, of);
+        break;
+    case ATTRIBUTE_RECEIVER:
+    case ATTRIBUTE_RECEIVER_LIST:
+        put_receiver_value(text, row, of);
+        break;
     }
 }
 
@@ -261,12 +351,16 @@ void cluster_put_attributes(struct cluster_text *text, const struct attribute ro
         if (row->type == ATTRIBUTE_NAME || row->since > text->table->format || cluster_is_default(row, part)) {
             continue;
         }
-        buffer_put(to, before == begin ? "" : row == &TIMING_ATTRIBUTES[TIMING_MARGIN] && text->is_file ? ",\n    " : ", ");
+        if (before != begin) {
+            buffer_put(to, row == &TIMING_ATTRIBUTES[TIMING_MARGIN] && text->is_file ? ",\n    " : ", ");
+        }
         buffer_put(to, attribute_short(row));
         buffer_put(to, ": ");
         size_t start = to->used;
         cluster_put_value(text, row, part);
-        buffer_cut(to, to->used > start ? to->used : before);
+        if (to->used <= start) {
+            buffer_cut(to, before);
+        }
     }
     buffer_put(to, "}");
 }
@@ -275,8 +369,11 @@ void cluster_value(const struct table *table, const struct cluster_document *doc
 {
     struct cluster_text text = {.to = buffer_of(ret, CLUSTER_VALUE_SIZE), .table = table, .document = document, .hides = true};
 
-    of = of != NULL ? (const char *)of + attribute_base(row) : NULL;
-    if (of != NULL && !cluster_is_default(row, of)) {
+    if (of == NULL) {
+        return;
+    }
+    of = (const char *)of + attribute_base(row);
+    if (!cluster_is_default(row, of)) {
         cluster_put_value(&text, row, of);
     }
 }
