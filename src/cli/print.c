@@ -1,14 +1,17 @@
-/* All that vipctl prints on standard output: texts, and values as JSON or YAML. A terminal gets no control sequences but vipctl's own, whoever chose
- * the names and texts. */
+/* Writes vipctl's standard output: plain text, and values as JSON or YAML.
+ *
+ * Names and messages may come from other users. So if the output is a terminal, it passes through a filter
+ * that removes all control sequences except the kinds that vipctl itself uses. */
 
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/json_string.h"
 #include "base/utf8.h"
 #include "base/yaml_scalar.h"
 #include "cli/cli.h"
 
-/* ------------------------------------------------------------------------------------------------------------- texts */
+#define YAML_INDENT_WIDTH 2
 
 void say(struct cli *cli, const char *format, ...)
 {
@@ -19,12 +22,22 @@ void say(struct cli *cli, const char *format, ...)
     va_end(args);
 }
 
-/* Length of a control sequence of vipctl's own: colours, and the lines that are drawn again; 0: it is another one. */
-static size_t own_sequence(const char *at)
+/* Returns the length of the control sequence at `at` if vipctl itself uses that kind, and otherwise 0. vipctl
+ * uses newline, tab, carriage return, and the escape sequences that set colours and redraw lines. */
+static size_t measure_allowed_control_sequence(const char *at)
 {
-    size_t n = at[1] == '[' ? 2 + strspn(at + 2, "0123456789;") : 0;
+    if (at[0] == '\n' || at[0] == '\t' || at[0] == '\r') {
+        return 1;
+    }
+    if (at[0] != '\033' || at[1] != '[') {
+        return 0;
+    }
 
-    return n > 0 && at[n] != '\0' && strchr("mAJKH", at[n]) != NULL ? n + 1 : 0;
+    size_t final_byte = 2 + strspn(at + 2, "0123456789;");
+    if (at[final_byte] == '\0' || strchr("mAJKH", at[final_byte]) == NULL) {
+        return 0;
+    }
+    return final_byte + 1;
 }
 
 void output_clean(char *text)
@@ -32,147 +45,215 @@ void output_clean(char *text)
     char *to = text;
 
     for (const char *at = text; *at != '\0';) {
-        size_t own = *at == '\033' ? own_sequence(at) : *at == '\n' || *at == '\t' || *at == '\r' ? 1 : 0, n;
-        uint32_t code = 0;
+        size_t len = measure_allowed_control_sequence(at);
+        bool is_safe = true;
 
-        n = own == 0 ? utf8_take(at, &code) : own;
-        if (own == 0 && utf8_is_control(code)) {
-            *to++ = '?';
-        } else {
-            memmove(to, at, n);
-            to += n;
+        if (len == 0) {
+            uint32_t code;
+
+            len = utf8_take(at, &code);
+            is_safe = !utf8_is_control(code);
         }
-        at += n;
+        if (is_safe) {
+            memmove(to, at, len);
+            to += len;
+        } else {
+            *to++ = '?';
+        }
+        at += len;
     }
     *to = '\0';
 }
 
-static ssize_t on_write(void *cookie, const char *text, size_t len)
+/* Filters `text` with output_clean() and writes it to standard output. Returns `len`, or 0 on failure, as
+ * fopencookie() requires of a write function. */
+static ssize_t write_sanitized_to_stdout(void *cookie, const char *text, size_t len)
 {
-    char *clean = strndup(text, len);
+    char *sanitized = strndup(text, len);
 
-    if (clean == NULL) {
+    if (sanitized == NULL) {
         return 0;
     }
-    output_clean(clean);
-    int failed = file_write(STDOUT_FILENO, clean, strlen(clean));
-    free(clean);
-    return failed ? 0 : (ssize_t)len;
+    output_clean(sanitized);
+    int err = file_write(STDOUT_FILENO, sanitized, strlen(sanitized));
+    free(sanitized);
+    return err < 0 ? 0 : (ssize_t)len;
 }
 
 void output_open(struct cli *cli)
 {
-    FILE *to = isatty(STDOUT_FILENO) ? fopencookie(NULL, "w", (cookie_io_functions_t){ .write = on_write }) : NULL;
+    if (!isatty(STDOUT_FILENO)) {
+        return;
+    }
 
-    if (to != NULL) {
-        setvbuf(to, NULL, _IOLBF, BUFSIZ);
-        cli->out = to;
+    FILE *filtered = fopencookie(NULL, "w", (cookie_io_functions_t){.write = write_sanitized_to_stdout});
+    if (filtered != NULL) {
+        setvbuf(filtered, NULL, _IOLBF, BUFSIZ);
+        cli->out = filtered;
     }
 }
 
 bool output_is_read(void)
 {
-    struct pollfd out = { .fd = STDOUT_FILENO };
+    struct pollfd out = {.fd = STDOUT_FILENO};
 
-    return poll(&out, 1, 0) <= 0 || (out.revents & POLLERR) == 0;
+    if (poll(&out, 1, 0) <= 0) {
+        return true;
+    }
+    return (out.revents & POLLERR) == 0;
 }
-
-/* ------------------------------------------------------------------------------------------------------------ values */
 
 bool is_json(const struct cli *cli)
 {
-    return cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL || cli->format == FORMAT_YAML;
+    switch (cli->format) {
+    case FORMAT_JSON:
+    case FORMAT_JSONL:
+    case FORMAT_YAML:
+        return true;
+    case FORMAT_TABLE:
+    case FORMAT_WIDE:
+        break;
+    }
+    return false;
+}
+
+static void write_to_stream(void *stream, const char *bytes, size_t len)
+{
+    fwrite(bytes, 1, len, stream);
 }
 
 void json_text(FILE *to, const char *text)
 {
-    fputc('"', to);
-    while (*text != '\0') {
-        uint32_t code;
-        size_t n = utf8_take(text, &code);
-        if (code == UTF8_INVALID) {
-            fputs("\\ufffd", to);
-        } else if (code == '"' || code == '\\') {
-            fprintf(to, "\\%c", *text);
-        } else if (utf8_is_control(code)) {
-            fprintf(to, "\\u%04x", (unsigned)code); /* the same text, which no terminal obeys */
-        } else {
-            fwrite(text, 1, n, to);
-        }
-        text += n;
+    json_write_string(text, JSON_NEWLINE_NUMERIC, write_to_stream, to);
+}
+
+/* Writes a key or a string value. A JSON string is also valid YAML, and serves where YAML needs quotes. */
+static void write_string_scalar(struct cli *cli, const char *text)
+{
+    if (cli->format == FORMAT_YAML && !yaml_needs_quotes(text, YAML_CONTEXT_BLOCK)) {
+        fputs(text, cli->out);
+    } else {
+        json_text(cli->out, text);
     }
-    fputc('"', to);
 }
 
-/* In YAML without quotes, where no reader can take it for something else. */
-static void put_text(struct cli *cli, const char *text)
+/* Returns true if the innermost open container is the top-level array. JSON output gives each element of that
+ * array its own line. */
+static bool is_in_top_level_array(const struct cli *cli)
 {
-    bool plain = cli->format == FORMAT_YAML && !yaml_needs_quotes(text, YAML_CONTEXT_BLOCK);
-
-    plain ? (void)fputs(text, cli->out) : json_text(cli->out, text);
+    return cli->depth == 1 && cli->levels[cli->depth].close == ']';
 }
 
-/* What stands before a value: its key, or the sign between it and the one before it. */
-static void begin(struct cli *cli, const char *key)
+/* Writes what precedes a JSON value: the separator from the previous item, and `key` unless it is NULL. */
+static void begin_json_item(struct cli *cli, const char *key)
 {
-    struct level *level = &cli->levels[cli->depth];
-    bool yaml = cli->format == FORMAT_YAML, is_row = cli->depth == 1 && level->close == ']';
+    const struct level *level = &cli->levels[cli->depth];
+
+    if (is_in_top_level_array(cli)) {
+        fputs(level->any ? ",\n" : "\n", cli->out);
+    } else if (cli->depth > 0 && level->any) {
+        fputs(", ", cli->out);
+    }
+    if (key != NULL) {
+        write_string_scalar(cli, key);
+        fputs(": ", cli->out);
+    }
+}
+
+/* Writes what precedes a YAML value: a document separator or an indented new line, and then `key`, or the
+ * dash of a list item if `key` is NULL. */
+static void begin_yaml_item(struct cli *cli, const char *key)
+{
+    const struct level *level = &cli->levels[cli->depth];
 
     if (cli->depth == 0) {
-        fputs(yaml && level->any ? "---\n" : "", cli->out);
-    } else if (!yaml) {
-        say(cli, "%s%s", level->any ? "," : "", is_row ? "\n" : level->any ? " " : "");
+        if (level->any) {
+            fputs("---\n", cli->out);
+        }
     } else if (level->any || !level->in_line) {
-        say(cli, "\n%*s", 2 * (int)cli->depth - 2, "");
+        say(cli, "\n%*s", YAML_INDENT_WIDTH * ((int)cli->depth - 1), "");
     }
-    level->any = true;
     if (key != NULL) {
-        put_text(cli, key);
-        fputs(yaml ? ":" : ": ", cli->out);
-    } else if (yaml && cli->depth > 0) {
+        write_string_scalar(cli, key);
+        fputs(":", cli->out);
+    } else if (cli->depth > 0) {
         fputs("- ", cli->out);
     }
 }
 
-/* A value in one piece: a text, or, without one, what the format says. */
-static void put(struct cli *cli, const char *key, const char *text, const char *format, ...) PRINTF(4, 5);
-static void put(struct cli *cli, const char *key, const char *text, const char *format, ...)
+static void begin_output_item(struct cli *cli, const char *key)
+{
+    if (cli->format == FORMAT_YAML) {
+        begin_yaml_item(cli, key);
+    } else {
+        begin_json_item(cli, key);
+    }
+    cli->levels[cli->depth].any = true;
+}
+
+static void begin_scalar_item(struct cli *cli, const char *key)
+{
+    begin_output_item(cli, key);
+    if (cli->format == FORMAT_YAML && key != NULL) {
+        fputs(" ", cli->out);
+    }
+}
+
+static void end_line_at_top_level(struct cli *cli)
+{
+    if (cli->depth == 0) {
+        fputs("\n", cli->out);
+    }
+}
+
+/* Prints a number, a boolean or null, formatted as by printf(), as the item `key`. */
+PRINTF(3, 4) static void print_unquoted_scalar(struct cli *cli, const char *key, const char *format, ...)
 {
     va_list args;
 
-    begin(cli, key);
-    fputs(cli->format == FORMAT_YAML && key != NULL ? " " : "", cli->out);
+    begin_scalar_item(cli, key);
     va_start(args, format);
-    text != NULL ? put_text(cli, text) : (void)vfprintf(cli->out, format, args);
+    vfprintf(cli->out, format, args);
     va_end(args);
-    fputs(cli->depth == 0 ? "\n" : "", cli->out);
+    end_line_at_top_level(cli);
 }
 
 void print_text(struct cli *cli, const char *key, const char *text)
 {
-    put(cli, key, text, "null");
+    if (text == NULL) {
+        print_unquoted_scalar(cli, key, "null");
+        return;
+    }
+    begin_scalar_item(cli, key);
+    write_string_scalar(cli, text);
+    end_line_at_top_level(cli);
 }
 
 void print_uint(struct cli *cli, const char *key, uint64_t n)
 {
-    put(cli, key, NULL, "%ju", n);
+    print_unquoted_scalar(cli, key, "%ju", n);
 }
 
 void print_number(struct cli *cli, const char *key, const char *number)
 {
-    put(cli, key, NULL, "%s", number);
+    print_unquoted_scalar(cli, key, "%s", number);
 }
 
 void print_bool(struct cli *cli, const char *key, bool yes)
 {
-    put(cli, key, NULL, yes ? "true" : "false");
+    print_unquoted_scalar(cli, key, "%s", yes ? "true" : "false");
 }
 
 void print_open(struct cli *cli, const char *key, char kind)
 {
-    begin(cli, key);
-    fputs(cli->format == FORMAT_YAML ? "" : kind == '{' ? "{" : "[", cli->out);
-    cli->levels[++cli->depth] = (struct level){ .close = kind == '{' ? '}' : ']', .in_line = key == NULL };
+    bool is_map = kind == '{';
+
+    begin_output_item(cli, key);
+    if (cli->format != FORMAT_YAML) {
+        fputs(is_map ? "{" : "[", cli->out);
+    }
+    cli->depth++;
+    cli->levels[cli->depth] = (struct level){.close = is_map ? '}' : ']', .in_line = key == NULL};
 }
 
 void print_close(struct cli *cli)
@@ -180,17 +261,22 @@ void print_close(struct cli *cli)
     const struct level *level = &cli->levels[cli->depth];
 
     if (cli->format != FORMAT_YAML) {
-        say(cli, "%s%c", level->any && cli->depth == 1 && level->close == ']' ? "\n" : "", level->close);
+        if (level->any && is_in_top_level_array(cli)) {
+            fputs("\n", cli->out);
+        }
+        fputc(level->close, cli->out);
     } else if (!level->any) {
+        /* YAML's block style has no notation for an empty container. */
         say(cli, "%s%s", level->in_line ? "" : " ", level->close == '}' ? "{}" : "[]");
     }
-    fputs(--cli->depth == 0 ? "\n" : "", cli->out);
+    cli->depth--;
+    end_line_at_top_level(cli);
 }
 
-void print_items(struct cli *cli, const struct vipd_value *container, const char *but)
+void print_items(struct cli *cli, const struct vipd_value *container, const char *skipped_key)
 {
-    FOR_EACH (item, container) {
-        if (but == NULL || !streq(vipd_key(item), but)) {
+    FOR_EACH(item, container) {
+        if (skipped_key == NULL || !streq(vipd_key(item), skipped_key)) {
             print_value(cli, vipd_key(item), item);
         }
     }
@@ -200,18 +286,26 @@ void print_value(struct cli *cli, const char *key, const struct vipd_value *valu
 {
     enum vipd_type type = vipd_type(value);
 
-    if (type == VIPD_ARRAY || type == VIPD_MAP) {
+    switch (type) {
+    case VIPD_ARRAY:
+    case VIPD_MAP:
         print_open(cli, key, type == VIPD_MAP ? '{' : '[');
         print_items(cli, value, NULL);
         print_close(cli);
-    } else if (type == VIPD_BOOL) {
+        break;
+    case VIPD_BOOL:
         print_bool(cli, key, vipd_bool(value, false));
-    } else if (type == VIPD_INT) {
-        put(cli, key, NULL, "%jd", vipd_int(value, 0));
-    } else if (type == VIPD_UINT) {
+        break;
+    case VIPD_INT:
+        print_unquoted_scalar(cli, key, "%jd", vipd_int(value, 0));
+        break;
+    case VIPD_UINT:
         print_uint(cli, key, vipd_uint(value, 0));
-    } else {
+        break;
+    case VIPD_TEXT:
+    case VIPD_NIL:
         print_text(cli, key, vipd_text(value, NULL));
+        break;
     }
 }
 
@@ -221,15 +315,15 @@ void print_rows(struct cli *cli, const struct vipd_value *rows)
         print_value(cli, NULL, rows);
         return;
     }
-    FOR_EACH (row, rows) {
+    FOR_EACH(row, rows) {
         print_value(cli, NULL, row);
     }
 }
 
-void print_map(struct cli *cli, const struct vipd_value *map, const char *but)
+void print_map(struct cli *cli, const struct vipd_value *map, const char *skipped_key)
 {
     print_open(cli, NULL, '{');
-    print_items(cli, map, but);
+    print_items(cli, map, skipped_key);
     print_close(cli);
 }
 

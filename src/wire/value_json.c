@@ -1,26 +1,17 @@
-/* A tree of values as JSON in one line, for hooks and webhooks. */
+/* Writes a tree of values as one line of JSON, for user hooks and webhooks. */
 
 #include "base/buffer.h"
-#include "base/utf8.h"
+#include "base/json_string.h"
 #include "wire/value.h"
 
-static void put_string(struct buffer *to, const char *text)
+static void append_to_buffer(void *buffer, const char *bytes, size_t len)
 {
-    buffer_put(to, "\"");
-    while (*text != '\0') {
-        uint32_t code;
-        size_t n = utf8_take(text, &code);
+    buffer_add(buffer, bytes, len);
+}
 
-        if (code == '"' || code == '\\' || code == '\n') {
-            buffer_print(to, "\\%c", code == '\n' ? 'n' : (char)code);
-        } else if (utf8_is_control(code)) {
-            buffer_print(to, "\\u%04x", code == UTF8_INVALID ? 0xfffd : code);
-        } else {
-            buffer_add(to, text, n);
-        }
-        text += n;
-    }
-    buffer_put(to, "\"");
+static void append_json_string(struct buffer *to, const char *text)
+{
+    json_write_string(text, JSON_NEWLINE_SHORT, append_to_buffer, to);
 }
 
 void value_json(const struct value *value, struct buffer *to)
@@ -41,7 +32,7 @@ void value_json(const struct value *value, struct buffer *to)
         buffer_print(to, "%ju", value->unsigned_integer);
         return;
     case VALUE_STRING:
-        put_string(to, value->string);
+        append_json_string(to, value->string);
         return;
     case VALUE_ARRAY:
     case VALUE_MAP:
@@ -50,7 +41,7 @@ void value_json(const struct value *value, struct buffer *to)
     buffer_put(to, is_map ? "{" : "[");
     FOR_ITEMS(item, value) {
         if (is_map) {
-            put_string(to, item->key);
+            append_json_string(to, item->key);
             buffer_put(to, ": ");
         }
         value_json(item, to);

@@ -5,7 +5,8 @@ file(GLOB sim_product CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/table/*.c
   ${PROJECT_SOURCE_DIR}/src/placement/*.c ${PROJECT_SOURCE_DIR}/src/ownership/*.c ${PROJECT_SOURCE_DIR}/src/wire/*.c
   ${PROJECT_SOURCE_DIR}/src/io/raft/consensus*.c ${PROJECT_SOURCE_DIR}/src/io/raft/replica.c)
 list(APPEND sim_product ${PROJECT_SOURCE_DIR}/src/base/addr.c ${PROJECT_SOURCE_DIR}/src/base/duration.c ${PROJECT_SOURCE_DIR}/src/base/url.c ${PROJECT_SOURCE_DIR}/src/base/utf8.c
-     ${PROJECT_SOURCE_DIR}/src/base/backoff.c ${PROJECT_SOURCE_DIR}/src/base/buffer.c ${PROJECT_SOURCE_DIR}/src/base/histogram.c ${PROJECT_SOURCE_DIR}/src/base/secret.c)
+     ${PROJECT_SOURCE_DIR}/src/base/backoff.c ${PROJECT_SOURCE_DIR}/src/base/buffer.c ${PROJECT_SOURCE_DIR}/src/base/histogram.c ${PROJECT_SOURCE_DIR}/src/base/secret.c
+     ${PROJECT_SOURCE_DIR}/src/base/json_string.c)
 
 function(simulator name)
   add_executable(${name} ${sim_sources} ${sim_product})
