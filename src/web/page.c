@@ -1,4 +1,6 @@
-#include "base/base.h"
+/* The web page that the build embeds in vipd-web, and the HTTP headers that depend on its content. */
+
+#include "base/base64.h"
 
 #include "page_html.h"
 #include "web/page.h"
@@ -6,41 +8,41 @@
 const char page_html[] = PAGE_HTML;
 const size_t page_html_len = sizeof page_html - 1;
 
-static unsigned digit(char c)
+#define SHA256_SIZE 32
+#define SHA256_BASE64_SIZE BASE64_ENCODED_SIZE(SHA256_SIZE)
+#define POLICY_SIZE 512
+
+static unsigned parse_lowercase_hex_digit(char c)
 {
     return c <= '9' ? (unsigned)(c - '0') : (unsigned)(c - 'a' + 10);
 }
 
-/* The build has hashes in hexadecimal digits, and browsers want them in base64. */
-static void base64_of(const char *hex, char ret[64])
+/* The build provides SHA-256 digests in hexadecimal, but Content-Security-Policy needs them in base64. */
+static void convert_digest_to_base64(const char hex[2 * SHA256_SIZE], char ret[SHA256_BASE64_SIZE])
 {
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    size_t n = strlen(hex), out = 0; /* 64: 256 bits */
+    uint8_t digest[SHA256_SIZE];
 
-    for (size_t i = 0; i < n; i += 3) { /* 12 bits are two letters */
-        unsigned bits = digit(hex[i]) << 8 | (i + 1 < n ? digit(hex[i + 1]) << 4 : 0) | (i + 2 < n ? digit(hex[i + 2]) : 0);
-        ret[out++] = letters[bits >> 6];
-        if (i + 2 <= n) {
-            ret[out++] = letters[bits & 63];
-        }
+    for (size_t i = 0; i < SHA256_SIZE; i++) {
+        digest[i] =
+            (uint8_t)(parse_lowercase_hex_digit(hex[2 * i]) << 4 | parse_lowercase_hex_digit(hex[2 * i + 1]));
     }
-    while (out % 4 != 0) {
-        ret[out++] = '=';
-    }
-    ret[out] = '\0';
+    base64_encode(digest, sizeof digest, ret);
 }
 
 const char *page_policy(void)
 {
-    static char policy[512];
-    char style[64], script[64];
+    static char policy[POLICY_SIZE];
+    char style[SHA256_BASE64_SIZE];
+    char script[SHA256_BASE64_SIZE];
 
     if (policy[0] == '\0') {
-        base64_of(PAGE_STYLE_SHA256, style);
-        base64_of(PAGE_SCRIPT_SHA256, script);
-        TEXT_PRINT(policy, "default-src 'none'; style-src 'sha256-%s'; script-src 'sha256-%s'; connect-src 'self'; img-src data:; "
-                                        "base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-                 style, script);
+        convert_digest_to_base64(PAGE_STYLE_SHA256, style);
+        convert_digest_to_base64(PAGE_SCRIPT_SHA256, script);
+        TEXT_PRINT(policy,
+                   "default-src 'none'; style-src 'sha256-%s'; script-src 'sha256-%s'; connect-src 'self'; "
+                   "img-src data:; "
+                   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+                   style, script);
     }
     return policy;
 }

@@ -1,22 +1,54 @@
-#include "base/fnv.h"
+/* Conversion between struct invitation and its token. invitation.h describes the format. */
+
 #include "wire/invitation.h"
 
+#include "base/base64.h"
 #include "base/big_endian.h"
+#include "base/fnv.h"
 
-#define FIXED (8 + 8 + INVITATION_SECRET_SIZE + 1)
-#define MEMBER_MAX (1 + 16 + 2)
-#define SUM_SIZE 4
-#define BY_SIZE (1 + 8)
-#define BYTES_MAX (FIXED + INVITATION_MEMBERS_MAX * MEMBER_MAX + NAME_MAX_LEN + BY_SIZE + INVITATION_MEMBERS_MAX * INVITATION_PRINT_SIZE + PROOF_MAX + SUM_SIZE)
-_Static_assert(sizeof INVITATION_PREFIX + (BYTES_MAX * 4 + 2) / 3 <= INVITATION_TEXT_MAX, "the longest invitation fits");
+#define PREFIX_LEN (sizeof INVITATION_PREFIX - 1)
+#define HEADER_SIZE (8 + 8 + INVITATION_SECRET_SIZE + 1) /* expiry, key id, secret and number of members */
+#define MEMBER_SIZE_MIN (1 + 4 + 2)                      /* family, IPv4 address and port */
+#define MEMBER_SIZE_MAX (1 + 16 + 2)                     /* family, IPv6 address and port */
+#define ISSUER_SIZE (1 + 8) /* the NUL after the cluster name, and the issuer's id */
+#define CHECKSUM_SIZE 4
+#define ENCODED_SIZE_MAX                                                                                     \
+    (HEADER_SIZE + INVITATION_MEMBERS_MAX * MEMBER_SIZE_MAX + NAME_MAX_LEN + ISSUER_SIZE +                   \
+     INVITATION_MEMBERS_MAX * INVITATION_PRINT_SIZE + PROOF_MAX + CHECKSUM_SIZE)
+_Static_assert(PREFIX_LEN + BASE64_ENCODED_SIZE(ENCODED_SIZE_MAX) <= INVITATION_TEXT_MAX,
+               "the longest invitation fits");
 
-static const char DIGITS[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+/* Encodes a member's address and port at `at`. Returns the position after them. */
+static uint8_t *encode_member_endpoint(uint8_t *at, const struct endpoint *member)
+{
+    size_t address_size = member->addr.family == 4 ? 4 : 16;
+
+    at = big_endian_put(at, member->addr.family, 1);
+    memcpy(at, member->addr.bytes, address_size);
+    at += address_size;
+    return big_endian_put(at, member->port, 2);
+}
+
+/* Encodes the issuer's id, the members' fingerprints and the signature. Returns the position after them. */
+static uint8_t *encode_issuer_section(uint8_t *at, const struct invitation *invitation)
+{
+    at = big_endian_put(at, 0, 1);
+    at = big_endian_put(at, invitation->by, 8);
+    if (invitation->proves) {
+        for (unsigned i = 0; i < invitation->n; i++) {
+            memcpy(at, invitation->prints[i], INVITATION_PRINT_SIZE);
+            at += INVITATION_PRINT_SIZE;
+        }
+    }
+    memcpy(at, invitation->proof, invitation->proof_len);
+    return at + invitation->proof_len;
+}
 
 const char *invitation_format(const struct invitation *invitation, char ret[INVITATION_TEXT_MAX])
 {
-    uint8_t bytes[BYTES_MAX + 2], *at = bytes;
-    size_t name = strnlen(invitation->cluster, NAME_MAX_LEN);
-    char *text = ret + sizeof INVITATION_PREFIX - 1;
+    uint8_t bytes[ENCODED_SIZE_MAX];
+    uint8_t *at = bytes;
+    size_t name_len = strnlen(invitation->cluster, NAME_MAX_LEN);
 
     at = big_endian_put(at, invitation->until_s, 8);
     at = big_endian_put(at, invitation->key, 8);
@@ -24,94 +56,66 @@ const char *invitation_format(const struct invitation *invitation, char ret[INVI
     at += INVITATION_SECRET_SIZE;
     at = big_endian_put(at, invitation->n, 1);
     for (unsigned i = 0; i < invitation->n && i < INVITATION_MEMBERS_MAX; i++) {
-        const struct endpoint *member = &invitation->members[i];
-        size_t size = member->addr.family == 4 ? 4 : 16;
-        at = big_endian_put(at, member->addr.family, 1);
-        memcpy(at, member->addr.bytes, size);
-        at += size;
-        at = big_endian_put(at, member->port, 2);
+        at = encode_member_endpoint(at, &invitation->members[i]);
     }
-    memcpy(at, invitation->cluster, name);
-    at += name;
+    memcpy(at, invitation->cluster, name_len);
+    at += name_len;
     if (invitation->proof_len > 0) {
-        at = big_endian_put(at, 0, 1);
-        at = big_endian_put(at, invitation->by, 8);
-        for (unsigned i = 0; invitation->proves && i < invitation->n; i++, at += INVITATION_PRINT_SIZE) {
-            memcpy(at, invitation->prints[i], INVITATION_PRINT_SIZE);
-        }
-        memcpy(at, invitation->proof, invitation->proof_len);
-        at += invitation->proof_len;
+        at = encode_issuer_section(at, invitation);
     }
-    at = big_endian_put(at, fnv32_hash(bytes, (size_t)(at - bytes)), SUM_SIZE);
-    size_t len = (size_t)(at - bytes);
-    at[0] = at[1] = 0;
-    memcpy(ret, INVITATION_PREFIX, sizeof INVITATION_PREFIX);
-    for (size_t i = 0; i < len; i += 3) {
-        uint32_t three = (uint32_t)bytes[i] << 16 | (uint32_t)bytes[i + 1] << 8 | bytes[i + 2];
-        for (unsigned k = 0; k < 4 && i + k <= len; k++) {
-            *text++ = DIGITS[three >> (18 - 6 * k) & 63];
-        }
-    }
-    *text = '\0';
+    at = big_endian_put(at, fnv32_hash(bytes, (size_t)(at - bytes)), CHECKSUM_SIZE);
+
+    memcpy(ret, INVITATION_PREFIX, PREFIX_LEN);
+    base64_url_encode(bytes, (size_t)(at - bytes), ret + PREFIX_LEN);
     return ret;
 }
 
-/* The bytes that the digits stand for; 0: there is something else among them, or they are none that format() writes. */
-static size_t decode(const char *text, uint8_t ret[BYTES_MAX])
+/* Decodes a member's address and port at *at, and advances *at. Returns false if they are truncated or
+ * invalid. */
+static bool decode_member_endpoint(const uint8_t **at, const uint8_t *end, struct endpoint *ret)
 {
-    uint32_t bits = 0;
-    unsigned n_bits = 0;
-    size_t len = 0;
-
-    for (; *text != '\0'; text++) {
-        const char *digit = strchr(DIGITS, *text);
-        if (digit == NULL) {
-            return 0;
-        }
-        bits = bits << 6 | (uint32_t)(digit - DIGITS);
-        n_bits += 6;
-        if (n_bits >= 8) {
-            if (len == BYTES_MAX) {
-                return 0;
-            }
-            n_bits -= 8;
-            ret[len++] = (uint8_t)(bits >> n_bits);
-        }
-    }
-    return n_bits == 6 || (bits & ((1u << n_bits) - 1)) != 0 ? 0 : len;
-}
-
-static bool read_member(const uint8_t **at, const uint8_t *end, struct endpoint *ret)
-{
-    if (end - *at < 1 + 4 + 2) {
+    if (end - *at < MEMBER_SIZE_MIN) {
         return false;
     }
     ret->addr.family = (uint8_t)big_endian_take(at, 1);
-    size_t size = ret->addr.family == 4 ? 4 : 16;
-    if ((ret->addr.family != 4 && ret->addr.family != 6) || (size_t)(end - *at) < size + 2) {
+    if (ret->addr.family != 4 && ret->addr.family != 6) {
         return false;
     }
-    memcpy(ret->addr.bytes, *at, size);
-    *at += size;
+
+    size_t address_size = ret->addr.family == 4 ? 4 : 16;
+    if ((size_t)(end - *at) < address_size + 2) {
+        return false;
+    }
+    memcpy(ret->addr.bytes, *at, address_size);
+    *at += address_size;
     ret->port = (uint16_t)big_endian_take(at, 2);
     return ret->port != 0;
 }
 
-/* Behind the cluster's name: nothing, or who made it. */
-static bool read_maker(const uint8_t *at, const uint8_t *end, struct invitation *ret)
+/* Decodes the optional fields after the cluster name: the issuer's id, the members' fingerprints and the
+ * signature. Returns false if they are present but invalid. */
+static bool decode_issuer_section(const uint8_t *at, const uint8_t *end, struct invitation *ret)
 {
-    if (at == end) {
+    size_t size = (size_t)(end - at);
+
+    if (size == 0) {
         return true;
     }
-    ret->proves = end - at > BY_SIZE + PROOF_MAX;
-    size_t prints = ret->proves ? ret->n * INVITATION_PRINT_SIZE : 0;
-    if (end - at <= BY_SIZE || (size_t)(end - at) > BY_SIZE + prints + PROOF_MAX) {
+    if (size <= ISSUER_SIZE) {
         return false;
     }
-    at++;
+    ret->proves = size > ISSUER_SIZE + PROOF_MAX;
+
+    _Static_assert(INVITATION_MEMBERS_MAX * INVITATION_PRINT_SIZE <= PROOF_MAX,
+                   "if `proves` is set, the fingerprints are within bounds");
+    size_t fingerprints_size = ret->proves ? ret->n * INVITATION_PRINT_SIZE : 0;
+    if (size > ISSUER_SIZE + fingerprints_size + PROOF_MAX) {
+        return false;
+    }
+    at++; /* Skip the NUL that ends the cluster name. */
     ret->by = big_endian_take(&at, 8);
-    memcpy(ret->prints, at, prints);
-    at += prints;
+    memcpy(ret->prints, at, fingerprints_size);
+    at += fingerprints_size;
     ret->proof_len = (uint8_t)(end - at);
     memcpy(ret->proof, at, ret->proof_len);
     return ret->by != 0;
@@ -119,19 +123,24 @@ static bool read_maker(const uint8_t *at, const uint8_t *end, struct invitation 
 
 int invitation_parse(const char *text, struct invitation *ret)
 {
-    uint8_t bytes[BYTES_MAX];
-    const uint8_t *at = bytes;
+    uint8_t bytes[ENCODED_SIZE_MAX];
+    size_t len;
     struct invitation invitation = {0};
 
-    if (strncmp(text, INVITATION_PREFIX, sizeof INVITATION_PREFIX - 1) != 0) {
+    if (strncmp(text, INVITATION_PREFIX, PREFIX_LEN) != 0) {
         return -EINVAL;
     }
-    size_t len = decode(text + sizeof INVITATION_PREFIX - 1, bytes);
-    if (len <= FIXED + SUM_SIZE) {
+    if (base64_url_decode(text + PREFIX_LEN, bytes, sizeof bytes, &len) < 0) {
         return -EBADMSG;
     }
-    const uint8_t *end = bytes + len - SUM_SIZE, *told = end;
-    if (big_endian_take(&told, SUM_SIZE) != fnv32_hash(bytes, len - SUM_SIZE)) {
+    if (len <= HEADER_SIZE + CHECKSUM_SIZE) {
+        return -EBADMSG;
+    }
+
+    const uint8_t *at = bytes;
+    const uint8_t *end = bytes + len - CHECKSUM_SIZE;
+
+    if (big_endian_get(end, CHECKSUM_SIZE) != fnv32_hash(bytes, len - CHECKSUM_SIZE)) {
         return -EBADMSG;
     }
     invitation.until_s = big_endian_take(&at, 8);
@@ -143,48 +152,61 @@ int invitation_parse(const char *text, struct invitation *ret)
         return -EBADMSG;
     }
     FOR_FIRST(member, invitation.members, invitation.n) {
-        if (!read_member(&at, end, member)) {
+        if (!decode_member_endpoint(&at, end, member)) {
             return -EBADMSG;
         }
     }
-    size_t name = strnlen((const char *)at, (size_t)(end - at));
-    if (name < 1 || name > NAME_MAX_LEN || !read_maker(at + name, end, &invitation)) {
+
+    size_t name_len = strnlen((const char *)at, (size_t)(end - at));
+    if (name_len < 1 || name_len > NAME_MAX_LEN) {
         return -EBADMSG;
     }
-    memcpy(invitation.cluster, at, name);
+    memcpy(invitation.cluster, at, name_len);
+    if (!decode_issuer_section(at + name_len, end, &invitation)) {
+        return -EBADMSG;
+    }
     *ret = invitation;
     return 0;
 }
 
-/* Whatever is no digit is left out; the sum tells when the word is whole. */
-static int gather(const char *text, struct invitation *ret)
+/* Reassembles a token that other characters have split. `text` starts after the token's prefix. Runs of
+ * base64url digits are joined until the checksum shows that the token is complete. Returns 0 or -EBADMSG. */
+static int parse_fragmented_token(const char *text, struct invitation *ret)
 {
-    char word[INVITATION_TEXT_MAX] = INVITATION_PREFIX;
-    size_t len = sizeof INVITATION_PREFIX - 1;
-    int rv = -EBADMSG;
+    char token[INVITATION_TEXT_MAX] = INVITATION_PREFIX;
+    size_t len = PREFIX_LEN;
+    int err = -EBADMSG;
 
-    while (rv && *text != '\0') {
-        size_t n = strspn(text, DIGITS);
-        if (n >= sizeof word - len) {
+    while (*text != '\0') {
+        size_t n_digits = strspn(text, BASE64_URL_ALPHABET);
+        if (n_digits >= sizeof token - len) {
             break;
         }
-        memcpy(word + len, text, n);
-        len += n;
-        word[len] = '\0';
-        rv = invitation_parse(word, ret);
-        text += n + strcspn(text + n, DIGITS);
+        memcpy(token + len, text, n_digits);
+        len += n_digits;
+        token[len] = '\0';
+        err = invitation_parse(token, ret);
+        if (err == 0) {
+            break;
+        }
+        text += n_digits;
+        text += strcspn(text, BASE64_URL_ALPHABET);
     }
-    explicit_bzero(word, sizeof word);
-    return rv;
+    explicit_bzero(token, sizeof token);
+    return err;
 }
 
 int invitation_find(const char *text, struct invitation *ret)
 {
-    int rv = -EINVAL;
+    int err = -EINVAL;
+    const char *prefix = strstr(text, INVITATION_PREFIX);
 
-    while (rv && (text = strstr(text, INVITATION_PREFIX)) != NULL) {
-        text += sizeof INVITATION_PREFIX - 1;
-        rv = gather(text, ret);
+    while (prefix != NULL) {
+        err = parse_fragmented_token(prefix + PREFIX_LEN, ret);
+        if (err == 0) {
+            return 0;
+        }
+        prefix = strstr(prefix + PREFIX_LEN, INVITATION_PREFIX);
     }
-    return rv;
+    return err;
 }
