@@ -1,10 +1,16 @@
+/* The parser of cluster key files. It accepts what common editors and shells write, also on Windows. */
+
 #include "document/key_text.h"
 
-#define DIGITS ((size_t)2 * CONFIG_KEY_SIZE)
+#include "base/utf16.h"
 
-#define refuse(ret_why, ...) (snprintf(ret_why, KEY_TEXT_WHY_SIZE, __VA_ARGS__), -EINVAL)
+#define DIGITS_PER_KEY ((size_t)2 * CONFIG_KEY_SIZE)
+#define UTF8_BOM "\xef\xbb\xbf"
+/* This is what remains of a UTF-8 byte-order mark if a program read it as Latin-1 and saved it as UTF-16. */
+#define MISDECODED_UTF8_BOM "\xc3\xaf\xc2\xbb\xc2\xbf"
 
-static int digit(char c)
+/* Returns the value of a hexadecimal digit, or -1 if `c` is not one. */
+static int parse_hex_digit(char c)
 {
     if (c >= '0' && c <= '9') {
         return c - '0';
@@ -12,56 +18,38 @@ static int digit(char c)
     if (c >= 'a' && c <= 'f') {
         return c - 'a' + 10;
     }
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
+    if (c >= 'A' && c <= 'F') {
+        return c - 'A' + 10;
+    }
+    return -1;
 }
 
-/* UTF-16 with a byte-order mark, as PowerShell's redirection writes it, becomes bytes; what is not ASCII becomes a NUL, which is no
- * digit. Returns the new length. */
-static size_t narrow(char *text, size_t len)
-{
-    bool little = len >= 2 && memcmp(text, "\xff\xfe", 2) == 0;
-    size_t n = 0;
-
-    if (!little && (len < 2 || memcmp(text, "\xfe\xff", 2) != 0)) {
-        return len;
-    }
-    for (size_t i = 2; i + 1 < len; i += 2) {
-        char low = text[little ? i : i + 1], high = text[little ? i + 1 : i];
-
-        text[n++] = (char)(high == 0 ? low : 0);
-    }
-    return n;
-}
-
-static int take_key(const char *digits, struct config_keys *ret, char ret_why[KEY_TEXT_WHY_SIZE])
-{
-    if (ret->n == CONFIG_KEYS_MAX) {
-        return refuse(ret_why, "it holds more than %d keys", CONFIG_KEYS_MAX);
-    }
-    for (size_t i = 0; i < CONFIG_KEY_SIZE; i++) {
-        ret->key[ret->n][i] = (uint8_t)(digit(digits[2 * i]) * 16 + digit(digits[2 * i + 1]));
-    }
-    ret->n++;
-    return 0;
-}
-
-/* One line without the blanks around it. */
-static int take_line(const char *line, size_t len, unsigned number, struct config_keys *ret, char ret_why[KEY_TEXT_WHY_SIZE])
+/* Appends the keys on one line, which has no surrounding white space, to `keys`. Returns 0, or -EINVAL with a
+ * message in `ret_why`. */
+static int parse_key_line(const char *line, size_t len, unsigned line_number, struct config_keys *keys,
+                          char ret_why[KEY_TEXT_WHY_SIZE])
 {
     for (size_t i = 0; i < len; i++) {
-        if (digit(line[i]) < 0) {
-            return refuse(ret_why, "character %zu of line %u is no hexadecimal digit", i + 1, number);
+        if (parse_hex_digit(line[i]) < 0) {
+            snprintf(ret_why, KEY_TEXT_WHY_SIZE, "character %zu of line %u is no hexadecimal digit", i + 1,
+                     line_number);
+            return -EINVAL;
         }
     }
-    if (len % DIGITS != 0) {
-        return refuse(ret_why, "line %u has %zu hexadecimal digits", number, len);
+    if (len % DIGITS_PER_KEY != 0) {
+        snprintf(ret_why, KEY_TEXT_WHY_SIZE, "line %u has %zu hexadecimal digits", line_number, len);
+        return -EINVAL;
     }
-    for (size_t i = 0; i < len; i += DIGITS) {
-        int rv = take_key(line + i, ret, ret_why);
-
-        if (rv != 0) {
-            return rv;
+    for (const char *digits = line; digits < line + len; digits += DIGITS_PER_KEY) {
+        if (keys->n == CONFIG_KEYS_MAX) {
+            snprintf(ret_why, KEY_TEXT_WHY_SIZE, "it holds more than %d keys", CONFIG_KEYS_MAX);
+            return -EINVAL;
         }
+        for (size_t i = 0; i < CONFIG_KEY_SIZE; i++) {
+            keys->key[keys->n][i] =
+                (uint8_t)(parse_hex_digit(digits[2 * i]) * 16 + parse_hex_digit(digits[2 * i + 1]));
+        }
+        keys->n++;
     }
     return 0;
 }
@@ -71,42 +59,64 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\r';
 }
 
-int key_text_parse(char *text, size_t len, struct config_keys *ret, char ret_why[KEY_TEXT_WHY_SIZE])
+/* Parses the lines of a UTF-8 key file into `keys`, skipping the byte-order mark `bom` if the text begins
+ * with it. Returns 0, or -EINVAL with a message in `ret_why`. */
+static int parse_key_lines(const char *text, size_t len, const char *bom, struct config_keys *keys,
+                           char ret_why[KEY_TEXT_WHY_SIZE])
 {
-    struct config_keys keys = {0};
-    unsigned number = 0;
-    int rv = 0;
+    const char *at = text;
+    const char *end = text + len;
 
-    if (len > KEY_TEXT_MAX) {
-        return refuse(ret_why, "it is longer than %d bytes", KEY_TEXT_MAX);
+    if (len >= strlen(bom) && memcmp(text, bom, strlen(bom)) == 0) {
+        at += strlen(bom);
     }
-    len = narrow(text, len);
-    const char *at = text, *end = text + len;
-    if (len >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) {
-        at += 3;
-    }
-    while (rv == 0 && at < end) {
-        const char *next = memchr(at, '\n', (size_t)(end - at));
-        const char *stop = next != NULL ? next : end;
+    for (unsigned line_number = 1; at < end; line_number++) {
+        const char *newline = memchr(at, '\n', (size_t)(end - at));
+        const char *line_end = newline != NULL ? newline : end;
 
-        number++;
-        while (at < stop && is_blank(*at)) {
+        while (at < line_end && is_blank(*at)) {
             at++;
         }
-        while (stop > at && is_blank(stop[-1])) {
-            stop--;
+        while (line_end > at && is_blank(line_end[-1])) {
+            line_end--;
         }
-        if (at < stop && *at != '#') {
-            rv = take_line(at, (size_t)(stop - at), number, &keys, ret_why);
+        if (at < line_end && *at != '#') {
+            int err = parse_key_line(at, (size_t)(line_end - at), line_number, keys, ret_why);
+            if (err < 0) {
+                return err;
+            }
         }
-        at = next != NULL ? next + 1 : end;
+        at = newline != NULL ? newline + 1 : end;
     }
-    if (rv == 0 && keys.n == 0) {
-        rv = refuse(ret_why, "it is empty");
+    if (keys->n == 0) {
+        snprintf(ret_why, KEY_TEXT_WHY_SIZE, "it is empty");
+        return -EINVAL;
     }
-    if (rv == 0) {
+    return 0;
+}
+
+int key_text_parse(const char *text, size_t len, struct config_keys *ret, char ret_why[KEY_TEXT_WHY_SIZE])
+{
+    struct config_keys keys = {0};
+    int err;
+
+    if (len > KEY_TEXT_MAX) {
+        snprintf(ret_why, KEY_TEXT_WHY_SIZE, "it is longer than %d bytes", KEY_TEXT_MAX);
+        return -EINVAL;
+    }
+    if (utf16_has_byte_order_mark(text, len)) {
+        /* PowerShell writes UTF-16 when the output of a command is redirected to a file. */
+        char converted[UTF16_CONVERTED_SIZE(KEY_TEXT_MAX)];
+        size_t converted_len = utf16_convert_into(text, len, converted);
+
+        err = parse_key_lines(converted, converted_len, MISDECODED_UTF8_BOM, &keys, ret_why);
+        explicit_bzero(converted, sizeof converted);
+    } else {
+        err = parse_key_lines(text, len, UTF8_BOM, &keys, ret_why);
+    }
+    if (err == 0) {
         *ret = keys;
     }
     explicit_bzero(&keys, sizeof keys);
-    return rv;
+    return err;
 }

@@ -1,15 +1,20 @@
 #ifndef VIPD_DOCUMENT_KEY_TEXT_H
 #define VIPD_DOCUMENT_KEY_TEXT_H
 
-/* The text of a key file: one or two keys of 64 hexadecimal digits each, as people's editors and shells save them. */
+/* Parses the contents of a cluster key file: one or two keys of 64 hexadecimal digits each. */
 
 #include "document/config.h"
 
-#define KEY_TEXT_MAX 1024 /* bytes of a key file; two lines with everything that is passed over are far shorter */
-#define KEY_TEXT_WHY_SIZE 160
+#define KEY_TEXT_MAX 1024     /* maximum size of a key file in bytes; ample for two keys and comments */
+#define KEY_TEXT_WHY_SIZE 160 /* buffer size for an error message of key_text_parse() */
 
-/* 0, or -EINVAL with the cause in ret_why, which shows nothing of a key. A byte-order mark, UTF-16, carriage returns, blanks around
- * a key, empty lines and comments (#) are passed over; two keys may also stand in one line. `text` is overwritten. */
-NODISCARD int key_text_parse(char *text, size_t len, struct config_keys *ret, char ret_why[KEY_TEXT_WHY_SIZE]);
+/* Parses the `len` bytes of a key file into *ret. The file may be UTF-8 or, with a byte-order mark, UTF-16.
+ * Carriage returns, spaces around a key, empty lines and comment lines (#) are ignored. Two keys may also
+ * follow each other on one line.
+ *
+ * Returns 0, or -EINVAL with a message in `ret_why` that reveals nothing of a key. The function wipes its own
+ * copies of the keys; the caller wipes `text`. */
+NODISCARD int key_text_parse(const char *text, size_t len, struct config_keys *ret,
+                             char ret_why[KEY_TEXT_WHY_SIZE]);
 
 #endif
