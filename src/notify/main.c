@@ -1,8 +1,8 @@
-/* vipd-notify: delivers one message of a notification, by SMTP or HTTP. vipd starts it for each, and passes everything on standard input
- * (order.h), so that its command line contains no secrets.
+/* vipd-notify delivers one notification by SMTP or HTTP.
  *
- * Exit status: 0 delivered (with a warning, if it prints one); 1 failed for the moment, try again; 2 refused; 3 a mail server accepted it for some
- * addresses only, and may accept the others later: the output begins with these, as bits of a hexadecimal number. */
+ * vipd starts this program for each message. It passes the delivery request (order.h) on standard input, so
+ * that the command line contains no secrets. The exit status is an enum delivery_status, and an error or a
+ * warning is printed on standard output. */
 
 #include "base/base.h"
 #include <netdb.h>
@@ -16,266 +16,418 @@
 #include "base/file_text.h"
 #include "notify/order.h"
 
-#define ORDER_BYTES_MAX (256 << 10)
-#define CONNECT_MS 8000L
-#define ALL_MS 25000L /* vipd waits a little longer */
-#define ANSWER_SIZE 120
-#define URL_SIZE 1024 /* of a mail server, with this host's name */
-#define SENDER_SIZE 512
+#define REQUEST_BYTES_MAX (256 << 10)
 #define CREDENTIALS_BYTES_MAX (256u << 10)
+#define CONNECT_TIMEOUT_MS 8000L
+#define TRANSFER_TIMEOUT_MS 25000L /* vipd waits a little longer than this for the program to exit. */
+#define RESOLVER_TIMEOUT_S 1
+#define RESPONSE_SIZE 120
+#define MAIL_URL_SIZE 1024
+#define SENDER_SIZE 512
+#define FD_PATH_SIZE 32 /* buffer size for "/proc/self/fd/N" */
 
-enum
+/* The exit status of vipd-notify. */
+enum delivery_status
 {
-    DELIVERED = 0,
-    NOT_NOW = 1,
-    REFUSED = 2,
-    PARTLY = 3,
+    DELIVERY_SUCCEEDED = 0, /* Any output is a warning. */
+    DELIVERY_FAILED_TEMPORARILY = 1,
+    DELIVERY_REJECTED = 2,
+    /* The mail server deferred some recipients. The output begins with their bit mask, in hexadecimal. */
+    DELIVERY_PARTLY_DEFERRED = 3,
 };
 
-struct talk
+/* The state of one transfer, which libcurl's callbacks share. */
+struct transfer
 {
-    const struct order *order;
-    char from[SENDER_SIZE], head[SENDER_SIZE + sizeof "From: vipd <>\r\n"]; /* of a mail: its sender, the header's first line */
-    size_t sent;              /* of both */
-    char answer[ANSWER_SIZE]; /* the beginning of what the other side said, or its last refusal */
-    unsigned refused;         /* addresses of a mail */
-    unsigned asked;           /* so many addresses were told to the mail server; 0: it is not about them */
-    uint64_t later;           /* bits: these it does not take now */
-    const char *no_credentials; /* why their file could not be read; NULL: it was, or there is none */
+    const struct order *request;
+    char sender[SENDER_SIZE]; /* envelope sender of a mail */
+    char
+        from_header[SENDER_SIZE + sizeof "From: vipd <>\r\n"]; /* first line of a mail; empty for a webhook */
+    size_t n_bytes_sent;           /* bytes of `from_header` and the message that libcurl has read */
+    char response[RESPONSE_SIZE];  /* start of the HTTP response body, or the last SMTP error reply */
+    unsigned n_smtp_errors;        /* number of 4xx and 5xx reply lines from the mail server */
+    unsigned recipient_number;     /* recipient of the last RCPT command, from 1; 0 after any other command */
+    uint64_t deferred_recipients;  /* bit mask of the recipients that got a 4xx reply */
+    const char *credentials_error; /* reason why the credentials file is unreadable, or NULL */
 };
 
-/* The path of the file with passwords. libcurl knows neither UTF-16 nor byte-order marks: of such a file, the path of a copy in memory. */
-static const char *credentials_path(const char *path, char ret[32], const char **ret_trouble)
+/* Copies `text` into an in-memory file that stays open until the program exits, and writes a path of that
+ * file to `ret_path`. Returns false on failure. */
+static bool copy_to_memory_file(const char *text, char ret_path[FD_PATH_SIZE])
 {
-    bool same = true;
-    int error = 0, fd;
-    char *text = file_text(path, CREDENTIALS_BYTES_MAX, &same, &error);
-
-    *ret_trouble = text == NULL ? file_error(-error) : NULL;
-    if (text != NULL && !same && (fd = memfd_create("credentials", MFD_CLOEXEC)) >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text)) {
-        snprintf(ret, 32, "/proc/self/fd/%d", fd);
-        path = ret;
+    int fd = memfd_create("credentials", MFD_CLOEXEC);
+    if (fd < 0) {
+        return false;
     }
-    if (text != NULL) {
-        explicit_bzero(text, strlen(text));
+    if (write(fd, text, strlen(text)) != (ssize_t)strlen(text)) {
+        return false;
     }
-    free(text);
-    return path;
+    snprintf(ret_path, FD_PATH_SIZE, "/proc/self/fd/%d", fd);
+    return true;
 }
 
-/* The library's log of a mail tells which address an answer is about. */
-static int on_command(CURL *curl, curl_infotype type, char *bytes, size_t size, void *ud)
+/* Returns the path from which libcurl should read the credentials file. libcurl understands neither UTF-16
+ * nor byte-order marks, so for such a file the result is `copy_path`, which names a converted copy in memory.
+ * Sets *ret_error to a message if the file is unreadable, and otherwise to NULL. */
+static const char *prepare_credentials_file(const char *path, char copy_path[FD_PATH_SIZE],
+                                            const char **ret_error)
 {
-    struct talk *talk = ud;
+    bool is_plain_utf8 = true;
+    int err = 0;
+    char *text = file_text(path, CREDENTIALS_BYTES_MAX, &is_plain_utf8, &err);
 
-    if (type == CURLINFO_HEADER_OUT) {
-        talk->asked = size > 5 && memcmp(bytes, "RCPT ", 5) == 0 ? talk->asked + 1 : 0;
+    if (text == NULL) {
+        *ret_error = file_error(-err);
+        return path;
+    }
+    *ret_error = NULL;
+
+    bool has_copy = false;
+    if (!is_plain_utf8) {
+        has_copy = copy_to_memory_file(text, copy_path);
+    }
+    explicit_bzero(text, strlen(text));
+    free(text);
+    return has_copy ? copy_path : path;
+}
+
+/* Counts the RCPT commands in libcurl's debug output, which is the only way to learn which recipient an SMTP
+ * reply refers to. This is the CURLOPT_DEBUGFUNCTION. */
+static int track_smtp_recipient(CURL *curl, curl_infotype type, char *bytes, size_t size, void *user_data)
+{
+    struct transfer *transfer = user_data;
+
+    if (type != CURLINFO_HEADER_OUT) {
+        return 0;
+    }
+    if (size > strlen("RCPT ") && memcmp(bytes, "RCPT ", strlen("RCPT ")) == 0) {
+        transfer->recipient_number++;
+    } else {
+        transfer->recipient_number = 0;
     }
     return 0;
 }
 
-static size_t on_read(char *to, size_t size, size_t n, void *ud)
+/* Gives libcurl the next bytes to send: first the From header of a mail, then the message. Returns their
+ * number. This is the CURLOPT_READFUNCTION. */
+static size_t read_outgoing_message(char *to, size_t size, size_t n, void *user_data)
 {
-    struct talk *talk = ud;
-    size_t head = strlen(talk->head);
-    const char *from = talk->sent < head ? talk->head + talk->sent : talk->order->message + (talk->sent - head);
-    size_t left = talk->sent < head ? head - talk->sent : head + talk->order->message_len - talk->sent;
-    size_t take = MIN(size * n, left);
+    struct transfer *transfer = user_data;
+    size_t header_len = strlen(transfer->from_header);
+    const char *from;
+    size_t n_left;
 
-    memcpy(to, from, take);
-    talk->sent += take;
-    return take;
+    if (transfer->n_bytes_sent < header_len) {
+        from = transfer->from_header + transfer->n_bytes_sent;
+        n_left = header_len - transfer->n_bytes_sent;
+    } else {
+        size_t offset = transfer->n_bytes_sent - header_len;
+
+        from = transfer->request->message + offset;
+        n_left = transfer->request->message_len - offset;
+    }
+
+    size_t len = MIN(size * n, n_left);
+    memcpy(to, from, len);
+    transfer->n_bytes_sent += len;
+    return len;
 }
 
-static size_t on_answer(char *bytes, size_t size, size_t n, void *ud)
+/* Appends received bytes to the transfer's `response`, as far as they fit. Bytes that are not printable ASCII
+ * become spaces. This is the CURLOPT_WRITEFUNCTION. */
+static size_t store_response_bytes(char *bytes, size_t size, size_t n, void *user_data)
 {
-    struct talk *talk = ud;
-    size_t used = strlen(talk->answer);
+    struct transfer *transfer = user_data;
+    size_t used = strlen(transfer->response);
 
-    for (size_t i = 0; i < size * n && used < ANSWER_SIZE - 1; i++) {
-        talk->answer[used++] = bytes[i] >= ' ' && bytes[i] <= '~' ? bytes[i] : ' ';
+    for (size_t i = 0; i < size * n && used < RESPONSE_SIZE - 1; i++) {
+        transfer->response[used++] = bytes[i] >= ' ' && bytes[i] <= '~' ? bytes[i] : ' ';
     }
-    talk->answer[used] = '\0';
+    transfer->response[used] = '\0';
     return size * n;
 }
 
-/* An SMTP server's lines: a refusal is kept. */
-static size_t on_header(char *bytes, size_t size, size_t n, void *ud)
+/* Records a reply line of a mail server if it reports an error (4xx or 5xx). This is the
+ * CURLOPT_HEADERFUNCTION; it ignores HTTP headers. */
+static size_t record_smtp_error_reply(char *bytes, size_t size, size_t n, void *user_data)
 {
-    struct talk *talk = ud;
+    struct transfer *transfer = user_data;
+    size_t len = size * n;
 
-    if (order_is_mail(talk->order) && size * n > 3 && (bytes[0] == '4' || bytes[0] == '5')) {
-        talk->refused++;
-        talk->later |= bytes[0] == '4' && talk->asked > 0 && talk->asked <= ORDER_TO_MAX ? UINT64_C(1) << (talk->asked - 1) : 0;
-        talk->answer[0] = '\0';
-        (void)on_answer(bytes, size, n, ud);
+    if (!order_is_mail(transfer->request) || len <= 3) {
+        return len;
     }
-    return size * n;
+    if (bytes[0] != '4' && bytes[0] != '5') {
+        return len;
+    }
+    transfer->n_smtp_errors++;
+    if (bytes[0] == '4' && transfer->recipient_number > 0 && transfer->recipient_number <= ORDER_TO_MAX) {
+        transfer->deferred_recipients |= UINT64_C(1) << (transfer->recipient_number - 1);
+    }
+    transfer->response[0] = '\0';
+    return store_response_bytes(bytes, size, n, transfer);
 }
 
-/* With its domain, which on many hosts only the resolver knows. A mail does not wait for that longer than a moment: DNS may be what failed. */
-static const char *full_name(void)
+/* Asks the resolver for the canonical form of `name`, which must have static storage. The wait is short,
+ * because a DNS failure may be the very event that the mail reports. Returns NULL on failure or timeout. */
+static const char *resolve_canonical_name(const char *name)
+{
+    /* These are static because the resolver's thread may still use them after the timeout. */
+    static const struct addrinfo hints = {.ai_flags = AI_CANONNAME, .ai_socktype = SOCK_STREAM};
+    static struct gaicb query = {.ar_request = &hints};
+    const struct gaicb *const queries[] = {&query};
+    const struct timespec timeout = {.tv_sec = RESOLVER_TIMEOUT_S};
+
+    query.ar_name = name;
+    if (getaddrinfo_a(GAI_NOWAIT, (struct gaicb *[]){&query}, 1, NULL) != 0) {
+        return NULL;
+    }
+    (void)gai_suspend(queries, 1, &timeout); /* gai_error() also reports a query that has not finished. */
+    if (gai_error(&query) != 0) {
+        return NULL;
+    }
+    return query.ar_result->ai_canonname;
+}
+
+/* Returns this host's name, with its domain if that can be found. On many hosts only the resolver knows the
+ * domain. */
+static const char *get_qualified_host_name(void)
 {
     static char name[HOST_NAME_MAX + 1];
-    static const struct addrinfo hints = {.ai_flags = AI_CANONNAME, .ai_socktype = SOCK_STREAM};
-    static struct gaicb asked = {.ar_name = name, .ar_request = &hints}; /* a thread may go on with it */
-    const struct gaicb *const list[] = {&asked};
-    const struct timespec moment = {.tv_sec = 1};
 
-    if (gethostname(name, sizeof name - 1) == 0 && strchr(name, '.') == NULL &&
-        getaddrinfo_a(GAI_NOWAIT, (struct gaicb *[]){&asked}, 1, NULL) == 0) {
-        (void)gai_suspend(list, 1, &moment);
-        if (gai_error(&asked) == 0 && asked.ar_result->ai_canonname != NULL) {
-            return asked.ar_result->ai_canonname;
+    if (gethostname(name, sizeof name - 1) == 0 && strchr(name, '.') == NULL) {
+        const char *canonical_name = resolve_canonical_name(name);
+        if (canonical_name != NULL) {
+            return canonical_name;
         }
     }
     return name[0] != '\0' ? name : "localhost";
 }
 
-/* Mail servers are spoken to as they speak to each other: encrypted where they can, whoever they are. A password goes only to one that
- * can prove who it is, or to this very host; so does everything where the administrator said whom to trust. */
-static void set_mail(CURL *curl, struct talk *talk, struct curl_slist *to)
+/* Chooses the TLS policy for SMTP. By default TLS is opportunistic and unverified, as between mail servers,
+ * and is not used with a server on this host. TLS with a valid certificate is required if a password may go
+ * to another host, or if the administrator has configured a CA file. */
+static void configure_smtp_tls(CURL *curl, const struct order *request)
 {
-    const struct order *order = talk->order;
-    const char *host = full_name(), *at = strchr(order->from, '@');
-    char url[URL_SIZE];
-    bool secret = order->ca != NULL || (order->credentials != NULL && !order_is_local(order));
+    bool is_local = order_is_local(request);
+    bool must_verify = request->ca != NULL || (request->credentials != NULL && !is_local);
+    long tls_mode = CURLUSESSL_TRY;
 
-    curl_easy_setopt(curl, CURLOPT_USE_SSL, secret ? (long)CURLUSESSL_ALL : order_is_local(order) ? (long)CURLUSESSL_NONE : (long)CURLUSESSL_TRY);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, secret ? 1L : 0L);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, secret ? 2L : 0L);
-    curl_easy_setopt(curl, CURLOPT_URL, order_greeting(order, host, url, sizeof url));
-    TEXT_PRINT(talk->from, "%s%s", order->from, at != NULL && at[1] == '\0' ? host : "");
-    TEXT_PRINT(talk->head, "From: vipd <%s>\r\n", talk->from);
-    curl_easy_setopt(curl, CURLOPT_MAIL_FROM, talk->from);
-    curl_easy_setopt(curl, CURLOPT_MAIL_RCPT, to);
-    curl_easy_setopt(curl, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L); /* one wrong address keeps it from nobody else */
-    curl_easy_setopt(curl, CURLOPT_UPLOAD, 1L);
+    if (must_verify) {
+        tls_mode = CURLUSESSL_ALL;
+    } else if (is_local) {
+        tls_mode = CURLUSESSL_NONE;
+    }
+    curl_easy_setopt(curl, CURLOPT_USE_SSL, tls_mode);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, must_verify ? 1L : 0L);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, must_verify ? 2L : 0L);
 }
 
-static void set_webhook(CURL *curl, const struct order *order, struct curl_slist *headers)
+/* Sets libcurl's options for a mail. Returns the list of recipients, which the caller frees after the
+ * transfer. */
+static struct curl_slist *configure_mail_transfer(CURL *curl, struct transfer *transfer)
 {
+    const struct order *request = transfer->request;
+    const char *host_name = get_qualified_host_name();
+    const char *at_sign = strchr(request->from, '@');
+    bool sender_lacks_domain = at_sign != NULL && at_sign[1] == '\0';
+    struct curl_slist *recipients = NULL;
+    char url[MAIL_URL_SIZE];
+
+    for (unsigned i = 0; i < request->n_to; i++) {
+        recipients = curl_slist_append(recipients, request->to[i]);
+    }
+    TEXT_PRINT(transfer->sender, "%s%s", request->from, sender_lacks_domain ? host_name : "");
+    TEXT_PRINT(transfer->from_header, "From: vipd <%s>\r\n", transfer->sender);
+
+    configure_smtp_tls(curl, request);
+    curl_easy_setopt(curl, CURLOPT_URL, order_greeting(request, host_name, url, sizeof url));
+    curl_easy_setopt(curl, CURLOPT_MAIL_FROM, transfer->sender);
+    curl_easy_setopt(curl, CURLOPT_MAIL_RCPT, recipients);
+    /* One rejected recipient must not prevent delivery to the others. */
+    curl_easy_setopt(curl, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
+    curl_easy_setopt(curl, CURLOPT_UPLOAD, 1L);
+    curl_easy_setopt(curl, CURLOPT_VERBOSE, 1L);
+    curl_easy_setopt(curl, CURLOPT_DEBUGFUNCTION, track_smtp_recipient);
+    curl_easy_setopt(curl, CURLOPT_DEBUGDATA, transfer);
+    return recipients;
+}
+
+/* Sets libcurl's options for a webhook. Returns the list of HTTP headers, which the caller frees after the
+ * transfer. */
+static struct curl_slist *configure_webhook_transfer(CURL *curl, const struct order *request)
+{
+    struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
+
+    headers = curl_slist_append(headers, "Expect:");
     curl_easy_setopt(curl, CURLOPT_POST, 1L);
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)order->message_len);
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)request->message_len);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L); /* the message goes where the administrator said, or nowhere */
-    if (order->proxy != NULL) {
-        curl_easy_setopt(curl, CURLOPT_PROXY, order->proxy);
+    /* Redirects are not followed, so that the message goes only to the configured URL. */
+    curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L);
+    if (request->proxy != NULL) {
+        curl_easy_setopt(curl, CURLOPT_PROXY, request->proxy);
+    }
+    return headers;
+}
+
+/* Sets the libcurl options that mails and webhooks share. libcurl writes its error message to `curl_error`.
+ */
+static void configure_common_options(CURL *curl, struct transfer *transfer, char curl_error[CURL_ERROR_SIZE])
+{
+    const struct order *request = transfer->request;
+
+    curl_easy_setopt(curl, CURLOPT_URL, request->url);
+    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https,smtp,smtps");
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_TIMEOUT_MS);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, TRANSFER_TIMEOUT_MS);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, "vipd/" VIPD_VERSION);
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, curl_error);
+    curl_easy_setopt(curl, CURLOPT_READFUNCTION, read_outgoing_message);
+    curl_easy_setopt(curl, CURLOPT_READDATA, transfer);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, store_response_bytes);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
+    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, record_smtp_error_reply);
+    curl_easy_setopt(curl, CURLOPT_HEADERDATA, transfer);
+    if (request->ca != NULL) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, request->ca);
+        /* The host's certificates stay trusted, because webhooks usually go to public servers. */
+        curl_easy_setopt(curl, CURLOPT_CAPATH, "/etc/ssl/certs");
+    }
+    if (request->credentials != NULL && order_hides_password(request)) {
+        char copy_path[FD_PATH_SIZE];
+        const char *path =
+            prepare_credentials_file(request->credentials, copy_path, &transfer->credentials_error);
+
+        curl_easy_setopt(curl, CURLOPT_NETRC, (long)CURL_NETRC_OPTIONAL);
+        curl_easy_setopt(curl, CURLOPT_NETRC_FILE, path); /* libcurl copies the string. */
     }
 }
 
-static bool is_for_good(long code, bool mail)
+/* Returns true if an SMTP reply code or an HTTP status means that a retry cannot succeed. */
+static bool is_permanent_failure(long code, bool is_mail)
 {
-    return mail ? code >= 500 : code >= 300 && code < 500 && code != 408 && code != 425 && code != 429;
+    if (is_mail) {
+        return code >= 500;
+    }
+    /* Request Timeout, Too Early and Too Many Requests are temporary. */
+    if (code == 408 || code == 425 || code == 429) {
+        return false;
+    }
+    return code >= 300 && code < 500;
 }
 
-static int judge(CURL *curl, CURLcode rv, const struct talk *talk, const char *error)
+/* Prints one line that explains why the delivery failed. `code` is the last HTTP status or SMTP reply code.
+ */
+static void print_delivery_failure(CURL *curl, CURLcode result, long code, const struct transfer *transfer,
+                                   const char *curl_error)
 {
-    const char *lacks = talk->no_credentials != NULL ? "; the file that 'notify: {credentials: FILE}' names cannot be read: " : "";
-    const char *why = talk->no_credentials != NULL ? talk->no_credentials : "";
-    bool mail = order_is_mail(talk->order);
+    const struct order *request = transfer->request;
+    bool has_response = transfer->response[0] != '\0';
+
+    if (result == CURLE_OK) {
+        const char *redirect_url = NULL;
+
+        curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &redirect_url);
+        printf("HTTP status %ld%s%s%s", code,
+               redirect_url != NULL ? ", a redirection, which is not followed" : "", has_response ? ": " : "",
+               transfer->response);
+    } else if (order_is_mail(request) && has_response) {
+        printf("the mail server says %s", transfer->response);
+    } else {
+        printf("%s", curl_error[0] != '\0' ? curl_error : curl_easy_strerror(result));
+        if (result == CURLE_PEER_FAILED_VERIFICATION) {
+            printf("; 'notify: {ca-file: FILE}' in the node's file names a certificate to trust");
+        }
+    }
+
+    if (code == 401 && request->credentials != NULL && !order_hides_password(request)) {
+        printf("; passwords of the credentials' file are sent by https only");
+    } else if (transfer->credentials_error != NULL) {
+        printf("; the file that 'notify: {credentials: FILE}' names cannot be read: %s",
+               transfer->credentials_error);
+    }
+    printf("\n");
+}
+
+/* Classifies a finished transfer, and prints its error or warning if it has one. Returns the exit status. */
+static enum delivery_status report_transfer_result(CURL *curl, CURLcode result,
+                                                   const struct transfer *transfer, const char *curl_error)
+{
+    bool is_mail = order_is_mail(transfer->request);
     long code = 0;
 
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &code);
-    if (code == 401 && talk->order->credentials != NULL && !order_hides_password(talk->order)) {
-        lacks = "; passwords of the credentials' file are sent by https only";
+    if (result == CURLE_OK && is_mail && transfer->deferred_recipients != 0) {
+        printf("%jx some addresses have to wait: the mail server says %s\n", transfer->deferred_recipients,
+               transfer->response);
+        return DELIVERY_PARTLY_DEFERRED;
     }
-    if (rv == CURLE_OK && mail && talk->later != 0) {
-        printf("%jx some addresses have to wait: the mail server says %s\n", talk->later, talk->answer);
-        return PARTLY;
-    }
-    if (rv == CURLE_OK && (mail || (code >= 200 && code < 300))) {
-        if (talk->refused > 0) {
-            printf("some addresses were refused: %s\n", talk->answer);
+    if (result == CURLE_OK && (is_mail || (code >= 200 && code < 300))) {
+        if (transfer->n_smtp_errors > 0) {
+            printf("some addresses were refused: %s\n", transfer->response);
         }
-        return DELIVERED;
+        return DELIVERY_SUCCEEDED;
     }
-    if (rv == CURLE_OK) {
-        const char *where = NULL;
-        curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &where);
-        printf("HTTP status %ld%s%s%s%s%s\n", code, where != NULL ? ", a redirection, which is not followed" : "", talk->answer[0] != '\0' ? ": " : "",
-               talk->answer, lacks, why);
-    } else if (mail && talk->answer[0] != '\0') {
-        printf("the mail server says %s%s%s\n", talk->answer, lacks, why);
-    } else {
-        printf("%s%s%s%s\n", error[0] != '\0' ? error : curl_easy_strerror(rv),
-               rv == CURLE_PEER_FAILED_VERIFICATION ? "; 'notify: {ca-file: FILE}' in the node's file names a certificate to trust" : "",
-               lacks, why);
+    print_delivery_failure(curl, result, code, transfer, curl_error);
+
+    bool server_replied = result == CURLE_OK || transfer->n_smtp_errors > 0;
+    if (server_replied && is_permanent_failure(code, is_mail)) {
+        return DELIVERY_REJECTED;
     }
-    return (rv == CURLE_OK || talk->refused > 0) && is_for_good(code, mail) ? REFUSED : NOT_NOW;
+    return DELIVERY_FAILED_TEMPORARILY;
 }
 
-static int deliver(const struct order *order)
+static enum delivery_status deliver_notification(const struct order *request)
 {
-    struct talk talk = {.order = order};
-    struct curl_slist *list = NULL;
-    char error[CURL_ERROR_SIZE] = "", credentials[32];
+    struct transfer transfer = {.request = request};
+    struct curl_slist *recipients_or_headers;
+    char curl_error[CURL_ERROR_SIZE] = "";
     CURL *curl = curl_easy_init();
 
     if (curl == NULL) {
         printf("out of memory\n");
-        return NOT_NOW;
+        return DELIVERY_FAILED_TEMPORARILY;
     }
-    for (unsigned i = 0; i < order->n_to; i++) {
-        list = curl_slist_append(list, order->to[i]);
-    }
-    curl_easy_setopt(curl, CURLOPT_URL, order->url);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https,smtp,smtps");
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, ALL_MS);
-    curl_easy_setopt(curl, CURLOPT_USERAGENT, "vipd/" VIPD_VERSION);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error);
-    curl_easy_setopt(curl, CURLOPT_READFUNCTION, on_read);
-    curl_easy_setopt(curl, CURLOPT_READDATA, &talk);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_answer);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &talk);
-    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header);
-    curl_easy_setopt(curl, CURLOPT_HEADERDATA, &talk);
-    if (order->ca != NULL) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, order->ca);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, "/etc/ssl/certs"); /* webhooks go to others */
-    }
-    if (order->credentials != NULL && order_hides_password(order)) {
-        curl_easy_setopt(curl, CURLOPT_NETRC, (long)CURL_NETRC_OPTIONAL);
-        curl_easy_setopt(curl, CURLOPT_NETRC_FILE, credentials_path(order->credentials, credentials, &talk.no_credentials));
-    }
-    if (order_is_mail(order)) {
-        set_mail(curl, &talk, list);
-        curl_easy_setopt(curl, CURLOPT_VERBOSE, 1L);
-        curl_easy_setopt(curl, CURLOPT_DEBUGFUNCTION, on_command);
-        curl_easy_setopt(curl, CURLOPT_DEBUGDATA, &talk);
+    configure_common_options(curl, &transfer, curl_error);
+    if (order_is_mail(request)) {
+        recipients_or_headers = configure_mail_transfer(curl, &transfer);
     } else {
-        list = curl_slist_append(curl_slist_append(list, "Content-Type: application/json"), "Expect:");
-        set_webhook(curl, order, list);
+        recipients_or_headers = configure_webhook_transfer(curl, request);
     }
-    CURLcode rv = curl_easy_perform(curl);
-    if (!order_is_mail(order)) {
-        order_cover(order, talk.answer);
+
+    CURLcode result = curl_easy_perform(curl);
+    if (!order_is_mail(request)) {
+        order_cover(request, transfer.response);
     }
-    int status = judge(curl, rv, &talk, error);
+
+    enum delivery_status status = report_transfer_result(curl, result, &transfer, curl_error);
     curl_easy_cleanup(curl);
-    curl_slist_free_all(list);
+    curl_slist_free_all(recipients_or_headers);
     return status;
 }
 
 int main(void)
 {
-    char *bytes = malloc(ORDER_BYTES_MAX + 1);
-    struct order order;
+    char *input = malloc(REQUEST_BYTES_MAX + 1);
+    struct order request;
 
-    if (bytes == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
-        free(bytes);
+    if (input == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
+        free(input);
         printf("out of memory\n");
-        return NOT_NOW;
+        return DELIVERY_FAILED_TEMPORARILY;
     }
-    size_t len = fread(bytes, 1, ORDER_BYTES_MAX, stdin);
-    bytes[len] = '\0';
-    if (!order_parse(bytes, len, &order)) {
+
+    size_t len = fread(input, 1, REQUEST_BYTES_MAX, stdin);
+    input[len] = '\0';
+    if (!order_parse(input, len, &request)) {
+        free(input);
         printf("vipd-notify is started by vipd, which tells it on standard input what to deliver\n");
-        return REFUSED;
+        return DELIVERY_REJECTED;
     }
-    int status = deliver(&order);
-    free(bytes);
-    return status;
+
+    enum delivery_status status = deliver_notification(&request);
+    free(input);
+    return (int)status;
 }

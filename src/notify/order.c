@@ -1,3 +1,6 @@
+/* Parses the delivery request of vipd-notify, and classifies its URL. This file does not use libcurl, so
+ * that the unit tests and fuzzers can link it without that library. */
+
 #include "notify/order.h"
 #include "base/base.h"
 #include "base/buffer.h"
@@ -5,136 +8,199 @@
 #include <arpa/inet.h>
 #include <strings.h>
 
-static bool take_line(struct order *order, char *line)
+#define SCHEME_SEPARATOR "://"
+#define HOST_TEXT_SIZE 64
+#define REDACTED "***"
+#define REDACTED_MATCH_MIN_BYTES                                                                             \
+    8 /* A shorter match between a response and the URL may be a coincidence.                                \
+       */
+
+static bool starts_with_ignoring_case(const char *text, const char *prefix)
 {
-    const char *value = strchr(line, ' ');
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Stores one "KEY VALUE" line in the request. Returns false if the line is malformed, or if its key is
+ * unknown or occurs too often. */
+static bool parse_header_line(struct order *request, char *line)
+{
     const struct
     {
-        const char *word;
-        const char **to;
-    } words[] = {{"url", &order->url}, {"from", &order->from}, {"credentials", &order->credentials}, {"proxy", &order->proxy}, {"ca", &order->ca}};
+        const char *key;
+        const char **field;
+    } headers[] = {
+        {"url", &request->url},     {"from", &request->from}, {"credentials", &request->credentials},
+        {"proxy", &request->proxy}, {"ca", &request->ca},
+    };
+    char *space = strchr(line, ' ');
 
-    if (value == NULL || value[1] == '\0') {
+    if (space == NULL) {
         return false;
     }
-    line[value++ - line] = '\0';
-    if (streq(line, "to") && order->n_to < ORDER_TO_MAX) {
-        order->to[order->n_to++] = value;
+    const char *value = space + 1;
+    if (*value == '\0') {
+        return false;
+    }
+    *space = '\0';
+
+    if (streq(line, "to")) {
+        if (request->n_to >= ORDER_TO_MAX) {
+            return false;
+        }
+        request->to[request->n_to++] = value;
         return true;
     }
-    for (size_t i = 0; i < LENGTH(words); i++) {
-        if (streq(line, words[i].word) && *words[i].to == NULL) {
-            *words[i].to = value;
+    FOR_ALL(header, headers) {
+        if (streq(line, header->key) && *header->field == NULL) {
+            *header->field = value;
             return true;
         }
     }
     return false;
 }
 
+/* Returns true if the URL has a supported scheme, and the request has a sender and recipients exactly if it
+ * is a mail. */
+static bool is_valid_request(const struct order *request)
+{
+    if (request->url == NULL) {
+        return false;
+    }
+
+    bool is_mail = order_is_mail(request);
+    bool is_webhook = starts_with_ignoring_case(request->url, "http://") ||
+                      starts_with_ignoring_case(request->url, "https://");
+    if (!is_mail && !is_webhook) {
+        return false;
+    }
+    if (streq(strstr(request->url, SCHEME_SEPARATOR), SCHEME_SEPARATOR)) {
+        return false; /* Nothing follows the scheme. */
+    }
+    if (is_mail) {
+        return request->n_to > 0 && request->from != NULL;
+    }
+    return request->n_to == 0 && request->from == NULL;
+}
+
 bool order_parse(char *bytes, size_t len, struct order *ret)
 {
-    char *at = bytes, *end = bytes + len;
+    char *line = bytes;
+    char *end = bytes + len;
 
     memset(ret, 0, sizeof *ret);
-    while (at < end && *at != '\n') {
-        char *line = at, *stop = memchr(at, '\n', (size_t)(end - at));
+    while (line < end && *line != '\n') {
+        char *newline = memchr(line, '\n', (size_t)(end - line));
 
-        if (stop == NULL || memchr(at, '\0', (size_t)(stop - at)) != NULL) {
+        if (newline == NULL) {
             return false;
         }
-        *stop = '\0';
-        at = stop + 1;
-        if (!take_line(ret, line)) {
+        if (memchr(line, '\0', (size_t)(newline - line)) != NULL) {
             return false;
         }
+        *newline = '\0';
+        if (!parse_header_line(ret, line)) {
+            return false;
+        }
+        line = newline + 1;
     }
-    if (at == end || ret->url == NULL) {
+    if (line == end) {
+        return false; /* The empty line before the message is missing. */
+    }
+    ret->message = line + 1;
+    ret->message_len = (size_t)(end - ret->message);
+    return is_valid_request(ret);
+}
+
+bool order_is_mail(const struct order *request)
+{
+    return starts_with_ignoring_case(request->url, "smtp://") ||
+           starts_with_ignoring_case(request->url, "smtps://");
+}
+
+bool order_is_local(const struct order *request)
+{
+    const char *separator = strstr(request->url, SCHEME_SEPARATOR);
+    if (separator == NULL) {
         return false;
     }
-    ret->message = at + 1;
-    ret->message_len = (size_t)(end - at - 1);
-    bool mail = order_is_mail(ret);
-    const char *host = strstr(ret->url, "://");
-    return (mail || strncasecmp(ret->url, "http://", 7) == 0 || strncasecmp(ret->url, "https://", 8) == 0) && host[3] != '\0' &&
-           mail == (ret->n_to > 0) && mail == (ret->from != NULL);
-}
 
-bool order_is_mail(const struct order *order)
-{
-    return strncasecmp(order->url, "smtp://", 7) == 0 || strncasecmp(order->url, "smtps://", 8) == 0;
-}
-
-/* The whole name counts: localhost.example.com is somebody else's. */
-bool order_is_local(const struct order *order)
-{
-    const char *host = strstr(order->url, "://");
-    char name[64];
+    const char *authority = separator + strlen(SCHEME_SEPARATOR);
+    const char *at_sign = memchr(authority, '@', strcspn(authority, "/?#"));
+    const char *host = at_sign != NULL ? at_sign + 1 : authority;
+    size_t host_len = strcspn(host, host[0] == '[' ? "]" : ":/?#");
+    char name[HOST_TEXT_SIZE];
     struct in_addr addr;
 
-    if (host == NULL) {
+    if (!text_fill(name, sizeof name, host, host_len)) {
         return false;
     }
-    host += 3;
-    const char *user = memchr(host, '@', strcspn(host, "/?#"));
-    host = user != NULL ? user + 1 : host;
-    size_t n = host[0] == '[' ? strcspn(host, "]") : strcspn(host, ":/?#");
-    TEXT_PRINT(name, "%.*s", (int)n, host);
-    if (n >= sizeof name) {
+
+    /* The whole name is compared, because localhost.example.com is another host. */
+    if (streq(name, "[::1") || strcasecmp(name, "localhost") == 0 || strcasecmp(name, "localhost.") == 0) {
+        return true;
+    }
+    if (inet_pton(AF_INET, name, &addr) != 1) {
         return false;
     }
-    if (name[0] == '[') {
-        return streq(name, "[::1");
+    return ntohl(addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+}
+
+bool order_hides_password(const struct order *request)
+{
+    if (order_is_mail(request) || starts_with_ignoring_case(request->url, "https://")) {
+        return true;
     }
-    return strcasecmp(name, "localhost") == 0 || strcasecmp(name, "localhost.") == 0 ||
-           (inet_pton(AF_INET, name, &addr) == 1 && ntohl(addr.s_addr) >> 24 == 127);
+    return order_is_local(request) && request->proxy == NULL;
 }
 
-bool order_hides_password(const struct order *order)
+const char *order_greeting(const struct order *request, const char *host_name, char *ret, size_t size)
 {
-    return order_is_mail(order) || strncasecmp(order->url, "https://", 8) == 0 || (order_is_local(order) && order->proxy == NULL);
-}
+    const char *url = request->url;
+    size_t authority_offset = strcspn(url, ":") + strlen(SCHEME_SEPARATOR);
+    size_t path_offset = authority_offset + strcspn(url + authority_offset, "/");
+    bool has_path = url[path_offset] != '\0' && url[path_offset + 1] != '\0';
 
-const char *order_greeting(const struct order *order, const char *name, char *ret, size_t size)
-{
-    size_t scheme = strcspn(order->url, ":") + strlen("://"), n = scheme + strcspn(order->url + scheme, "/");
-    bool has_path = order->url[n] != '\0' && order->url[n + 1] != '\0';
-
-    if (has_path || strchr(name, '.') == NULL || n + strlen(name) + 2 > size) {
-        return order->url;
+    if (has_path || strchr(host_name, '.') == NULL) {
+        return url;
     }
-    return text_format(ret, size, "%.*s/%s", (int)n, order->url, name);
+    if (path_offset + strlen(host_name) + sizeof "/" > size) {
+        return url;
+    }
+    return text_format(ret, size, "%.*s/%s", (int)path_offset, url, host_name);
 }
 
-/* So many bytes at the beginning of the text are somewhere in the URL. */
-static size_t repeated(const char *url, const char *text)
+/* Returns the length of the longest prefix of `text` that occurs anywhere in `url`. */
+static size_t measure_longest_match_in_url(const char *url, const char *text)
 {
-    size_t most = 0;
+    size_t longest = 0;
 
     for (; *url != '\0'; url++) {
-        size_t n = 0;
+        size_t len = 0;
 
-        while (url[n] != '\0' && url[n] == text[n]) {
-            n++;
+        while (url[len] != '\0' && url[len] == text[len]) {
+            len++;
         }
-        most = MAX(n, most);
+        longest = MAX(len, longest);
     }
-    return most;
+    return longest;
 }
 
-void order_cover(const struct order *order, char *answer)
+void order_cover(const struct order *request, char *response)
 {
-    const char *scheme = strstr(order->url, "://"), *url = scheme != NULL ? scheme + 3 : order->url;
-    char *to = answer;
+    const char *separator = strstr(request->url, SCHEME_SEPARATOR);
+    const char *url = separator != NULL ? separator + strlen(SCHEME_SEPARATOR) : request->url;
+    const char *from = response;
+    char *to = response;
 
-    while (*answer != '\0') {
-        size_t n = repeated(url, answer);
+    while (*from != '\0') {
+        size_t match_len = measure_longest_match_in_url(url, from);
 
-        if (n >= ORDER_REPEATED_MIN) {
-            memcpy(to, "***", 3);
-            to += 3;
-            answer += n;
+        if (match_len >= REDACTED_MATCH_MIN_BYTES) {
+            memcpy(to, REDACTED, strlen(REDACTED));
+            to += strlen(REDACTED);
+            from += match_len;
         } else {
-            *to++ = *answer++;
+            *to++ = *from++;
         }
     }
     *to = '\0';

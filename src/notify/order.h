@@ -1,47 +1,60 @@
 #ifndef VIPD_NOTIFY_ORDER_H
 #define VIPD_NOTIFY_ORDER_H
 
-/* The standard input of vipd-notify: lines of a word, a blank and a value, an empty line, and the message.
+/* The delivery request that vipd passes to vipd-notify on standard input. It consists of header lines of the
+ * form "KEY VALUE", an empty line, and the message.
  *
- *     url smtp://mail.example.com:587     or http://, https://
- *     from vipd@example.com               of a mail, whose header gets it; `vipd@`: of this host, by its full name
- *     to ops@example.com                  of a mail, once for each address
- *     credentials /etc/vipd/netrc
- *     ca /etc/vipd/mail-ca.pem             certificates to trust besides those of the host
- *     proxy http://proxy.example.com:3128
+ *     url smtp://mail.example.com:587      or smtps://, http://, https://
+ *     from vipd@example.com                sender of a mail; this host's full name is appended to "vipd@"
+ *     to ops@example.com                   recipient of a mail; one line for each
+ *     credentials /etc/vipd/netrc          file with user names and passwords
+ *     ca /etc/vipd/mail-ca.pem             certificates to trust in addition to the host's
+ *     proxy http://proxy.example.com:3128  proxy for a webhook
  */
 
 #include <stdbool.h>
 #include <stddef.h>
 
-#define ORDER_TO_MAX 64
+#define ORDER_TO_MAX 64 /* maximum number of recipients of a mail */
 
+/* A parsed delivery request. A field is NULL if the request lacks its header line. */
 struct order
 {
-    const char *url, *from, *credentials, *proxy, *ca; /* NULL: not given */
+    const char *url;
+    const char *from;
+    const char *credentials;
+    const char *proxy;
+    const char *ca;
     unsigned n_to;
     const char *to[ORDER_TO_MAX];
     const char *message;
     size_t message_len;
 };
 
-/* `bytes` has a NUL behind its len bytes, is changed, and lives as long as *ret. False: it is no order. */
+/* Parses a delivery request of `len` bytes, which a NUL must follow. Returns false if the request is invalid.
+ * The function modifies `bytes`, and *ret points into them. */
 bool order_parse(char *bytes, size_t len, struct order *ret);
 
-/* Whether the URL is of a mail server; of this host itself. */
-bool order_is_mail(const struct order *order);
-bool order_is_local(const struct order *order);
+/* Returns true if the request's URL names a mail server, and false if it is a webhook. */
+bool order_is_mail(const struct order *request);
 
-/* Whether a password of the credentials' file may go with it: a mail server has to prove who it is, or is this host (main.c); a webhook's is for
- * everybody on the way to read, unless that is encrypted or ends on this host. */
-bool order_hides_password(const struct order *order);
+/* Returns true if the host in the request's URL is "localhost" or a loopback address in its usual notation.
+ */
+bool order_is_local(const struct order *request);
 
-/* A mail server's URL, with a path: libcurl greets with that, or else with the host's name up to the first dot, which many servers refuse.
- * The URL as it is where it has one, where `name` has no domain, and where `ret` is too small. */
-const char *order_greeting(const struct order *order, const char *name, char *ret, size_t size);
+/* Returns true if a password from the credentials file may be sent with this request. A webhook must use
+ * HTTPS, or go to this host without a proxy. Mail always qualifies, because main.c then requires a valid
+ * certificate of any mail server on another host. */
+bool order_hides_password(const struct order *request);
 
-/* Covers in an answer, which lists and logs show, what it repeats of the URL, as "Cannot POST /hooks/abc" does: that is a password, often. */
-#define ORDER_REPEATED_MIN 8 /* bytes that are no chance */
-void order_cover(const struct order *order, char *answer);
+/* Appends `host_name` as a path to the URL of a mail server. libcurl sends the path in its EHLO command;
+ * without a path it sends the unqualified host name, which many servers reject. Returns `ret`, or the
+ * request's own URL if that already has a path, if `host_name` has no domain, or if `ret` is too small. */
+const char *order_greeting(const struct order *request, const char *host_name, char *ret, size_t size);
+
+/* Replaces with "***", in place, each part of a server's response that repeats the request's URL, as in
+ * "Cannot POST /hooks/abc". The URL of a webhook is often a secret, and responses appear in lists and logs.
+ */
+void order_cover(const struct order *request, char *response);
 
 #endif
