@@ -1,12 +1,16 @@
-/* A draft as a document of the cluster, as docs/cluster-document.md describes it. */
+/* Writes the result of an import (the draft) as a cluster document; see docs/cluster-document.md.
+ *
+ * Each object becomes one line, with a comment that names its origin in the imported configuration:
+ *
+ *       name: {key: value, key: value}  # file:line
+ *
+ * The format_*() functions return strings that live in the import's arena. */
 
 #include "base/buffer.h"
 #include "base/yaml_scalar.h"
 #include "import/import_private.h"
 
-#define WEIGHT_MAX 1000 /* of a backend */
-
-/* ------------------------------------------------------------------ values */
+#define BACKEND_WEIGHT_MAX 1000
 
 const char *draft_word(struct import *import, const char *text)
 {
@@ -17,274 +21,363 @@ const char *draft_word(struct import *import, const char *text)
     return scalar.bytes;
 }
 
-static const char *duration(struct import *import, uint32_t ms)
+static const char *format_duration(struct import *import, uint32_t ms)
 {
-    return ms % 60000 == 0 && ms > 0 ? IMPORT_PRINT(import, "%um", ms / 60000)
-           : ms % 1000 == 0          ? IMPORT_PRINT(import, "%us", ms / 1000)
-                                     : IMPORT_PRINT(import, "%ums", ms);
-}
-
-/* ------------------------------------------------------------------ rows */
-
-/* "  name: {key: value, key: value}  # file:line" */
-static void begin(struct import *import, struct text *row, const char *name)
-{
-    *row = (struct text){.arena = &import->arena};
-    text_print(row, "  %s: {", draft_word(import, name));
-}
-
-static void attribute(struct text *row, const char *key, const char *value)
-{
-    if (value != NULL) {
-        text_print(row, "%s%s: %s", row->bytes[row->len - 1] == '{' ? "" : ", ", key, value);
+    if (ms % 60000 == 0 && ms > 0) {
+        return IMPORT_PRINT(import, "%um", ms / 60000);
     }
+    if (ms % 1000 == 0) {
+        return IMPORT_PRINT(import, "%us", ms / 1000);
+    }
+    return IMPORT_PRINT(import, "%ums", ms);
 }
 
-/* 0 is not said. */
-static void number(struct text *row, const char *key, unsigned n)
+/* Initialises `line` with the name of an object and the opening brace of its attributes. */
+static void begin_object_line(struct import *import, struct text *line, const char *name)
 {
-    attribute(row, key, n != 0 ? PHRASE("%u", n) : NULL);
+    *line = (struct text){.arena = &import->arena};
+    text_print(line, "  %s: {", draft_word(import, name));
 }
 
-static void time_of(struct import *import, struct text *row, const char *key, uint32_t ms)
+/* Appends `line` to the document, with the closing brace and a comment that names the object's origin. */
+static void finish_object_line(struct import *import, struct text *line, struct place origin)
 {
-    attribute(row, key, ms != 0 ? duration(import, ms) : NULL);
-}
-
-static void end(struct import *import, struct text *row, struct place at)
-{
-    text_print(&import->document, "%s}", text_get(row));
-    if (at.line > 0) {
-        text_print(&import->document, "  # %s:%d", at.file, at.line);
+    text_print(&import->document, "%s}", text_get(line));
+    if (origin.line > 0) {
+        text_print(&import->document, "  # %s:%d", origin.file, origin.line);
     }
     text_print(&import->document, "\n");
 }
 
-/* ------------------------------------------------------------------ what VIPs and groups wish */
-
-static const char *prefers(struct import *import, const struct draft_wish *wish)
+/* Appends "key: value" to an open YAML map, unless `value` is NULL. `value` must already be valid YAML. */
+static void add_attribute(struct text *map, const char *key, const char *value)
 {
-    struct text list = {.arena = &import->arena};
+    if (value != NULL) {
+        text_print(map, "%s%s: %s", map->bytes[map->len - 1] == '{' ? "" : ", ", key, value);
+    }
+}
+
+/* Appends a string attribute to an open YAML map, in quotes if necessary, unless `value` is NULL. */
+static void add_string_attribute(struct import *import, struct text *map, const char *key, const char *value)
+{
+    if (value != NULL) {
+        add_attribute(map, key, draft_word(import, value));
+    }
+}
+
+static void add_number_if_nonzero(struct text *map, const char *key, unsigned number)
+{
+    if (number != 0) {
+        add_attribute(map, key, PHRASE("%u", number));
+    }
+}
+
+static void add_duration_if_nonzero(struct import *import, struct text *map, const char *key, uint32_t ms)
+{
+    if (ms != 0) {
+        add_attribute(map, key, format_duration(import, ms));
+    }
+}
+
+/* Returns the preferred nodes and their weights as a YAML map, or NULL if no node is preferred. */
+static const char *format_preferred_nodes(struct import *import, const struct draft_wish *placement)
+{
+    struct text map = {.arena = &import->arena};
 
     for (int i = 0; i < import->draft.n_nodes; i++) {
-        if (wish->prefer[i] != 0) {
-            text_print(&list, "%s%s: %u", list.len == 0 ? "{" : ", ", draft_word(import, import->draft.nodes[i].name), wish->prefer[i]);
+        if (placement->prefer[i] != 0) {
+            text_print(&map, "%s%s: %u", map.len == 0 ? "{" : ", ",
+                       draft_word(import, import->draft.nodes[i].name), placement->prefer[i]);
         }
     }
-    return list.len == 0 ? NULL : IMPORT_PRINT(import, "%s}", text_get(&list));
-}
-
-/* "[a, b]", or NULL */
-static const char *names(struct import *import, const char *const *of, size_t n)
-{
-    struct text list = {.arena = &import->arena};
-
-    for (size_t i = 0; i < n; i++) {
-        text_print(&list, "%s%s", i == 0 ? "[" : ", ", draft_word(import, of[i]));
-    }
-    return list.len == 0 ? NULL : IMPORT_PRINT(import, "%s]", text_get(&list));
-}
-
-static void add_wish(struct import *import, struct text *row, const struct draft_wish *wish)
-{
-    const char *after = wish->failback_ms > 1 ? IMPORT_PRINT(import, "after %s", duration(import, (uint32_t)wish->failback_ms)) : "auto";
-
-    attribute(row, "prefer", prefers(import, wish));
-    attribute(row, "require", names(import, wish->require, wish->n_require));
-    attribute(row, "failback", wish->failback_ms == DRAFT_FAILBACK_UNSAID ? NULL : wish->failback_ms == 0 ? "never" : after);
-}
-
-/* ------------------------------------------------------------------ sections */
-
-static void write_settings(struct import *import)
-{
-    const struct draft *draft = &import->draft;
-
-    if (draft->bgp_as != 0) {
-        text_print(&import->document, "settings: {bgp: {as: %u}}\n", draft->bgp_as); /* of kube-vip, which has none of the others */
-    }
-    if (draft->announce_count == 0 && draft->announce_refresh_s == 0) {
-        return;
-    }
-    struct text map = {.arena = &import->arena};
-    text_print(&map, "settings: {announce: {");
-    number(&map, "count", draft->announce_count);
-    time_of(import, &map, "interval", draft->announce_interval_ms);
-    attribute(&map, "refresh", draft->announce_refresh_s != 0 ? IMPORT_PRINT(import, "%us", draft->announce_refresh_s) : NULL);
-    text_print(&import->document, "%s", text_get(&map));
-    text_print(&import->document, "}}\n");
-}
-
-static void write_checks(struct import *import)
-{
-    for (size_t i = 0; i < import->draft.n_checks; i++) {
-        const struct draft_check *check = &import->draft.checks[i];
-        struct text row;
-
-        text_print(&import->document, i == 0 ? "checks:\n" : "");
-        begin(import, &row, check->name);
-        attribute(&row, check_kind_text(check->kind), draft_word(import, check->target));
-        time_of(import, &row, "every", check->every_ms);
-        time_of(import, &row, "timeout", check->timeout_ms);
-        number(&row, "fall", check->fall);
-        number(&row, "rise", check->rise);
-        number(&row, "weight", check->weight);
-        end(import, &row, check->at);
-    }
-}
-
-static void write_groups(struct import *import)
-{
-    for (size_t i = 0; i < import->draft.n_groups; i++) {
-        const struct draft_group *group = &import->draft.groups[i];
-        struct text row;
-
-        text_print(&import->document, i == 0 ? "groups:\n" : "");
-        begin(import, &row, group->name);
-        add_wish(import, &row, &group->wish);
-        end(import, &row, group->at);
-    }
-}
-
-static const char *node_list(struct import *import, uint64_t nodes)
-{
-    const char *of[NODES_MAX];
-    size_t n = 0;
-
-    FOR_BITS(node, nodes) {
-        of[n++] = import->draft.nodes[node].name;
-    }
-    return names(import, of, n);
-}
-
-static const char *hooks(struct import *import, const struct draft_vip *vip)
-{
-    struct text map = {.arena = &import->arena};
-
-    text_print(&map, "{");
-    attribute(&map, "after-take", vip->after_take);
-    attribute(&map, "after-release", vip->after_release);
-    text_print(&map, "}");
-    return map.len > 2 ? text_get(&map) : NULL;
-}
-
-static void write_vips(struct import *import)
-{
-    for (size_t i = 0; i < import->draft.n_vips; i++) {
-        const struct draft_vip *vip = &import->draft.vips[i];
-        struct text row;
-
-        text_print(&import->document, i == 0 ? "vips:\n" : "");
-        begin(import, &row, vip->name);
-        attribute(&row, "address", draft_word(import, PREFIX_TEXT(&vip->address)));
-        attribute(&row, "dev", vip->dev != NULL ? draft_word(import, vip->dev) : NULL);
-        attribute(&row, "group", vip->group >= 0 ? draft_word(import, import->draft.groups[vip->group].name) : NULL);
-        attribute(&row, "nodes", node_list(import, vip->nodes));
-        if (vip->group < 0) {
-            add_wish(import, &row, &vip->wish);
-        }
-        attribute(&row, "track", names(import, vip->track, vip->n_track));
-        attribute(&row, "route", names(import, vip->routes.of, vip->routes.n));
-        attribute(&row, "rule", names(import, vip->rules.of, vip->rules.n));
-        number(&row, "vmac", vip->vmac);
-        attribute(&row, "source", vip->is_source ? "true" : NULL);
-        attribute(&row, "bgp", vip->is_bgp ? "true" : NULL);
-        attribute(&row, "apart-from", names(import, vip->apart, vip->n_apart));
-        attribute(&row, "enabled", vip->is_disabled ? "false" : NULL);
-        attribute(&row, "probe", import->draft.no_probe ? "false" : NULL);
-        attribute(&row, "hooks", hooks(import, vip));
-        end(import, &row, vip->at);
-    }
-}
-
-/* "10.0.0.11:8443": {weight: 50} */
-static const char *backends(struct import *import, const struct draft_service *service)
-{
-    struct text map = {.arena = &import->arena};
-    unsigned most = 0, least = UINT32_MAX;
-
-    FOR_FIRST(backend, service->backends, service->n_backends) {
-        most = MAX(backend->weight, most);
-        least = MIN(backend->weight, least);
-    }
-    for (size_t i = 0; i < service->n_backends; i++) {
-        const struct draft_backend *backend = &service->backends[i];
-        struct endpoint at = {.addr = backend->addr, .port = (uint16_t)backend->port};
-        unsigned weight = most > WEIGHT_MAX ? 1 + backend->weight * (WEIGHT_MAX - 1) / most : backend->weight;
-        char text[ENDPOINT_TEXT_MAX];
-
-        text_print(&map, "%s\"%s\": {", i == 0 ? "{" : ", ", backend->port != 0 ? endpoint_format(&at, text) : addr_format(&backend->addr, text));
-        text_print(&map, most != least ? "weight: %u}" : "}", weight);
+    if (map.len == 0) {
+        return NULL;
     }
     return IMPORT_PRINT(import, "%s}", text_get(&map));
 }
 
-static const char *service_check(struct import *import, const struct draft_service *service)
+/* Returns `n` strings as a YAML list such as "[a, b]", or NULL if `n` is 0. */
+static const char *format_string_list(struct import *import, const char *const *strings, size_t n)
+{
+    struct text list = {.arena = &import->arena};
+
+    if (n == 0) {
+        return NULL;
+    }
+    for (size_t i = 0; i < n; i++) {
+        text_print(&list, "%s%s", i == 0 ? "[" : ", ", draft_word(import, strings[i]));
+    }
+    return IMPORT_PRINT(import, "%s]", text_get(&list));
+}
+
+/* Returns the value of the attribute "failback", or NULL if the imported configuration does not set it. */
+static const char *format_failback(struct import *import, int64_t failback_ms)
+{
+    if (failback_ms == DRAFT_FAILBACK_UNSAID) {
+        return NULL;
+    }
+    if (failback_ms == 0) {
+        return "never";
+    }
+    if (failback_ms > 1) {
+        return IMPORT_PRINT(import, "after %s", format_duration(import, (uint32_t)failback_ms));
+    }
+    return "auto";
+}
+
+static void add_placement_attributes(struct import *import, struct text *line,
+                                     const struct draft_wish *placement)
+{
+    add_attribute(line, "prefer", format_preferred_nodes(import, placement));
+    add_attribute(line, "require", format_string_list(import, placement->require, placement->n_require));
+    add_attribute(line, "failback", format_failback(import, placement->failback_ms));
+}
+
+static void write_settings_section(struct import *import)
+{
+    const struct draft *draft = &import->draft;
+
+    /* Only an import from kube-vip sets an AS number, and it sets no announcement options. So the key
+     * "settings" is never written twice. */
+    if (draft->bgp_as != 0) {
+        text_print(&import->document, "settings: {bgp: {as: %u}}\n", draft->bgp_as);
+    }
+    if (draft->announce_count == 0 && draft->announce_refresh_s == 0) {
+        return;
+    }
+
+    struct text map = {.arena = &import->arena};
+    text_print(&map, "settings: {announce: {");
+    add_number_if_nonzero(&map, "count", draft->announce_count);
+    add_duration_if_nonzero(import, &map, "interval", draft->announce_interval_ms);
+    if (draft->announce_refresh_s != 0) {
+        add_attribute(&map, "refresh", IMPORT_PRINT(import, "%us", draft->announce_refresh_s));
+    }
+    text_print(&import->document, "%s}}\n", text_get(&map));
+}
+
+static void write_checks_section(struct import *import)
+{
+    if (import->draft.n_checks == 0) {
+        return;
+    }
+    text_print(&import->document, "checks:\n");
+    FOR_FIRST(check, import->draft.checks, import->draft.n_checks) {
+        struct text line;
+
+        begin_object_line(import, &line, check->name);
+        add_attribute(&line, check_kind_text(check->kind), draft_word(import, check->target));
+        add_duration_if_nonzero(import, &line, "every", check->every_ms);
+        add_duration_if_nonzero(import, &line, "timeout", check->timeout_ms);
+        add_number_if_nonzero(&line, "fall", check->fall);
+        add_number_if_nonzero(&line, "rise", check->rise);
+        add_number_if_nonzero(&line, "weight", check->weight);
+        finish_object_line(import, &line, check->at);
+    }
+}
+
+static void write_groups_section(struct import *import)
+{
+    if (import->draft.n_groups == 0) {
+        return;
+    }
+    text_print(&import->document, "groups:\n");
+    FOR_FIRST(group, import->draft.groups, import->draft.n_groups) {
+        struct text line;
+
+        begin_object_line(import, &line, group->name);
+        add_placement_attributes(import, &line, &group->wish);
+        finish_object_line(import, &line, group->at);
+    }
+}
+
+/* Returns the names of the nodes in the bit set as a YAML list, or NULL if the set is empty. */
+static const char *format_node_list(struct import *import, uint64_t nodes)
+{
+    const char *names[NODES_MAX];
+    size_t n = 0;
+
+    FOR_BITS(node, nodes) {
+        names[n++] = import->draft.nodes[node].name;
+    }
+    return format_string_list(import, names, n);
+}
+
+/* Returns the user hooks of a VIP as a YAML map, or NULL if it has none. */
+static const char *format_vip_hooks(struct import *import, const struct draft_vip *vip)
+{
+    struct text map = {.arena = &import->arena};
+
+    if (vip->after_take == NULL && vip->after_release == NULL) {
+        return NULL;
+    }
+    text_print(&map, "{");
+    add_attribute(&map, "after-take", vip->after_take);
+    add_attribute(&map, "after-release", vip->after_release);
+    text_print(&map, "}");
+    return text_get(&map);
+}
+
+static void write_vip_line(struct import *import, const struct draft_vip *vip)
+{
+    struct text line;
+
+    begin_object_line(import, &line, vip->name);
+    add_string_attribute(import, &line, "address", PREFIX_TEXT(&vip->address));
+    add_string_attribute(import, &line, "dev", vip->dev);
+    if (vip->group >= 0) {
+        add_string_attribute(import, &line, "group", import->draft.groups[vip->group].name);
+    }
+    add_attribute(&line, "nodes", format_node_list(import, vip->nodes));
+    if (vip->group < 0) {
+        add_placement_attributes(import, &line, &vip->wish);
+    }
+    add_attribute(&line, "track", format_string_list(import, vip->track, vip->n_track));
+    add_attribute(&line, "route", format_string_list(import, vip->routes.of, vip->routes.n));
+    add_attribute(&line, "rule", format_string_list(import, vip->rules.of, vip->rules.n));
+    add_number_if_nonzero(&line, "vmac", vip->vmac);
+    add_attribute(&line, "source", vip->is_source ? "true" : NULL);
+    add_attribute(&line, "bgp", vip->is_bgp ? "true" : NULL);
+    add_attribute(&line, "apart-from", format_string_list(import, vip->apart, vip->n_apart));
+    add_attribute(&line, "enabled", vip->is_disabled ? "false" : NULL);
+    add_attribute(&line, "probe", import->draft.no_probe ? "false" : NULL);
+    add_attribute(&line, "hooks", format_vip_hooks(import, vip));
+    finish_object_line(import, &line, vip->at);
+}
+
+static void write_vips_section(struct import *import)
+{
+    if (import->draft.n_vips == 0) {
+        return;
+    }
+    text_print(&import->document, "vips:\n");
+    FOR_FIRST(vip, import->draft.vips, import->draft.n_vips) {
+        write_vip_line(import, vip);
+    }
+}
+
+/* Formats the address of a backend, with its port if it has one. Returns `ret`. */
+static const char *format_backend_address(const struct draft_backend *backend, char ret[ENDPOINT_TEXT_MAX])
+{
+    struct endpoint endpoint = {.addr = backend->addr, .port = (uint16_t)backend->port};
+
+    if (backend->port == 0) {
+        return addr_format(&backend->addr, ret);
+    }
+    return endpoint_format(&endpoint, ret);
+}
+
+/* Returns the backends of a service as a YAML map, such as {"10.0.0.11:8443": {weight: 50}}. Weights are
+ * omitted if they are all equal, and scaled down if one exceeds BACKEND_WEIGHT_MAX. */
+static const char *format_service_backends(struct import *import, const struct draft_service *service)
+{
+    struct text map = {.arena = &import->arena};
+    unsigned max_weight = 0;
+    unsigned min_weight = UINT32_MAX;
+
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        max_weight = MAX(backend->weight, max_weight);
+        min_weight = MIN(backend->weight, min_weight);
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        char address[ENDPOINT_TEXT_MAX];
+        unsigned weight = backend->weight;
+
+        if (max_weight > BACKEND_WEIGHT_MAX) {
+            weight = 1 + backend->weight * (BACKEND_WEIGHT_MAX - 1) / max_weight;
+        }
+        text_print(&map, "%s\"%s\": {", map.len == 0 ? "{" : ", ", format_backend_address(backend, address));
+        if (max_weight != min_weight) {
+            text_print(&map, "weight: %u", weight);
+        }
+        text_print(&map, "}");
+    }
+    return IMPORT_PRINT(import, "%s}", text_get(&map));
+}
+
+/* Returns the health check of a service as a YAML map, or NULL if none of its options is set. */
+static const char *format_service_check(struct import *import, const struct draft_service *service)
 {
     struct text map = {.arena = &import->arena};
 
     text_print(&map, "{");
-    attribute(&map, service->check != NULL ? service->check : "", service->check == NULL ? NULL : service->check_target != NULL ? draft_word(import, service->check_target) : "true");
-    number(&map, "port", service->check_port);
-    time_of(import, &map, "every", service->every_ms);
-    time_of(import, &map, "timeout", service->timeout_ms);
-    number(&map, "fall", service->fall);
-    attribute(&map, "rise", service->fall != 0 ? "1" : NULL);
-    return map.len > 1 ? IMPORT_PRINT(import, "%s}", text_get(&map)) : NULL;
+    if (service->check != NULL) {
+        if (service->check_target != NULL) {
+            add_string_attribute(import, &map, service->check, service->check_target);
+        } else {
+            add_attribute(&map, service->check, "true");
+        }
+    }
+    add_number_if_nonzero(&map, "port", service->check_port);
+    add_duration_if_nonzero(import, &map, "every", service->every_ms);
+    add_duration_if_nonzero(import, &map, "timeout", service->timeout_ms);
+    add_number_if_nonzero(&map, "fall", service->fall);
+    add_attribute(&map, "rise", service->fall != 0 ? "1" : NULL);
+    if (map.len == strlen("{")) {
+        return NULL;
+    }
+    return IMPORT_PRINT(import, "%s}", text_get(&map));
 }
 
-static void write_service(struct import *import, const struct draft_service *service)
+static void write_service_line(struct import *import, const struct draft_service *service)
 {
-    struct text row, ports = {.arena = &import->arena};
+    struct text ports = {.arena = &import->arena};
+    struct text line;
 
     for (size_t i = 0; i < service->n_ports; i++) {
         text_print(&ports, "%s%u%s", i == 0 ? "" : ", ", service->ports[i], service->is_udp ? "/udp" : "");
     }
-    begin(import, &row, service->name);
-    attribute(&row, "vips", names(import, service->vips, service->n_vips));
-    attribute(&row, "ports", IMPORT_PRINT(import, "[%s]", text_get(&ports)));
-    attribute(&row, "to", backends(import, service));
-    attribute(&row, "mode", service->is_direct ? "direct" : NULL);
-    attribute(&row, "sticky", service->is_sticky ? "client" : NULL);
-    attribute(&row, "on-fail", service->keeps ? "keep" : NULL);
-    attribute(&row, "check", service_check(import, service));
-    end(import, &row, service->at);
+    begin_object_line(import, &line, service->name);
+    add_attribute(&line, "vips", format_string_list(import, service->vips, service->n_vips));
+    add_attribute(&line, "ports", IMPORT_PRINT(import, "[%s]", text_get(&ports)));
+    add_attribute(&line, "to", format_service_backends(import, service));
+    add_attribute(&line, "mode", service->is_direct ? "direct" : NULL);
+    add_attribute(&line, "sticky", service->is_sticky ? "client" : NULL);
+    add_attribute(&line, "on-fail", service->keeps ? "keep" : NULL);
+    add_attribute(&line, "check", format_service_check(import, service));
+    finish_object_line(import, &line, service->at);
 }
 
-static void write_services(struct import *import)
+static void write_services_section(struct import *import)
 {
-    for (size_t i = 0; i < import->draft.n_services; i++) {
-        text_print(&import->document, i == 0 ? "services:\n" : "");
-        write_service(import, &import->draft.services[i]);
+    if (import->draft.n_services == 0) {
+        return;
+    }
+    text_print(&import->document, "services:\n");
+    FOR_FIRST(service, import->draft.services, import->draft.n_services) {
+        write_service_line(import, service);
     }
 }
 
-static void write_notifications(struct import *import)
+static void write_notifications_section(struct import *import)
 {
-    struct text row;
+    struct text line;
 
-    if (import->draft.n_mails > 0) {
-        text_print(&import->document, "notifications:\n");
-        begin(import, &row, import->draft.origin);
-        attribute(&row, "mail", names(import, import->draft.mails, import->draft.n_mails));
-        end(import, &row, import->draft.mails_at);
+    if (import->draft.n_mails == 0) {
+        return;
     }
+    text_print(&import->document, "notifications:\n");
+    begin_object_line(import, &line, import->draft.origin);
+    add_attribute(&line, "mail", format_string_list(import, import->draft.mails, import->draft.n_mails));
+    finish_object_line(import, &line, import->draft.mails_at);
 }
 
 void draft_write(struct import *import)
 {
     text_print(&import->document,
-               "# The VIPs of %s, as `vipctl import` read its configuration. What this cannot say, that command told line by line.\n"
+               "# The VIPs of %s, as `vipctl import` read its configuration. What this cannot say, that "
+               "command told line by line.\n"
                "#\n"
                "#     vipctl diff -f FILE     shows what would change\n"
-               "#     vipctl apply -f FILE    changes it. In a section that is there, what is not listed is deleted: add VIPs that\n"
+               "#     vipctl apply -f FILE    changes it. In a section that is there, what is not listed is "
+               "deleted: add VIPs that\n"
                "#                             the cluster has already (`vipctl export`)\n"
                "\n",
                import->draft.origin);
-    write_settings(import);
-    write_checks(import);
-    write_groups(import);
-    write_vips(import);
-    write_services(import);
-    write_notifications(import);
+    write_settings_section(import);
+    write_checks_section(import);
+    write_groups_section(import);
+    write_vips_section(import);
+    write_services_section(import);
+    write_notifications_section(import);
 }
