@@ -1,3 +1,5 @@
+/* Recognises common mistakes in IP addresses, for error messages. */
+
 #include "base/addr_trouble.h"
 
 #include <ctype.h>
@@ -5,11 +7,13 @@
 #include <stddef.h>
 #include <string.h>
 
-/* Whether one of the numbers between dots and colons begins with a 0, which some read as octal. */
+/* Returns true if a number of a dotted IPv4 address has a leading zero. Some programs read it as octal. */
 static bool has_leading_zero(const char *text)
 {
     for (const char *at = text; *at != '\0' && *at != ':'; at++) {
-        if ((at == text || at[-1] == '.') && at[0] == '0' && at[1] >= '0' && at[1] <= '9') {
+        bool starts_number = at == text || at[-1] == '.';
+
+        if (starts_number && at[0] == '0' && at[1] >= '0' && at[1] <= '9') {
             return true;
         }
     }
@@ -25,13 +29,29 @@ const char *prefix_trouble(const char *text)
             return "it has a character that is not ASCII, a no-break space, a curly quote or the like";
         }
     }
-    return text[0] == '[' || strchr(text, ']') != NULL ? "leave out the brackets, which belong to an address with a port"
-           : strchr(text, '%') != NULL                  ? "leave out the zone: the interface is 'dev'"
-           : strchr(text, '#') != NULL                  ? "a blank belongs before the # of a comment"
-           : strpbrk(text, " ,") != NULL                ? "give one address alone, without blanks"
-           : isalpha((unsigned char)text[0]) && colon == NULL ? "names are not looked up"
-           : strpbrk(text, "*-") != NULL                ? "give one address, not a range"
-           : has_leading_zero(text)                     ? "leave out the zeros before its numbers"
-           : colon != NULL && colon == strrchr(text, ':') && strchr(text, '.') != NULL ? "leave out the port"
-                                                        : NULL;
+    if (text[0] == '[' || strchr(text, ']') != NULL) {
+        return "leave out the brackets, which belong to an address with a port";
+    }
+    if (strchr(text, '%') != NULL) {
+        return "leave out the zone: the interface is 'dev'";
+    }
+    if (strchr(text, '#') != NULL) {
+        return "a blank belongs before the # of a comment";
+    }
+    if (strpbrk(text, " ,") != NULL) {
+        return "give one address alone, without blanks";
+    }
+    if (isalpha((unsigned char)text[0]) && colon == NULL) {
+        return "names are not looked up";
+    }
+    if (strpbrk(text, "*-") != NULL) {
+        return "give one address, not a range";
+    }
+    if (has_leading_zero(text)) {
+        return "leave out the zeros before its numbers";
+    }
+    if (colon != NULL && colon == strrchr(text, ':') && strchr(text, '.') != NULL) {
+        return "leave out the port";
+    }
+    return NULL;
 }

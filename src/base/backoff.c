@@ -1,13 +1,27 @@
+/* Computes the delays of an exponential backoff. */
+
 #include "base/backoff.h"
 
 #include "base/base.h"
 
+/* After 32 doublings any delay exceeds its 32-bit maximum, and more could overflow 64 bits. */
+#define DOUBLINGS_MAX 32
+
 uint32_t backoff_ms(struct backoff rule, uint32_t failures)
 {
-    return failures <= rule.free ? 0 : (uint32_t)MIN((uint64_t)rule.first_ms << MIN(failures - rule.free - 1, 32), rule.most_ms);
+    if (failures <= rule.free) {
+        return 0;
+    }
+
+    uint32_t n_doublings = MIN(failures - rule.free - 1, DOUBLINGS_MAX);
+    uint64_t delay_ms = (uint64_t)rule.first_ms << n_doublings;
+    return (uint32_t)MIN(delay_ms, rule.most_ms);
 }
 
 uint16_t backoff_count(struct backoff rule, uint32_t failures, uint64_t after_ms)
 {
-    return after_ms > (uint64_t)backoff_ms(rule, failures) + rule.window_ms ? 1 : (uint16_t)MIN(failures + 1, UINT16_MAX);
+    if (after_ms > (uint64_t)backoff_ms(rule, failures) + rule.window_ms) {
+        return 1;
+    }
+    return (uint16_t)MIN(failures + 1, UINT16_MAX);
 }

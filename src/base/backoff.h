@@ -1,21 +1,25 @@
 #ifndef VIPD_BASE_BACKOFF_H
 #define VIPD_BASE_BACKOFF_H
 
-/* The one damping of whatever fails again and again: a node, a check, an interface, an address, a route, a program.
- *
- * After the first `free` failures in a row each is followed by a pause, which doubles from `first_ms` up to `most_ms`. A row ends when `window_ms` have
- * passed without a failure after the end of the pause. */
+/* Exponential backoff for everything that can fail repeatedly: nodes, checks, interfaces, addresses, routes
+ * and programs. The caller keeps the count of consecutive failures. */
 
 #include <stdint.h>
 
+/* The parameters of an exponential backoff. */
 struct backoff
 {
-    uint32_t free, window_ms, first_ms, most_ms;
+    uint32_t free;      /* number of consecutive failures that cause no delay */
+    uint32_t window_ms; /* time without a failure, after the end of a delay, that resets the count */
+    uint32_t first_ms;  /* first delay; each further failure doubles the delay */
+    uint32_t most_ms;   /* maximum delay */
 };
 
-/* The pause after so many failures in a row. */
+/* Returns the delay that follows the given number of consecutive failures. */
 uint32_t backoff_ms(struct backoff rule, uint32_t failures);
-/* How many there are in a row with one more, which comes `after_ms` after the pause has begun. */
+
+/* Counts a new failure that occurs `after_ms` after the start of the previous delay. Returns the new number
+ * of consecutive failures, which is 1 if the rule's window has passed. */
 uint16_t backoff_count(struct backoff rule, uint32_t failures, uint64_t after_ms);
 
 #endif

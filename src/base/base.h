@@ -1,7 +1,8 @@
 #ifndef VIPD_BASE_BASE_H
 #define VIPD_BASE_BASE_H
 
-/* What every file may use: the parts of libc that do no I/O by themselves, and the idioms of docs/architecture.md. */
+/* Definitions that every source file may use: the basic headers of libc, compiler attributes, and helpers for
+ * strings, arrays and bit sets. See "Idioms" in docs/architecture.md. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -13,26 +14,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Errors: a function returns 0, a negative errno (fatal or foreign, forwarded as it is), or a positive outcome that
- * its own header names and that the caller must handle. */
+/* NODISCARD marks a function whose result the caller must check. By convention a function returns 0, a
+ * negative errno, or a positive result that its header describes. */
 #define NODISCARD __attribute__((warn_unused_result))
 #define PRINTF(fmt, args) __attribute__((format(printf, fmt, args)))
 
-/* Of a variable: function(&variable) is called when its block is left. */
+/* When a variable with this attribute goes out of scope, function(&variable) is called. */
 #define CLEANUP(function) __attribute__((cleanup(function)))
 
-/* As <sys/param.h> has them. The result is evaluated twice. */
+/* MIN() and MAX() are the same as in <sys/param.h>: they evaluate the chosen argument twice. */
 #ifndef MIN
 #define MIN(a, b) (((a) < (b)) ? (a) : (b))
 #define MAX(a, b) (((a) > (b)) ? (a) : (b))
 #endif
 
-/* ------------------------------------------------------------------ texts in arrays of char: what does not fit is cut off */
-
+/* TEXT_PRINT() and TEXT_COPY() write a string into an array of char, and truncate what does not fit. */
 #define TEXT_PRINT(array, ...) snprintf(array, sizeof(array), __VA_ARGS__)
 #define TEXT_COPY(array, text) text_copy(array, LENGTH(array), text)
 
-/* Whether all of it fits. */
+/* Copies `text` into the `size` bytes at `to`, always with a NUL. Returns false if the copy is truncated. */
 static inline bool text_copy(char *to, size_t size, const char *text)
 {
     size_t len = 0;
@@ -44,13 +44,16 @@ static inline bool text_copy(char *to, size_t size, const char *text)
     return text[len] == '\0';
 }
 
-/* The first `len` bytes of a text and zeros behind them, so that equal texts are equal bytes. False, and nothing is written: they do not fit. */
+/* Copies `len` bytes of `text` to `to` and pads with zeros up to `size`, so that equal strings can be
+ * compared with memcmp(). Returns false, and writes nothing, if the bytes and a NUL do not fit. */
 static inline bool text_fill(char *to, size_t size, const char *text, size_t len)
 {
-    if (len < size) {
-        memset((char *)memcpy(to, text, len) + len, 0, size - len);
+    if (len >= size) {
+        return false;
     }
-    return len < size;
+    memcpy(to, text, len);
+    memset(to + len, 0, size - len);
+    return true;
 }
 
 static inline bool streq(const char *a, const char *b)
@@ -58,22 +61,25 @@ static inline bool streq(const char *a, const char *b)
     return strcmp(a, b) == 0;
 }
 
-/* ------------------------------------------------------------------ arrays */
-
 #define LENGTH(array) (sizeof(array) / sizeof((array)[0]))
 
-/* Declare `item`, which points to each of the first n items of an array, or to each of all. `n` is evaluated in each round. */
-#define FOR_FIRST(item, array, n) for (__typeof__((array)[0]) *item = (array); item - (array) < (ptrdiff_t)(n); item++) // NOLINT(bugprone-macro-parentheses)
+/* FOR_FIRST() declares the pointer `item` and moves it over the first `n` elements of an array; `n` is
+ * evaluated in every iteration. FOR_ALL() does that for the whole array. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `item` is a declarator. */
+#define FOR_FIRST(item, array, n)                                                                            \
+    for (__typeof__((array)[0]) *item = (array); item - (array) < (ptrdiff_t)(n); item++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 #define FOR_ALL(item, array) FOR_FIRST(item, array, LENGTH(array))
 
-/* ------------------------------------------------------------------ sets of slots, as bits */
-
-/* Declares `slot`, which is each member of a set of 64, the lowest first. The set is evaluated once. */
+/* FOR_BITS() declares the int `slot` and sets it to the index of each bit that is set in the 64-bit `set`,
+ * lowest first. `set` is evaluated once. */
+/* clang-format off */
 #define FOR_BITS(slot, set) \
     for (struct { uint64_t left; bool once; } slot##_of = {(set), true}; slot##_of.once; slot##_of.once = false) \
         for (int slot; (slot = bits_take(&slot##_of.left)) >= 0;)
+/* clang-format on */
 
-/* Takes the lowest member out of the set; -1: there is none. */
+/* Clears the lowest bit that is set in *set. Returns its index, or -1 if no bit is set. */
 static inline int bits_take(uint64_t *set)
 {
     int slot = *set != 0 ? __builtin_ctzll(*set) : -1;
@@ -86,15 +92,19 @@ static inline bool has_bit(uint64_t set, int slot)
     return (set >> slot & 1) != 0;
 }
 
-/* Larger sets are arrays of these. */
+/* Returns true if bit `slot` is set in a bit set that is stored as an array of 64-bit words. */
 static inline bool bits_have(const uint64_t set[], int slot)
 {
     return has_bit(set[slot >> 6], slot & 63);
 }
 
-static inline void bits_put(uint64_t set[], int slot, bool has)
+/* Sets or clears bit `slot` in a bit set that is stored as an array of 64-bit words. */
+static inline void bits_put(uint64_t set[], int slot, bool value)
 {
-    set[slot >> 6] = (set[slot >> 6] & ~(1ull << (slot & 63))) | (uint64_t)has << (slot & 63);
+    uint64_t *word = &set[slot >> 6];
+    uint64_t mask = UINT64_C(1) << (slot & 63);
+
+    *word = value ? *word | mask : *word & ~mask;
 }
 
 #endif

@@ -1,3 +1,5 @@
+/* Building and formatting of strings in memory of a fixed size. */
+
 #include "base/buffer.h"
 
 #include <time.h>
@@ -8,21 +10,23 @@ struct buffer buffer_of(char *bytes, size_t size)
     return (struct buffer){.bytes = bytes, .size = size};
 }
 
-/* Counts `n` more bytes; how many of them fit. */
-static size_t take_room(struct buffer *buffer, size_t n)
+/* Extends the string by as many of `n` bytes as fit, without writing them, and counts the rest as lost.
+ * Returns the number of bytes that fit. */
+static size_t extend_string_length(struct buffer *buffer, size_t n)
 {
-    size_t room = buffer->size - 1 - buffer->used, fit = MIN(n, room);
+    size_t n_free = buffer->size - 1 - buffer->used;
+    size_t n_fitting = MIN(n, n_free);
 
-    buffer->lost += n - fit;
-    buffer_cut(buffer, buffer->used + fit);
-    return fit;
+    buffer->lost += n - n_fitting;
+    buffer_cut(buffer, buffer->used + n_fitting);
+    return n_fitting;
 }
 
 void buffer_add(struct buffer *buffer, const char *bytes, size_t n)
 {
     char *to = buffer->bytes + buffer->used;
 
-    memcpy(to, bytes, take_room(buffer, n));
+    memcpy(to, bytes, extend_string_length(buffer, n));
 }
 
 void buffer_put(struct buffer *buffer, const char *text)
@@ -37,7 +41,7 @@ void buffer_print(struct buffer *buffer, const char *format, ...)
     va_start(args, format);
     int n = vsnprintf(buffer->bytes + buffer->used, buffer->size - buffer->used, format, args);
     va_end(args);
-    take_room(buffer, n > 0 ? (size_t)n : 0);
+    extend_string_length(buffer, n > 0 ? (size_t)n : 0);
 }
 
 char *text_format(char *ret, size_t size, const char *format, ...)
@@ -50,9 +54,11 @@ char *text_format(char *ret, size_t size, const char *format, ...)
     return ret;
 }
 
-struct buffer *buffer_next(struct buffer *buffer, const char *between)
+struct buffer *buffer_next(struct buffer *buffer, const char *separator)
 {
-    buffer_put(buffer, buffer->used > 0 ? between : "");
+    if (buffer->used > 0) {
+        buffer_put(buffer, separator);
+    }
     return buffer;
 }
 
@@ -67,7 +73,13 @@ const char *clock_format(int64_t ms, const char *format, char ret[CLOCK_TEXT_SIZ
     time_t seconds = (time_t)(ms / 1000);
     struct tm tm;
 
-    return localtime_r(&seconds, &tm) != NULL && strftime(ret, CLOCK_TEXT_SIZE, format, &tm) > 0 ? ret : "";
+    if (localtime_r(&seconds, &tm) == NULL) {
+        return "";
+    }
+    if (strftime(ret, CLOCK_TEXT_SIZE, format, &tm) == 0) {
+        return "";
+    }
+    return ret;
 }
 
 const char *hex_format(const uint8_t *bytes, size_t n, char *ret)

@@ -1,41 +1,58 @@
 #ifndef VIPD_BASE_BUFFER_H
 #define VIPD_BASE_BUFFER_H
 
-/* A text that is written piece by piece into memory of a fixed size. It always ends with a NUL; what does not fit is counted and left out. */
+/* Builds strings in memory of a fixed size, without allocation. The string always ends with a NUL. Bytes that
+ * do not fit are dropped and counted. */
 
 #include "base/base.h"
 
 struct buffer
 {
     char *bytes;
-    size_t size; /* 1 at least */
-    size_t used, lost;
+    size_t size; /* capacity in bytes, including the NUL; at least 1 */
+    size_t used; /* length of the string */
+    size_t lost; /* number of bytes that were dropped because the buffer was full */
 };
 
-/* An empty one. */
+/* Returns an empty buffer that writes into the `size` bytes at `bytes`. The caller owns that memory. */
 struct buffer buffer_of(char *bytes, size_t size);
+
+/* Appends `n` bytes to the buffer. */
 void buffer_add(struct buffer *buffer, const char *bytes, size_t n);
+
+/* Appends a NUL-terminated string to the buffer. */
 void buffer_put(struct buffer *buffer, const char *text);
+
+/* Appends a string that is formatted as by printf() to the buffer. */
 void buffer_print(struct buffer *buffer, const char *format, ...) PRINTF(2, 3);
-/* Writes `between`, unless it is empty; returns it, for the next item of a list. */
-struct buffer *buffer_next(struct buffer *buffer, const char *between);
-/* Takes back what was written since it had that length. */
+
+/* Starts the next item of a list: appends `separator` unless the buffer is empty. Returns `buffer`. */
+struct buffer *buffer_next(struct buffer *buffer, const char *separator);
+
+/* Truncates the string in the buffer to the length `used`. */
 void buffer_cut(struct buffer *buffer, size_t used);
 
-/* As snprintf(), and returns `ret`. A PHRASE() lives as long as the caller's block. */
-#define PHRASE_SIZE 4096
-#define PHRASE(...) text_format((char[PHRASE_SIZE]){0}, PHRASE_SIZE, __VA_ARGS__)
+/* Formats a string into `ret` as snprintf() does. Returns `ret`. */
 char *text_format(char *ret, size_t size, const char *format, ...) PRINTF(3, 4);
 
-/* A Unix time in local time, by a format of strftime(); "" if it has none. The text lives as long as the caller's block. */
+/* PHRASE() formats a string as printf() does, into a temporary array that lives until the end of the
+ * enclosing block. */
+#define PHRASE_SIZE 4096
+#define PHRASE(...) text_format((char[PHRASE_SIZE]){0}, PHRASE_SIZE, __VA_ARGS__)
+
+/* Formats a Unix time in milliseconds as local time, with a format of strftime(). Returns `ret`, or "" if the
+ * time cannot be formatted. */
 #define CLOCK_TEXT_SIZE 64
-#define CLOCK_TEXT(ms, format) clock_format(ms, format, (char[CLOCK_TEXT_SIZE]){0})
 const char *clock_format(int64_t ms, const char *format, char ret[CLOCK_TEXT_SIZE]);
 
-/* Two digits for each of n bytes, and a NUL; returns ret. */
+/* CLOCK_TEXT() calls clock_format() with a temporary array that lives until the end of the enclosing block.
+ */
+#define CLOCK_TEXT(ms, format) clock_format(ms, format, (char[CLOCK_TEXT_SIZE]){0})
+
+/* Writes two hexadecimal digits for each of `n` bytes, and a NUL. Returns `ret`. */
 const char *hex_format(const uint8_t *bytes, size_t n, char *ret);
 
-/* Behind a noun of which there are `n`. */
+/* Returns the English plural suffix for a count of `n`: "" for 1, otherwise "s". */
 static inline const char *plural(uint64_t n)
 {
     return n == 1 ? "" : "s";

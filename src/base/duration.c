@@ -1,3 +1,5 @@
+/* The parser of durations. A duration is the sum of one or more terms, each a decimal number and a unit. */
+
 #include "base/duration.h"
 #include "base/base.h"
 
@@ -5,13 +7,14 @@
 
 #define DIGITS "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-#define DIGITS_MAX 9
+#define DIGITS_MAX 9 /* digits on each side of the decimal point; the limit prevents overflow */
+#define UNIT_NAMES_MAX 5
 #define DAY_MS UINT64_C(86400000)
-#define MAX_MS (36500 * DAY_MS)
+#define DURATION_MAX_MS (36500 * DAY_MS)
 
 static const struct
 {
-    const char *names[5];
+    const char *names[UNIT_NAMES_MAX];
     uint64_t ms;
 } UNITS[] = {
     {{"ms", "msec", "msecs", "millisecond", "milliseconds"}, 1},
@@ -21,18 +24,16 @@ static const struct
     {{"d", "day", "days"}, DAY_MS},
 };
 
-/* Milliseconds of the unit that the text begins with, and how long its name is; 0: it is none. */
-static uint64_t unit_of(const char *text, size_t *ret_len)
+/* Looks up the time unit whose name is the first `len` bytes of `name`. Returns its length in milliseconds,
+ * or 0 if there is no such unit. */
+static uint64_t lookup_unit_ms(const char *name, size_t len)
 {
-    size_t len = strspn(text, LETTERS);
-
-    if (len == 1 && text[0] == 'M') {
-        return 0; /* a month, perhaps */
+    if (len == 1 && name[0] == 'M') {
+        return 0; /* "M" is rejected because the user may mean months rather than minutes. */
     }
     FOR_ALL(unit, UNITS) {
-        for (size_t k = 0; k < 5 && unit->names[k] != NULL; k++) {
-            if (strlen(unit->names[k]) == len && strncasecmp(unit->names[k], text, len) == 0) {
-                *ret_len = len;
+        for (size_t i = 0; i < UNIT_NAMES_MAX && unit->names[i] != NULL; i++) {
+            if (strlen(unit->names[i]) == len && strncasecmp(unit->names[i], name, len) == 0) {
                 return unit->ms;
             }
         }
@@ -40,26 +41,43 @@ static uint64_t unit_of(const char *text, size_t *ret_len)
     return 0;
 }
 
-/* "1.5 min" at the beginning of the text; what is behind it, or NULL. */
-static const char *read_part(const char *text, uint64_t *sum_ms)
+/* Parses one term such as "1.5 min" at the start of `text` into *ret_ms. Returns the position after the term,
+ * or NULL if the term is invalid. */
+static const char *parse_duration_term(const char *text, uint64_t *ret_ms)
 {
-    size_t whole = strspn(text, DIGITS), part = text[whole] == '.' ? strspn(text + whole + 1, DIGITS) : 0, len = 0;
-    const char *behind = text + whole + (text[whole] == '.' ? 1 + part : 0);
-    const char *unit = behind + strspn(behind, " ");
-    uint64_t each = unit_of(unit, &len), scale = 1;
+    size_t n_whole_digits = strspn(text, DIGITS);
+    if (n_whole_digits == 0 || n_whole_digits > DIGITS_MAX) {
+        return NULL;
+    }
 
-    if (whole == 0 || whole > DIGITS_MAX || (text[whole] == '.' && part == 0) || part > DIGITS_MAX || each == 0) {
+    const char *at = text + n_whole_digits;
+    uint64_t numerator = 0;
+    uint64_t denominator = 1;
+
+    if (*at == '.') {
+        at++;
+        size_t n_decimals = strspn(at, DIGITS);
+        if (n_decimals == 0 || n_decimals > DIGITS_MAX) {
+            return NULL;
+        }
+        numerator = strtoul(at, NULL, 10);
+        for (size_t i = 0; i < n_decimals; i++) {
+            denominator *= 10;
+        }
+        at += n_decimals;
+    }
+    at += strspn(at, " ");
+
+    size_t unit_len = strspn(at, LETTERS);
+    uint64_t unit_ms = lookup_unit_ms(at, unit_len);
+    if (unit_ms == 0) {
         return NULL;
     }
-    uint64_t fraction = part > 0 ? strtoul(text + whole + 1, NULL, 10) * each : 0;
-    for (size_t i = 0; i < part; i++) {
-        scale *= 10;
-    }
-    if (fraction % scale != 0) {
+    if (numerator * unit_ms % denominator != 0) {
         return NULL;
     }
-    *sum_ms += strtoul(text, NULL, 10) * each + fraction / scale;
-    return *sum_ms <= MAX_MS ? unit + len : NULL;
+    *ret_ms = strtoul(text, NULL, 10) * unit_ms + numerator * unit_ms / denominator;
+    return at + unit_len;
 }
 
 bool duration_read(const char *text, uint64_t *ret_ms)
@@ -70,12 +88,18 @@ bool duration_read(const char *text, uint64_t *ret_ms)
     if (*at == '\0') {
         return false;
     }
-    while (at != NULL && *at != '\0') {
-        at = read_part(at, &sum_ms);
-        at = at != NULL ? at + strspn(at, " ") : NULL;
-    }
-    if (at == NULL) {
-        return false;
+    while (*at != '\0') {
+        uint64_t term_ms;
+
+        at = parse_duration_term(at, &term_ms);
+        if (at == NULL) {
+            return false;
+        }
+        sum_ms += term_ms;
+        if (sum_ms > DURATION_MAX_MS) {
+            return false;
+        }
+        at += strspn(at, " ");
     }
     *ret_ms = sum_ms;
     return true;

@@ -1,3 +1,5 @@
+/* Reading and writing of whole files, and repair of closed standard descriptors. */
+
 #include "base/file.h"
 #include "base/heap.h"
 
@@ -8,47 +10,60 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A FIFO without a writer reads as if it were at its end. Whether one came. */
-static bool has_writer(int fd)
+#define FIFO_WRITER_TIMEOUT_MS 3000 /* time for a program to open the other end of a FIFO */
+
+/* Waits for a writer if `fd` is a FIFO, because a FIFO without a writer reads like an empty file. Returns
+ * false if the wait timed out. */
+static bool wait_for_fifo_writer(int fd)
 {
-    struct pollfd in = {.fd = fd, .events = POLLIN};
+    struct pollfd readable = {.fd = fd, .events = POLLIN};
     struct stat stat;
 
-    return fstat(fd, &stat) < 0 || !S_ISFIFO(stat.st_mode) || poll(&in, 1, FILE_WRITER_MS) != 0;
+    if (fstat(fd, &stat) < 0 || !S_ISFIFO(stat.st_mode)) {
+        return true;
+    }
+    return poll(&readable, 1, FIFO_WRITER_TIMEOUT_MS) != 0;
 }
 
-static ssize_t read_all(int fd, char *ret, size_t size)
+/* Reads from the non-blocking `fd` until the end of the file or until `size` bytes are read. Returns the
+ * number of bytes or a negative errno. */
+static ssize_t read_until_eof(int fd, char *ret, size_t size)
 {
-    struct pollfd in = {.fd = fd, .events = POLLIN};
-    size_t at = 0;
-    bool asked = false;
+    struct pollfd readable = {.fd = fd, .events = POLLIN};
+    size_t len = 0;
+    bool waited_for_writer = false;
 
-    while (at < size) {
-        ssize_t n = read(fd, ret + at, size - at);
+    while (len < size) {
+        ssize_t n = read(fd, ret + len, size - len);
 
         if (n > 0) {
-            at += (size_t)n;
-        } else if (n < 0 && errno == EAGAIN) {
-            (void)poll(&in, 1, -1);
-        } else if (n < 0 && errno != EINTR) {
-            return -errno;
-        } else if (n == 0 && (at > 0 || asked)) {
-            break;
+            len += (size_t)n;
         } else if (n == 0) {
-            asked = true;
-            if (!has_writer(fd)) {
+            if (len > 0 || waited_for_writer) {
+                break;
+            }
+            waited_for_writer = true;
+            if (!wait_for_fifo_writer(fd)) {
                 return -ENOLINK;
             }
+        } else if (errno == EAGAIN) {
+            /* If poll() fails, the loop only calls read() again sooner. */
+            (void)poll(&readable, 1, -1);
+        } else if (errno != EINTR) {
+            return -errno;
         }
     }
-    return (ssize_t)at;
+    return (ssize_t)len;
 }
 
 ssize_t file_read(const char *path, char *ret, size_t size)
 {
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 
-    return fd < 0 ? -errno : read_all(fd, ret, size);
+    if (fd < 0) {
+        return -errno;
+    }
+    return read_until_eof(fd, ret, size);
 }
 
 int file_write(int fd, const void *bytes, size_t len)
@@ -56,29 +71,35 @@ int file_write(int fd, const void *bytes, size_t len)
     for (size_t done = 0; done < len;) {
         ssize_t n = write(fd, (const char *)bytes + done, len - done);
 
-        if (n < 0 && errno != EINTR) {
+        if (n >= 0) {
+            done += (size_t)n;
+        } else if (errno != EINTR) {
             return -errno;
         }
-        done += (size_t)MAX(n, 0);
     }
     return 0;
 }
 
 const char *file_error(int error)
 {
-    return error == ENOLINK ? "it is a FIFO, and no program writes into it" : strerror(error);
+    if (error == ENOLINK) {
+        return "it is a FIFO, and no program writes into it";
+    }
+    return strerror(error);
 }
 
 bool file_fill_descriptors(int flags)
 {
-    bool had_output = fcntl(STDOUT_FILENO, F_GETFD) >= 0;
+    bool had_stdout = fcntl(STDOUT_FILENO, F_GETFD) >= 0;
     int fd;
 
+    /* open() returns the lowest free descriptor. There is no O_CLOEXEC, because programs that this process
+     * executes need the standard descriptors too. */
     do {
-        fd = open("/dev/null", flags); // NOLINT(android-cloexec-open): programs that it becomes or starts need them, too
+        fd = open("/dev/null", flags); // NOLINT(android-cloexec-open)
     } while (fd >= 0 && fd <= STDERR_FILENO);
     if (fd >= 0) {
         close(fd);
     }
-    return !had_output;
+    return !had_stdout;
 }

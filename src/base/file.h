@@ -1,25 +1,26 @@
 #ifndef VIPD_BASE_FILE_H
 #define VIPD_BASE_FILE_H
 
-/* A whole file that a user names. */
+/* Blocking helpers that read and write whole files. A path that a user gives may also be a FIFO. */
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
-#define FILE_WRITER_MS 3000 /* for a program to open the other end of a FIFO */
-
-/* Up to `size` bytes of it; their number, or -errno. The output of a program, `<(COMMAND)` or a FIFO, is read to its end; -ENOLINK: nobody
- * writes into the FIFO. */
+/* Reads up to `size` bytes of a file into `ret`. A pipe or FIFO, such as the shell's `<(COMMAND)`, is read
+ * until its writer closes it. Returns the number of bytes, -ENOLINK if the file is a FIFO and no writer
+ * appears within a few seconds, or another negative errno. */
 ssize_t file_read(const char *path, char *ret, size_t size);
 
-/* All of the bytes: 0, or -errno. */
+/* Writes all `len` bytes to `fd`, continuing after short writes and EINTR. Returns 0 or a negative errno. */
 int file_write(int fd, const void *bytes, size_t len);
-/* Why that failed. */
+
+/* Returns the message for a positive errno as strerror() does, but explains the ENOLINK of file_read(). */
 const char *file_error(int error);
 
-/* Where whoever started this program closed one of the first three descriptors, a socket would get its number, and with it what is meant for
- * a reader; libuv ends a program that closes it. /dev/null is put there, opened as `flags` says. Whether standard output was one of them. */
+/* Opens /dev/null with `flags` in place of each of stdin, stdout and stderr that is closed. Otherwise a
+ * socket could get such a descriptor and receive the program's output, and libuv would abort when it closes
+ * the socket. Returns true if stdout was closed. */
 bool file_fill_descriptors(int flags);
 
 #endif

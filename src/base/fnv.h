@@ -12,7 +12,8 @@
 #define FNV32_OFFSET_BASIS UINT32_C(0x811c9dc5)
 #define FNV32_PRIME UINT32_C(0x01000193)
 
-/* Adds `len` bytes to the 64-bit hash `hash`. A new hash starts from FNV64_OFFSET_BASIS. Returns the result. */
+/* Adds `len` bytes to the 64-bit hash `hash`. A new hash starts from FNV64_OFFSET_BASIS. Returns the result.
+ */
 static inline uint64_t fnv64_update(uint64_t hash, const void *bytes, size_t len)
 {
     const uint8_t *input = bytes;

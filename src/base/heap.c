@@ -1,6 +1,9 @@
+/* Allocation of zeroed and of growable arrays. */
+
 #include "base/heap.h"
 
-#define FIRST 16 /* items; twice as many whenever it is full */
+/* A growable array starts with this many elements, and doubles whenever it is full. */
+#define INITIAL_CAPACITY 16
 
 void *heap_new(size_t n, size_t size)
 {
@@ -10,9 +13,17 @@ void *heap_new(size_t n, size_t size)
 bool heap_grow(void *array, size_t n, size_t size)
 {
     void **items = array;
-    bool is_full = n == 0 || (n >= FIRST && (n & (n - 1)) == 0);
-    void *more = is_full ? reallocarray(*items, MAX(2 * n, FIRST), size) : *items;
+    bool is_power_of_two = (n & (n - 1)) == 0;
+    bool is_full = n == 0 || (n >= INITIAL_CAPACITY && is_power_of_two);
 
-    *items = more != NULL ? more : *items;
-    return more != NULL;
+    if (!is_full) {
+        return *items != NULL;
+    }
+
+    void *grown = reallocarray(*items, MAX(2 * n, INITIAL_CAPACITY), size);
+    if (grown == NULL) {
+        return false;
+    }
+    *items = grown;
+    return true;
 }

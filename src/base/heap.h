@@ -1,29 +1,35 @@
 #ifndef VIPD_BASE_HEAP_H
 #define VIPD_BASE_HEAP_H
 
-/* Memory and descriptors that end with their block, and arrays that grow. Not for the pure folders. */
+/* Automatic release of memory and file descriptors, and growable arrays. The pure layers must not use this.
+ */
 
 #include <unistd.h>
 
 #include "base/base.h"
 
-#define AUTO_FREE CLEANUP(heap_free)  /* of a pointer, or NULL */
-#define AUTO_CLOSE CLEANUP(fd_close) /* of a descriptor, or a negative number */
+/* A pointer variable with AUTO_FREE is freed when it goes out of scope. It may be NULL. */
+#define AUTO_FREE CLEANUP(heap_free)
 
-static inline void heap_free(void *pointer)
+/* A descriptor variable with AUTO_CLOSE is closed when it goes out of scope, unless it is negative. */
+#define AUTO_CLOSE CLEANUP(fd_close)
+
+/* Implements AUTO_FREE. `variable` is the address of a pointer of any type. */
+static inline void heap_free(void *variable)
 {
-    free(*(void **)pointer);
+    free(*(void **)variable);
 }
 
+/* Closes *fd unless it is negative, and sets it to -1. */
 static inline void fd_close(int *fd)
 {
     if (*fd >= 0) {
-        (void)close(*fd);
+        (void)close(*fd); /* Linux releases the descriptor even if close() fails. */
     }
     *fd = -1;
 }
 
-/* The descriptor is the caller's from now on. */
+/* Sets *fd to -1, so that AUTO_CLOSE does not close it. Returns the descriptor, which the caller now owns. */
 static inline int fd_take(int *fd)
 {
     int taken = *fd;
@@ -31,11 +37,14 @@ static inline int fd_take(int *fd)
     return taken;
 }
 
-/* Zeros for n items; NULL: there is no memory. */
+/* Allocates a zeroed array of `n` elements; `n` may be 0. Returns the array, which the caller frees, or NULL
+ * if there is no memory. */
 #define HEAP_NEW(type, n) ((type *)heap_new(n, sizeof(type)))
 void *heap_new(size_t n, size_t size);
 
-/* Makes room for one more item in an array that has n, and is NULL at first. False: there is no memory, and it is as it was. */
+/* Ensures capacity for one more element in an array that has `n` elements. The array starts as NULL, and its
+ * capacity is derived from `n`, so call this before every append. Returns false, and leaves the array
+ * unchanged, if there is no memory. */
 #define HEAP_GROW(array, n) heap_grow(&(array), (size_t)(n), sizeof *(array))
 NODISCARD bool heap_grow(void *array, size_t n, size_t size);
 

@@ -1,3 +1,5 @@
+/* The buckets of duration histograms. */
+
 #include "base/histogram.h"
 
 static const uint64_t BOUNDS_US[HISTOGRAM_BOUNDS] = {
@@ -5,18 +7,18 @@ static const uint64_t BOUNDS_US[HISTOGRAM_BOUNDS] = {
     750000, 1000000, 2500000, 5000000, 10000000, 30000000, 60000000, 300000000,
 };
 
-void histogram_note(struct histogram *histogram, uint64_t took_us)
+void histogram_note(struct histogram *histogram, uint64_t duration_us)
 {
-    unsigned i = 0;
+    unsigned bucket = 0;
 
-    while (i < HISTOGRAM_BOUNDS && took_us > BOUNDS_US[i]) {
-        i++;
+    while (bucket < HISTOGRAM_BOUNDS && duration_us > BOUNDS_US[bucket]) {
+        bucket++;
     }
-    histogram->counts[i]++;
-    histogram->sum_us += took_us;
+    histogram->counts[bucket]++;
+    histogram->sum_us += duration_us;
 }
 
-uint64_t histogram_bound_us(unsigned i)
+uint64_t histogram_bound_us(unsigned bucket)
 {
-    return BOUNDS_US[i];
+    return BOUNDS_US[bucket];
 }

@@ -5,18 +5,20 @@
 
 #include <stdint.h>
 
-#define HISTOGRAM_BOUNDS 17 /* and one bucket above the last of them */
+/* The number of buckets with an upper bound. One more bucket counts all longer durations. */
+#define HISTOGRAM_BOUNDS 17
 
-/* Zero-initialised = nothing yet. */
+/* A zero-initialised histogram is empty. */
 struct histogram
 {
-    uint64_t counts[HISTOGRAM_BOUNDS + 1]; /* each of what is at most its bound, and above the one before */
+    uint64_t counts[HISTOGRAM_BOUNDS + 1]; /* number of samples in each bucket; not cumulative */
     uint64_t sum_us;
 };
 
-void histogram_note(struct histogram *histogram, uint64_t took_us);
+/* Counts a duration in the first bucket whose upper bound it does not exceed. */
+void histogram_note(struct histogram *histogram, uint64_t duration_us);
 
-/* Bound number `i` in microseconds. */
-uint64_t histogram_bound_us(unsigned i);
+/* Returns the inclusive upper bound of a bucket in microseconds. `bucket` is less than HISTOGRAM_BOUNDS. */
+uint64_t histogram_bound_us(unsigned bucket);
 
 #endif

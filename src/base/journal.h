@@ -1,10 +1,13 @@
 #ifndef VIPD_BASE_JOURNAL_H
 #define VIPD_BASE_JOURNAL_H
 
+/* Lets a process wait for systemd-journald before it exits. */
+
 #define JOURNAL_SOCKET "/run/systemd/journal/socket"
 
-/* Until the journal has read what this process has sent, but not longer than `max_ms`. It looks up which unit a message is of when it reads it,
- * and finds nothing if the process has ended: `journalctl -u vipd` would lack the last messages. */
+/* Waits up to `max_ms` until journald has read all messages that this process has sent to the socket `path`.
+ * journald looks up the sender's unit when it reads a message, and that fails if the process has exited.
+ * Without this wait, `journalctl -u vipd` would lack the last messages. */
 void journal_await(const char *path, int max_ms);
 
 #endif

@@ -1,57 +1,78 @@
+/* Finds and redacts invitation tokens and the secret parts of URLs. */
+
 #include "base/secret.h"
-#include "base/base.h"
+#include "base/buffer.h"
 
-#define ALERTS "/api/v2/alerts"
+#define ALERTMANAGER_PATH "/api/v2/alerts"
+#define SCHEME_SEPARATOR "://"
+#define WORD_DELIMITERS " \t\r\n\""
 
-static bool is_known(const char *path, size_t len)
+/* Returns true if the URL path of `len` bytes cannot contain a secret. */
+static bool is_public_url_path(const char *path, size_t len)
 {
-    return len == 0 || (len == 1 && path[0] == '/') || (len == strlen(ALERTS) && memcmp(path, ALERTS, len) == 0);
+    if (len == 0 || (len == 1 && path[0] == '/')) {
+        return true;
+    }
+    return len == strlen(ALERTMANAGER_PATH) && memcmp(path, ALERTMANAGER_PATH, len) == 0;
 }
 
-/* Where the copy goes on behind a secret that begins here, with what is shown of it in parts[2]; NULL: none does. */
-static const char *behind(const char *text, const char *parts[2], size_t lens[2])
+/* If `text` begins with an invitation token, appends its redacted form to `out`. Returns the length of the
+ * token, or 0 if there is none. */
+static size_t redact_invitation(const char *text, struct buffer *out)
 {
-    size_t mark = strlen(SECRET_INVITATION), all = strcspn(text, " \t\r\n\"");
-    size_t host = 3 + strcspn(text + MIN(all, 3), "/?# \t\r\n\"");
+    size_t prefix_len = strlen(SECRET_INVITATION);
+    if (strncmp(text, SECRET_INVITATION, prefix_len) != 0) {
+        return 0;
+    }
 
-    parts[0] = text;
-    lens[0] = mark;
-    parts[1] = SECRET_HIDDEN;
-    lens[1] = strlen(SECRET_HIDDEN);
-    if (strncmp(text, SECRET_INVITATION, mark) == 0 && all > mark) {
-        return text + all;
+    size_t len = strcspn(text, WORD_DELIMITERS);
+    if (len == prefix_len) {
+        return 0;
     }
-    if (strncmp(text, "://", 3) != 0) {
-        return NULL;
+    buffer_put(out, SECRET_INVITATION SECRET_HIDDEN);
+    return len;
+}
+
+/* If `text` begins with the "://" of a URL that may contain a secret, appends the redacted rest of the URL to
+ * `out`. Returns the number of bytes of `text` that this replaces, or 0 if there is nothing to redact. */
+static size_t redact_url(const char *text, struct buffer *out)
+{
+    if (strncmp(text, SCHEME_SEPARATOR, strlen(SCHEME_SEPARATOR)) != 0) {
+        return 0;
     }
-    const char *user = memrchr(text, '@', host);
-    if (user == NULL && is_known(text + host, all - host)) {
-        return NULL;
+
+    const char *authority = text + strlen(SCHEME_SEPARATOR);
+    size_t authority_len = strcspn(authority, "/?#" WORD_DELIMITERS);
+    const char *path = authority + authority_len;
+    size_t path_len = strcspn(path, WORD_DELIMITERS);
+    const char *at_sign = memrchr(authority, '@', authority_len);
+
+    if (at_sign == NULL && is_public_url_path(path, path_len)) {
+        return 0;
     }
-    parts[0] = user != NULL ? user + 1 : text + 3;
-    lens[0] = (size_t)(text + host - parts[0]);
-    parts[1] = "/" SECRET_HIDDEN;
-    lens[1]++;
-    return text + all;
+
+    const char *host = at_sign != NULL ? at_sign + 1 : authority;
+    buffer_put(out, SCHEME_SEPARATOR);
+    buffer_add(out, host, (size_t)(path - host));
+    buffer_put(out, "/" SECRET_HIDDEN);
+    return (size_t)(path + path_len - text);
 }
 
 const char *secret_hide(const char *text, char *ret, size_t size)
 {
-    size_t used = 0;
+    struct buffer out = buffer_of(ret, size);
 
-    ret[0] = '\0';
-    while (*text != '\0' && used + 1 < size) {
-        const char *parts[2], *next;
-        size_t lens[2];
+    while (*text != '\0' && out.used + 1 < size) {
+        size_t n_consumed = redact_invitation(text, &out);
 
-        if ((next = behind(text, parts, lens)) == NULL) {
-            ret[used++] = *text++;
-            ret[used] = '\0';
-            continue;
+        if (n_consumed == 0) {
+            n_consumed = redact_url(text, &out);
         }
-        used += (size_t)snprintf(ret + used, size - used, "%s%.*s%.*s", text[0] == ':' ? "://" : "", (int)lens[0], parts[0],
-                                 (int)lens[1], parts[1]);
-        text = next;
+        if (n_consumed == 0) {
+            buffer_add(&out, text, 1);
+            n_consumed = 1;
+        }
+        text += n_consumed;
     }
     return ret;
 }

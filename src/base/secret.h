@@ -1,13 +1,16 @@
 #ifndef VIPD_BASE_SECRET_H
 #define VIPD_BASE_SECRET_H
 
+/* Redacts secrets in strings that are shown to users or logged. */
+
 #include <stddef.h>
 
 #define SECRET_HIDDEN "***"
-#define SECRET_INVITATION "vipd1:" /* every invitation begins with it */
+#define SECRET_INVITATION "vipd1:" /* the prefix of every invitation token */
 
-/* The text without the passwords in it: of a URL user, password, path and query, of an invitation all but its beginning. A URL without user
- * and path has none, nor has the address at which Alertmanager takes alerts. */
+/* Copies `text` into the `size` bytes at `ret`, with its secrets redacted. An invitation keeps only its
+ * prefix, and a URL keeps only its scheme, host and port. A URL without a user name stays as it is if it has
+ * no path, or Alertmanager's well-known path. Returns `ret`. */
 const char *secret_hide(const char *text, char *ret, size_t size);
 
 #endif

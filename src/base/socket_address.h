@@ -1,17 +1,18 @@
 #ifndef VIPD_BASE_SOCKET_ADDRESS_H
 #define VIPD_BASE_SOCKET_ADDRESS_H
 
-/* Endpoints to the kernel's socket addresses and back. */
+/* Converts between struct endpoint and the kernel's socket addresses. */
 
 #include <netinet/in.h>
 #include <sys/socket.h>
 
 #include "base/addr.h"
 
-/* Length of what was written. The endpoint has an address (family 4 or 6). */
-socklen_t sockaddr_from(const struct endpoint *at, struct sockaddr_storage *ret);
+/* Converts an endpoint, whose family must be 4 or 6, to a socket address. Returns the length of *ret. */
+socklen_t sockaddr_from(const struct endpoint *endpoint, struct sockaddr_storage *ret);
 
-/* Of any struct sockaddr. IPv4-mapped addresses become IPv4. False, and *ret untouched, for another family. */
+/* Converts any type of struct sockaddr to an endpoint. An IPv4-mapped address becomes an IPv4 address.
+ * Returns false, and leaves *ret unchanged, if the family is neither AF_INET nor AF_INET6. */
 bool sockaddr_to(const void *from, struct endpoint *ret);
 
 #endif

@@ -1,51 +1,91 @@
+/* Validation of the host and port of a URL (RFC 3986, section 3.2). */
+
 #include "base/url.h"
 
 #include "base/addr.h"
 
-static bool is_port(const char *text, size_t len)
+static bool is_valid_port(const char *text, size_t len)
 {
     unsigned port = 0;
 
-    for (size_t i = 0; i < len && port <= UINT16_MAX; i++) {
+    if (len == 0) {
+        return true; /* An empty port means the scheme's default port (RFC 3986, section 3.2.3). */
+    }
+    for (size_t i = 0; i < len; i++) {
         if (text[i] < '0' || text[i] > '9') {
             return false;
         }
         port = port * 10 + (unsigned)(text[i] - '0');
+        if (port > UINT16_MAX) {
+            return false;
+        }
     }
-    return len == 0 || (port > 0 && port <= UINT16_MAX); /* without digits it is the scheme's own (RFC 3986, 3.2.3) */
+    return port > 0;
 }
 
-static bool is_in_brackets(const char *text, size_t len)
+/* Returns true if the `len` bytes at `text`, which begin with '[', are an IPv6 address in brackets. */
+static bool is_bracketed_ipv6_address(const char *text, size_t len)
 {
     char address[ADDR_TEXT_MAX];
     struct addr addr;
 
-    if (len < 2 || text[len - 1] != ']' || !text_fill(address, sizeof address, text + 1, len - 2)) {
+    if (len < 2) {
         return false;
     }
-    address[strcspn(address, "%")] = '\0'; /* the zone of a link-local one */
+    if (text[len - 1] != ']') {
+        return false;
+    }
+    if (!text_fill(address, sizeof address, text + 1, len - 2)) {
+        return false;
+    }
+    address[strcspn(address, "%")] = '\0'; /* A link-local address may have a zone, which is ignored. */
     return strchr(address, ':') != NULL && addr_parse(address, &addr) == 0;
+}
+
+/* Returns the position after the host in "HOST[:PORT]", which extends from `host` to `end`. */
+static const char *find_host_end(const char *host, const char *end)
+{
+    size_t len = (size_t)(end - host);
+
+    if (host[0] == '[') {
+        const char *bracket = memchr(host, ']', len);
+        if (bracket != NULL) {
+            return bracket + 1;
+        }
+    }
+
+    const char *colon = memchr(host, ':', len);
+    return colon != NULL ? colon : end;
 }
 
 const char *url_trouble(const char *url)
 {
-    const char *scheme = strstr(url, "://"), *host = scheme != NULL ? scheme + 3 : url;
-    size_t len = strcspn(host, "/?#");
-    const char *user = memrchr(host, '@', len), *end = host + len;
+    const char *separator = strstr(url, "://");
+    const char *authority = separator != NULL ? separator + strlen("://") : url;
+    size_t authority_len = strcspn(authority, "/?#");
+    const char *end = authority + authority_len;
+    const char *at_sign = memrchr(authority, '@', authority_len);
+    const char *host = at_sign != NULL ? at_sign + 1 : authority;
+    const char *host_end = find_host_end(host, end);
 
-    host = user != NULL ? user + 1 : host;
-    const char *bracket = host[0] == '[' ? memchr(host, ']', (size_t)(end - host)) : NULL;
-    const char *behind = bracket != NULL ? bracket + 1 : memchr(host, ':', (size_t)(end - host));
-
-    behind = behind != NULL ? behind : end;
-    if (behind == host) {
+    if (host_end == host) {
         return "has no host";
     }
-    if (host[0] == '[' && !is_in_brackets(host, (size_t)(behind - host))) {
+    if (host[0] == '[' && !is_bracketed_ipv6_address(host, (size_t)(host_end - host))) {
         return "has no IPv6 address in its brackets";
     }
-    if (host[0] != '[' && behind < end && memchr(behind + 1, ':', (size_t)(end - behind - 1)) != NULL) {
+    if (host_end == end) {
+        return NULL;
+    }
+
+    const char *port = host_end + 1;
+    size_t port_len = (size_t)(end - port);
+
+    if (host[0] != '[' && memchr(port, ':', port_len) != NULL) {
         return "has an IPv6 address without brackets: expected [ADDRESS]:PORT";
     }
-    return behind == end || (behind[0] == ':' && is_port(behind + 1, (size_t)(end - behind - 1))) ? NULL : "has a port that is none: expected 1 to 65535";
+    if (host_end[0] != ':' || !is_valid_port(port, port_len)) {
+        return "has a port that is none: expected 1 to 65535";
+    }
+    return NULL;
 }

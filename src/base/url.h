@@ -1,8 +1,11 @@
 #ifndef VIPD_BASE_URL_H
 #define VIPD_BASE_URL_H
 
-/* What is wrong with the host and port of "SCHEME://[USER@]HOST[:PORT][/...]", as the end of a sentence about the URL; NULL: nothing.
- * The host is a name, an address, or an IPv6 address in brackets. */
+/* Validates URLs in configuration. It does not use libcurl, which only vipd-notify links. */
+
+/* Validates the host and port of "SCHEME://[USER@]HOST[:PORT][/...]". The host is a name, an IPv4 address, or
+ * an IPv6 address in brackets. Returns NULL if both are valid, or else a static string that completes a
+ * sentence about the URL, such as "has no host". */
 const char *url_trouble(const char *url);
 
 #endif

@@ -1,34 +1,42 @@
 #ifndef VIPD_BASE_UTF8_H
 #define VIPD_BASE_UTF8_H
 
-/* Cleans text of users and other programs for logs, answers and terminals: keeps the letters of every language, and replaces what could
- * forge a line or control a terminal. */
+/* Decodes UTF-8, and sanitises strings from users and other programs for logs, replies and terminals. Letters
+ * of every language are kept. Characters that could forge a line or control a terminal are replaced. */
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define UTF8_INVALID UINT32_MAX
+#define UTF8_INVALID UINT32_MAX /* the code point reported for a byte that is not valid UTF-8 */
 
-/* How many bytes the character at `text` has, and its code. A byte that begins no valid character counts alone, as UTF8_INVALID. */
+/* Decodes the character at `text` into *ret_code. Returns its length in bytes. A byte that begins no valid
+ * character has the length 1 and the code UTF8_INVALID. */
 size_t utf8_take(const char *text, uint32_t *ret_code);
 
-/* Control characters (C0, C1, DEL), separators of lines, marks that change the direction of text, and UTF8_INVALID. */
+/* Returns true for code points that are unsafe to print: control characters (C0, C1, DEL), line separators,
+ * marks that change the direction of text, the byte-order mark, and UTF8_INVALID. */
 bool utf8_is_control(uint32_t code);
 
-/* Puts `instead`, a printable ASCII character, in the place of each of these. */
-void utf8_clean(char *text, char instead);
+/* Replaces, in place, each character for which utf8_is_control() is true with the printable ASCII character
+ * `replacement`. */
+void utf8_clean(char *text, char replacement);
 
-/* Whether it is not empty, and has neither blanks nor any of these. */
+/* Returns true if `text` is not empty and has no space, no-break space or control character. */
 bool utf8_is_word(const char *text);
 
-/* Text that is copied from web pages and word processors brings along what looks like nothing: characters without a width, which
- * join letters in some languages (U+200C, U+200D) and have no meaning otherwise, and blanks that no program takes for one. */
+/* Returns true for characters without width, which often come with text that is copied from web pages and
+ * word processors. Of these, only U+200C and U+200D have a use: they control ligatures in some scripts. */
 bool utf8_is_invisible(uint32_t code);
+
+/* Returns true for non-ASCII spaces, such as the no-break space, which parsers do not treat as white space.
+ */
 bool utf8_is_odd_blank(uint32_t code);
 
-/* For messages about a text: all of these, and letters of other alphabets in words that look as if they were Latin, as <U+200B>; control
- * characters as '?'. At most size - 1 bytes, cut between characters; returns ret. */
+/* Copies `text` for an error message, making misleading characters visible in the form <U+200B>. These are
+ * invisible characters, non-ASCII spaces, and Greek or Cyrillic letters in a word that looks Latin. Other
+ * control characters become '?'. A result longer than `size` - 1 bytes is truncated between characters.
+ * Returns `ret`. */
 const char *utf8_reveal(const char *text, char *ret, size_t size);
 
 #endif

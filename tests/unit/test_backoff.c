@@ -1,4 +1,4 @@
-/* base/backoff: the pauses of a row of failures, and where the row ends. */
+/* Tests the delays of base/backoff.c, and when its count of consecutive failures is reset. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,21 +11,22 @@
 
 static const struct backoff RULE = {.free = 2, .window_ms = 500, .first_ms = 300, .most_ms = 1000};
 
-static void pauses_double_after_the_free_failures_up_to_the_longest(void **state)
+static void test_delay_doubles_after_the_free_failures_up_to_the_maximum(void **state)
 {
-    static const uint32_t PAUSES[] = {0, 0, 0, 300, 600, 1000, 1000};
+    static const uint32_t DELAYS_MS[] = {0, 0, 0, 300, 600, 1000, 1000};
 
-    for (uint32_t n = 0; n < sizeof PAUSES / sizeof *PAUSES; n++) {
-        assert_int_equal(backoff_ms(RULE, n), PAUSES[n]);
+    for (uint32_t n = 0; n < sizeof DELAYS_MS / sizeof *DELAYS_MS; n++) {
+        assert_int_equal(backoff_ms(RULE, n), DELAYS_MS[n]);
     }
     for (uint32_t n = 40; n <= UINT16_MAX; n++) {
         assert_int_equal(backoff_ms((struct backoff){.first_ms = 1, .most_ms = UINT32_MAX}, n), UINT32_MAX);
-        assert_int_equal(backoff_ms((struct backoff){.first_ms = 1u << 31, .most_ms = UINT32_MAX}, n), UINT32_MAX);
+        assert_int_equal(backoff_ms((struct backoff){.first_ms = 1u << 31, .most_ms = UINT32_MAX}, n),
+                         UINT32_MAX);
         assert_int_equal(backoff_ms((struct backoff){.most_ms = 1000}, n), 0);
     }
 }
 
-static void the_window_begins_when_the_pause_ends(void **state)
+static void test_reset_window_starts_when_the_delay_ends(void **state)
 {
     assert_int_equal(backoff_count(RULE, 0, UINT64_MAX), 1);
     assert_int_equal(backoff_count(RULE, 1, 500), 2);
@@ -38,8 +39,8 @@ static void the_window_begins_when_the_pause_ends(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pauses_double_after_the_free_failures_up_to_the_longest),
-        cmocka_unit_test(the_window_begins_when_the_pause_ends),
+        cmocka_unit_test(test_delay_doubles_after_the_free_failures_up_to_the_maximum),
+        cmocka_unit_test(test_reset_window_starts_when_the_delay_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* base/buffer, and the JSON that is written into one (wire/value_json.c). */
+/* Tests base/buffer.c, and the JSON that wire/value_json.c writes into a buffer. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,12 +12,13 @@
 #include "base/buffer.h"
 #include "wire/value.h"
 
-static void what_does_not_fit_is_counted(void **state)
+static void test_bytes_that_do_not_fit_are_counted_as_lost(void **state)
 {
     static const char WHOLE[] = "abc12345de";
 
     for (size_t size = 1; size <= sizeof WHOLE + 1; size++) {
-        struct buffer buffer = buffer_of(malloc(size), size); /* of its own size, for the sanitizer */
+        /* The memory has exactly the size of the buffer, so that AddressSanitizer detects an overflow. */
+        struct buffer buffer = buffer_of(malloc(size), size);
 
         buffer_put(&buffer, "abc");
         buffer_print(&buffer, "%d", 12345);
@@ -30,7 +31,7 @@ static void what_does_not_fit_is_counted(void **state)
     }
 }
 
-static void any_text_stays_one_string_of_json(void **state)
+static void test_value_json_escapes_keys_and_strings(void **state)
 {
     char bytes[256];
     struct buffer buffer = buffer_of(bytes, sizeof bytes);
@@ -44,13 +45,15 @@ static void any_text_stays_one_string_of_json(void **state)
     value_put(&arena, map, "none", value_array(&arena));
     value_put(&arena, map, "nil", value_nil(&arena));
     value_json(map, &buffer);
-    assert_string_equal(bytes, "{\"a\\\"b\": \"\\\\\\n\\u0009\\u001b\xc3\xa4\", \"least\": -9223372036854775808, \"most\": 18446744073709551615, "
+    assert_string_equal(bytes, "{\"a\\\"b\": \"\\\\\\n\\u0009\\u001b\xc3\xa4\", \"least\": "
+                               "-9223372036854775808, \"most\": 18446744073709551615, "
                                "\"none\": [], \"nil\": null}");
     value_arena_close(&arena);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(what_does_not_fit_is_counted), cmocka_unit_test(any_text_stays_one_string_of_json)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_bytes_that_do_not_fit_are_counted_as_lost),
+                                       cmocka_unit_test(test_value_json_escapes_keys_and_strings)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

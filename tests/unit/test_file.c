@@ -1,4 +1,4 @@
-/* Files that users name: also those that are written while they are read. */
+/* Tests reading of files and FIFOs with base/file.c and base/file_text.c. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,10 +18,11 @@
 #include "base/file.h"
 #include "base/file_text.h"
 
-static char folder[] = "/tmp/vipd-file-XXXXXX", fifo[64];
+static char folder[] = "/tmp/vipd-file-XXXXXX";
+static char fifo[64];
 
-/* A program that opens the FIFO after its reader, and writes in two pieces. */
-static void *write_slowly(void *unused)
+/* This thread acts as a program that writes its output to the FIFO while the test reads it. */
+static void *write_fifo_in_two_pieces(void *unused)
 {
     int fd = open(fifo, O_WRONLY | O_CLOEXEC);
 
@@ -31,18 +32,18 @@ static void *write_slowly(void *unused)
     return unused;
 }
 
-static void a_fifo_is_read_to_its_end(void **state)
+static void test_fifo_is_read_until_its_writer_closes_it(void **state)
 {
     char text[64] = "";
     pthread_t writer;
 
-    assert_int_equal(pthread_create(&writer, NULL, write_slowly, NULL), 0);
+    assert_int_equal(pthread_create(&writer, NULL, write_fifo_in_two_pieces, NULL), 0);
     assert_int_equal(file_read(fifo, text, sizeof text), 14);
     assert_int_equal(pthread_join(writer, NULL), 0);
     assert_string_equal(text, "cluster: prod\n");
 }
 
-static void a_fifo_without_a_writer_ends_with_the_reason(void **state)
+static void test_fifo_without_a_writer_fails_with_an_explanation(void **state)
 {
     char text[64];
 
@@ -50,7 +51,7 @@ static void a_fifo_without_a_writer_ends_with_the_reason(void **state)
     assert_string_equal(file_error(ENOLINK), "it is a FIFO, and no program writes into it");
 }
 
-static void other_kinds(void **state)
+static void test_devices_are_read_and_directories_or_missing_files_fail(void **state)
 {
     char text[8];
 
@@ -60,7 +61,7 @@ static void other_kinds(void **state)
     assert_int_equal(file_read("/nonexistent", text, sizeof text), -ENOENT);
 }
 
-static int begin(void **state)
+static int create_folder_with_fifo(void **state)
 {
     if (mkdtemp(folder) == NULL) {
         return -1;
@@ -69,21 +70,28 @@ static int begin(void **state)
     return mkfifo(fifo, 0600);
 }
 
-static int end(void **state)
+static int remove_folder_with_fifo(void **state)
 {
     return unlink(fifo) | rmdir(folder);
 }
 
-static void a_text_is_read_as_any_editor_saves_it(void **state)
+static void test_text_file_in_any_supported_encoding_becomes_utf8(void **state)
 {
     static const struct
     {
         const char *bytes;
         size_t size;
-        bool same;
-    } cases[] = {{"a\n", 2, true}, {"\xef\xbb\xbf" "a\n", 5, false}, {"\xff\xfe" "a\0\n\0", 6, false}, {"\0a\0\n", 4, false}};
+        bool is_unchanged;
+    } cases[] = {{"a\n", 2, true},
+                 {"\xef\xbb\xbf"
+                  "a\n",
+                  5, false},
+                 {"\xff\xfe"
+                  "a\0\n\0",
+                  6, false},
+                 {"\0a\0\n", 4, false}};
     char path[96];
-    bool same;
+    bool is_unchanged;
     int error = 0;
 
     snprintf(path, sizeof path, "%s/text", folder);
@@ -92,10 +100,10 @@ static void a_text_is_read_as_any_editor_saves_it(void **state)
         assert_non_null(to);
         assert_int_equal(fwrite(cases[i].bytes, 1, cases[i].size, to), cases[i].size);
         assert_int_equal(fclose(to), 0);
-        char *text = file_text(path, 8, &same, &error);
+        char *text = file_text(path, 8, &is_unchanged, &error);
         assert_non_null(text);
         assert_string_equal(text, "a\n");
-        assert_int_equal(same, cases[i].same);
+        assert_int_equal(is_unchanged, cases[i].is_unchanged);
         free(text);
     }
     assert_null(file_text("/dev/zero", 8, NULL, &error));
@@ -108,11 +116,11 @@ static void a_text_is_read_as_any_editor_saves_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_fifo_is_read_to_its_end),
-        cmocka_unit_test(a_fifo_without_a_writer_ends_with_the_reason),
-        cmocka_unit_test(other_kinds),
-        cmocka_unit_test(a_text_is_read_as_any_editor_saves_it),
+        cmocka_unit_test(test_fifo_is_read_until_its_writer_closes_it),
+        cmocka_unit_test(test_fifo_without_a_writer_fails_with_an_explanation),
+        cmocka_unit_test(test_devices_are_read_and_directories_or_missing_files_fail),
+        cmocka_unit_test(test_text_file_in_any_supported_encoding_becomes_utf8),
     };
 
-    return cmocka_run_group_tests(tests, begin, end);
+    return cmocka_run_group_tests(tests, create_folder_with_fifo, remove_folder_with_fifo);
 }

@@ -1,4 +1,5 @@
-/* The journal looks at a process when it reads its message: who ends has to wait for that. */
+/* Tests journal_await() against a socket that stands in for systemd-journald. journald looks up the sender
+ * when it reads a message, so a process must not exit before then. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +17,7 @@
 
 #include "base/journal.h"
 
-#define LONG_MS 60000
+#define LONG_TIMEOUT_MS 60000
 
 static struct
 {
@@ -25,9 +26,8 @@ static struct
     int fd;
 } journal;
 
-static int open_journal(void **state)
+static int open_fake_journal(void **state)
 {
-    (void)state;
     strcpy(journal.folder, "/tmp/journal-XXXXXX");
     if (mkdtemp(journal.folder) == NULL) {
         return -1;
@@ -35,81 +35,89 @@ static int open_journal(void **state)
     journal.address.sun_family = AF_UNIX;
     snprintf(journal.address.sun_path, sizeof journal.address.sun_path, "%s/socket", journal.folder);
     journal.fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    return journal.fd < 0 ? -1 : bind(journal.fd, (const struct sockaddr *)&journal.address, sizeof journal.address);
+    if (journal.fd < 0) {
+        return -1;
+    }
+    return bind(journal.fd, (const struct sockaddr *)&journal.address, sizeof journal.address);
 }
 
-static int close_journal(void **state)
+static int close_fake_journal(void **state)
 {
-    (void)state;
     close(journal.fd);
     unlink(journal.address.sun_path);
     return rmdir(journal.folder);
 }
 
-/* A process that sends a message, and ends when it may. */
-static pid_t last_words(void)
+/* Forks a child that sends one message, calls journal_await() and exits. Returns its pid. */
+static pid_t fork_child_that_logs_and_exits(void)
 {
     pid_t child = fork();
 
     if (child == 0) {
         int fd = socket(AF_UNIX, SOCK_DGRAM, 0);
-        ssize_t sent = sendto(fd, "MESSAGE=bye\n", 12, 0, (const struct sockaddr *)&journal.address, sizeof journal.address);
-        journal_await(journal.address.sun_path, LONG_MS);
+        ssize_t sent = sendto(fd, "MESSAGE=bye\n", 12, 0, (const struct sockaddr *)&journal.address,
+                              sizeof journal.address);
+        journal_await(journal.address.sun_path, LONG_TIMEOUT_MS);
         _exit(sent == 12 ? 0 : 1);
     }
     assert_true(child > 0);
     return child;
 }
 
-/* 'S': it waits. 'Z': it has ended. */
-static char state_when_idle(pid_t child)
+/* Polls /proc until the child has left the running state. Returns its state: 'S' if it sleeps, or 'Z' if it
+ * has exited. */
+static char wait_until_process_is_not_running(pid_t child)
 {
-    char path[32], text[64] = "", ret = 'R';
+    char path[32];
+    char text[64] = "";
+    char process_state = 'R';
 
     snprintf(path, sizeof path, "/proc/%d/stat", (int)child);
-    while (ret == 'R') {
+    while (process_state == 'R') {
         FILE *file = fopen(path, "re");
         assert_non_null(file);
         assert_non_null(fgets(text, sizeof text, file));
         fclose(file);
         assert_non_null(strchr(text, ')'));
-        ret = strchr(text, ')')[2];
+        process_state = strchr(text, ')')[2];
     }
-    return ret;
+    return process_state;
 }
 
-static void who_ends_waits_for_the_journal(void **state)
+static void test_exiting_process_waits_until_the_journal_has_read(void **state)
 {
     char text[64];
     int status;
-    pid_t child = last_words();
+    pid_t child = fork_child_that_logs_and_exits();
 
-    (void)state;
-    alarm(LONG_MS / 2000); /* red: it waits for longer than it has to */
+    /* The alarm fails the test if the child keeps waiting after its messages have been read. */
+    alarm(LONG_TIMEOUT_MS / 2000);
     assert_int_equal(recv(journal.fd, text, sizeof text, 0), 12);
-    assert_int_equal(recv(journal.fd, text, sizeof text, MSG_PEEK), 1); /* what it waits for is there, and not yet read */
+    /* MSG_PEEK leaves the child's empty entry in the queue, so the child must still be waiting. */
+    assert_int_equal(recv(journal.fd, text, sizeof text, MSG_PEEK), 1);
     assert_int_equal(text[0], '\n');
-    assert_int_equal(state_when_idle(child), 'S');
+    assert_int_equal(wait_until_process_is_not_running(child), 'S');
     assert_int_equal(recv(journal.fd, text, sizeof text, 0), 1);
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
     alarm(0);
 }
 
-static void a_journal_that_does_not_read_or_is_not_there_is_left(void **state)
+static void test_stalled_or_missing_journal_does_not_block_exit(void **state)
 {
-    (void)state;
-    alarm(LONG_MS / 2000);
+    alarm(LONG_TIMEOUT_MS / 2000);
     journal_await(journal.address.sun_path, 20);
-    journal_await("/nowhere/socket", LONG_MS);
+    journal_await("/nowhere/socket", LONG_TIMEOUT_MS);
     alarm(0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(who_ends_waits_for_the_journal, open_journal, close_journal),
-        cmocka_unit_test_setup_teardown(a_journal_that_does_not_read_or_is_not_there_is_left, open_journal, close_journal),
+        cmocka_unit_test_setup_teardown(test_exiting_process_waits_until_the_journal_has_read,
+                                        open_fake_journal, close_fake_journal),
+        cmocka_unit_test_setup_teardown(test_stalled_or_missing_journal_does_not_block_exit,
+                                        open_fake_journal, close_fake_journal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

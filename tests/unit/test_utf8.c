@@ -1,4 +1,5 @@
-/* Letters of every language stay; what steers a terminal or forges a line goes. */
+/* Tests that base/utf8.c keeps the letters of every language, and replaces characters that could control a
+ * terminal or forge a line. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,11 +10,10 @@
 
 #include <cmocka.h>
 
+#include "base/base.h"
 #include "base/utf8.h"
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-
-static void only_what_does_harm_is_replaced(void **state)
+static void test_only_control_characters_and_invalid_bytes_are_replaced(void **state)
 {
     static const struct
     {
@@ -28,16 +28,17 @@ static void only_what_does_harm_is_replaced(void **state)
         {"a\033[31mb\r\n\tc\x7f", "a [31mb   c "},
         {"a\xc2\x9b"
          "31m",
-         "a 31m"},                               /* CSI in one character */
+         "a 31m"}, /* U+009B, the one-character form of the terminal's ESC [ */
         {"a\xe2\x80\xae"
          "b",
-         "a b"},                                 /* right-to-left override */
-        {"caf\xe9", "caf "},                     /* Latin-1 */
-        {"\xc0\xaf\xed\xa0\x80\xf4\x90\x80\x80", "         "}, /* overlong, a surrogate, beyond the last */
+         "a b"},             /* U+202E, the right-to-left override */
+        {"caf\xe9", "caf "}, /* a Latin-1 byte, which is invalid UTF-8 */
+        /* These bytes are an overlong form, a surrogate, and a code point above U+10FFFF. */
+        {"\xc0\xaf\xed\xa0\x80\xf4\x90\x80\x80", "         "},
         {"cut \xe6\x97", "cut   "},
     };
 
-    for (size_t i = 0; i < COUNT(cases); i++) {
+    for (size_t i = 0; i < LENGTH(cases); i++) {
         char text[64];
 
         snprintf(text, sizeof text, "%s", cases[i].text);
@@ -46,7 +47,7 @@ static void only_what_does_harm_is_replaced(void **state)
     }
 }
 
-static void a_word_has_no_blanks(void **state)
+static void test_word_has_no_spaces_or_control_characters(void **state)
 {
     assert_true(utf8_is_word("/run/\xc3\xb8"));
     assert_true(utf8_is_word("a\"b"));
@@ -58,25 +59,39 @@ static void a_word_has_no_blanks(void **state)
     assert_false(utf8_is_word("\xff"));
 }
 
-static void what_cannot_be_seen_is_named(void **state)
+static void test_invisible_and_lookalike_characters_are_shown_as_code_points(void **state)
 {
     static const struct
     {
         const char *text, *shown;
     } cases[] = {
         {"there is no VIP \"web\"", "there is no VIP \"web\""},
-        {"'we\xe2\x80\x8b" "b'", "'we<U+200B>b'"},
-        {"a\xc2\xa0" "b\xef\xbb\xbf", "a<U+00A0>b<U+FEFF>"},
-        {"\xe2\x80\xae" "a\033[31m", "<U+202E>a?[31m"},
-        {"'\xd0\xb0" "ddress'", "'<U+0430>ddress'"},                                /* a Cyrillic letter before Latin ones */
-        {"'\xd0\xb0' is no node", "'<U+0430>' is no node"},                         /* one that looks like a node's name */
-        {"\xd1\x81\xd0\xb5\xd1\x80\xd0\xb2\xd0\xb5\xd1\x80", "\xd1\x81\xd0\xb5\xd1\x80\xd0\xb2\xd0\xb5\xd1\x80"}, /* a Russian word */
-        {"bl\xc3\xa5" "b\xc3\xa6r \xe2\x80\x9cx\xe2\x80\x9d", "bl\xc3\xa5" "b\xc3\xa6r \xe2\x80\x9cx\xe2\x80\x9d"},
+        {"'we\xe2\x80\x8b"
+         "b'",
+         "'we<U+200B>b'"},
+        {"a\xc2\xa0"
+         "b\xef\xbb\xbf",
+         "a<U+00A0>b<U+FEFF>"},
+        {"\xe2\x80\xae"
+         "a\033[31m",
+         "<U+202E>a?[31m"},
+        {"'\xd0\xb0"
+         "ddress'",
+         "'<U+0430>ddress'"}, /* a Cyrillic letter in a Latin word */
+        {"'\xd0\xb0' is no node",
+         "'<U+0430>' is no node"}, /* a Cyrillic letter that looks like the node name "a" */
+                                   /* A real Russian word stays as it is. */
+        {"\xd1\x81\xd0\xb5\xd1\x80\xd0\xb2\xd0\xb5\xd1\x80",
+         "\xd1\x81\xd0\xb5\xd1\x80\xd0\xb2\xd0\xb5\xd1\x80"},
+        {"bl\xc3\xa5"
+         "b\xc3\xa6r \xe2\x80\x9cx\xe2\x80\x9d",
+         "bl\xc3\xa5"
+         "b\xc3\xa6r \xe2\x80\x9cx\xe2\x80\x9d"},
         {"cut \xe6\x97", "cut ??"},
     };
     char shown[64];
 
-    for (size_t i = 0; i < COUNT(cases); i++) {
+    for (size_t i = 0; i < LENGTH(cases); i++) {
         assert_string_equal(utf8_reveal(cases[i].text, shown, sizeof shown), cases[i].shown);
     }
     assert_string_equal(utf8_reveal("abc\xc3\xa5", shown, 5), "abc");
@@ -86,9 +101,9 @@ static void what_cannot_be_seen_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_what_does_harm_is_replaced),
-        cmocka_unit_test(a_word_has_no_blanks),
-        cmocka_unit_test(what_cannot_be_seen_is_named),
+        cmocka_unit_test(test_only_control_characters_and_invalid_bytes_are_replaced),
+        cmocka_unit_test(test_word_has_no_spaces_or_control_characters),
+        cmocka_unit_test(test_invisible_and_lookalike_characters_are_shown_as_code_points),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
