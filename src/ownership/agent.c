@@ -74,9 +74,11 @@ static int slot_of_present(const struct core *core, const struct addr *addr)
     if (vip != SLOT_NONE && bit_get(core->agent.present, (unsigned)vip) && addr_equal(&core->agent.where[vip], addr)) {
         return vip;
     }
-    for (unsigned i = 0; core->agent.strays && i < VIPS_MAX; i++) {
-        if (bit_get(core->agent.present, i) && addr_equal(&core->agent.where[i], addr)) {
-            return (int)i;
+    if (core->agent.strays) {
+        for (unsigned i = 0; i < VIPS_MAX; i++) {
+            if (bit_get(core->agent.present, i) && addr_equal(&core->agent.where[i], addr)) {
+                return (int)i;
+            }
         }
     }
     return vip != SLOT_NONE && !bit_get(core->agent.present, (unsigned)vip) ? vip : SLOT_NONE;
@@ -201,7 +203,10 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
 static bool announce_kept(struct core *core, time_ns now, struct actions *actions)
 {
     unsigned n = 0;
-    FOR_VIP_BITS(vip, core, now < core->agent.gate ? core->agent.silent[w] & ~core->agent.late[w] : 0) {
+    if (now >= core->agent.gate) {
+        return true;
+    }
+    FOR_VIP_BITS(vip, core, core->agent.silent[w] & ~core->agent.late[w]) {
         if (n == ADDR_BATCH) {
             return false;
         }
@@ -251,13 +256,17 @@ static void add_permitted(struct core *core, time_ns now, struct actions *action
 /* `held`: everything that moves up to it gave this node, that its links can carry and that the table does not know to be
  * another host's, is in the kernel and open, but for the few that are named: one that waits for its hook hides none that came later.
  * Without a lease the other host is no excuse: this node cannot even ask for it. */
-static void update_held(struct core *core, time_ns now)
+static uint64_t compute_held(const struct core *core, time_ns now, struct lacks *ret_lacks)
 {
     uint64_t held = core->table->applied, first = NEVER;
-    struct lacks lacks = {0};
     bool open = now < core->agent.gate;
-    for (unsigned w = 0; w < core->words && core->slot != SLOT_NONE; w++) {
-        for (uint64_t bits = open ? ~core->agent.present[w] | core->agent.late[w] : UINT64_MAX; bits; bits &= bits - 1) {
+    *ret_lacks = (struct lacks){0};
+    if (core->slot == SLOT_NONE) {
+        return held;
+    }
+    for (unsigned w = 0; w < core->words; w++) {
+        uint64_t absent = open ? ~core->agent.present[w] | core->agent.late[w] : UINT64_MAX;
+        for (uint64_t bits = absent; bits; bits &= bits - 1) {
             int vip = (int)(w * 64 + (unsigned)__builtin_ctzll(bits));
             const struct vip *v = &core->table->vips[vip];
             if (vip >= core->table->vips_end || !v->used || v->owner != core->slot || v->moved > held) {
@@ -268,16 +277,23 @@ static void update_held(struct core *core, time_ns now)
                 continue;
             }
             first = MIN(v->moved, first);
-            if (lacks.n < LACKS_MAX) {
-                lacks.vips[lacks.n++] = (uint16_t)vip;
+            if (ret_lacks->n < LACKS_MAX) {
+                ret_lacks->vips[ret_lacks->n++] = (uint16_t)vip;
             } else {
                 held = first - 1;
             }
         }
     }
     if (held < core->table->applied) {
-        lacks = (struct lacks){0};
+        *ret_lacks = (struct lacks){0};
     }
+    return held;
+}
+
+static void update_held(struct core *core, time_ns now)
+{
+    struct lacks lacks;
+    uint64_t held = compute_held(core, now, &lacks);
     if (held != core->agent.held || memcmp(&lacks, &core->agent.lacks, sizeof lacks) != 0) {
         core->agent.beat_now = core->agent.beat_now || held < core->agent.held || memcmp(&lacks, &core->agent.lacks, sizeof lacks) != 0;
         core->agent.held = held;
@@ -299,17 +315,17 @@ static uint64_t given_until(const struct core *core, unsigned vip)
 static void update_released(struct core *core)
 {
     uint64_t released = core->table->applied;
-    if (!core->caught_up) {
+    if (!core->caught_up || released <= core->agent.released) {
         return;
     }
-    FOR_VIP_BITS(vip, core, released > core->agent.released ? core->agent.present[w] : 0) {
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
         if (RULE(N3_KERNEL) && right_denied(core, vip)) {
             uint64_t until = given_until(core, vip);
             released = MIN(until, released);
         }
-    }
-    if (released <= core->agent.released) {
-        return; /* it can say no more than it does */
+        if (released <= core->agent.released) {
+            return; /* it can say no more than it does */
+        }
     }
     core->agent.released = released;
     core->settle_dirty = true;
@@ -387,7 +403,8 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
     if (core->handover.waits) {
         core->hook.due = now + core_interval(core); /* The next owner may fall silent, which is no event. */
     }
-    if ((drop_forbidden(core, now, actions) || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
+    bool all_dropped = drop_forbidden(core, now, actions);
+    if ((all_dropped || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
         if (announce_kept(core, now, actions)) {
             add_permitted(core, now, actions);
         } else {

@@ -5,9 +5,10 @@
 static void send_time_noted(struct core *core, time_ns now)
 {
     core->agent.sent[core->agent.seq % SEND_RING] = now;
-    time_ns lease = core->slot == SLOT_NONE || core->agent.returned
-                        ? 0
-                        : voter_ack(core, core->slot, core->table->nodes[core->slot].gen, now);
+    if (core->slot == SLOT_NONE || core->agent.returned) {
+        return;
+    }
+    time_ns lease = voter_ack(core, core->slot, core->table->nodes[core->slot].gen, now);
     if (lease > 0) {
         core->agent.acked[core->slot] = now;
         core->agent.granted[core->slot] = lease;
@@ -144,7 +145,11 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     reach_tell(core, &beat);
     delay_tell(core, &beat);
     send_time_noted(core, now);
-    core->agent.rests_since = !beat.rests ? 0 : core->agent.rests_since ? core->agent.rests_since : now;
+    if (!beat.rests) {
+        core->agent.rests_since = 0;
+    } else if (core->agent.rests_since == 0) {
+        core->agent.rests_since = now;
+    }
     core->agent.rested = core->agent.told.rests;
     core->agent.told = beat;
     core->agent.beat_now = false;

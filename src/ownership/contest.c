@@ -173,7 +173,10 @@ void contest_caught_up(struct core *core, time_ns now)
 static bool is_member(const struct core *core, const uint8_t mac[MAC_SIZE])
 {
     FOR_FIRST(n, core->table->nodes, NODES_MAX) {
-        for (unsigned k = 0; n->used && k < n->n_links; k++) {
+        if (!n->used) {
+            continue;
+        }
+        for (unsigned k = 0; k < n->n_links; k++) {
             if (memcmp(n->links[k].mac, mac, MAC_SIZE) == 0) {
                 return true;
             }
@@ -182,12 +185,9 @@ static bool is_member(const struct core *core, const uint8_t mac[MAC_SIZE])
     return false;
 }
 
-static void conflict_begins(struct core *core, unsigned vip, enum conflict_kind kind, const uint8_t mac[MAC_SIZE],
-                            struct actions *actions)
+static void conflict_begins(struct core *core, unsigned vip, enum conflict_kind kind, enum log_id id,
+                            const uint8_t mac[MAC_SIZE], struct actions *actions)
 {
-    enum log_id id = kind == CONFLICT_TAKEN      ? LOG_TAKEN
-                     : kind == CONFLICT_DEFENDED ? LOG_DEFENDED
-                                                 : LOG_YIELDED;
     memcpy(core->agent.contests[vip].mac, mac, MAC_SIZE);
     set_kind(core, vip, kind);
     core_log(actions, id, core->slot, (int)vip, mac_number(mac));
@@ -208,12 +208,12 @@ static bool claim(struct core *core, unsigned vip, bool present, const struct ev
     }
     if (c->kind == CONFLICT_NONE && asked) {
         c->error = event->foreign.has_all;
-        conflict_begins(core, vip, CONFLICT_TAKEN, mac, actions);
+        conflict_begins(core, vip, CONFLICT_TAKEN, LOG_TAKEN, mac, actions);
     } else if ((c->kind == CONFLICT_NONE || gives_up) && present && event->now - c->since >= core_lease(core)) {
         if (v->settings.yield) {
-            conflict_begins(core, vip, CONFLICT_YIELDED, mac, actions);
+            conflict_begins(core, vip, CONFLICT_YIELDED, LOG_YIELDED, mac, actions);
         } else if (core->agent.n_defended < DEFENDED_MAX) {
-            conflict_begins(core, vip, CONFLICT_DEFENDED, mac, actions);
+            conflict_begins(core, vip, CONFLICT_DEFENDED, LOG_DEFENDED, mac, actions);
         }
     }
     if (c->kind == CONFLICT_DEFENDED) {
@@ -515,7 +515,10 @@ bool contest_report(struct core *core, struct report *report)
 {
     report->n_conflicts = 0;
     memset(report->conflicts, 0, sizeof report->conflicts);
-    FOR_VIP_BITS(vip, core, core->agent.conflicts_differ ? core->agent.contested[w] : 0) {
+    if (!core->agent.conflicts_differ) {
+        return false;
+    }
+    FOR_VIP_BITS(vip, core, core->agent.contested[w]) {
         const struct contest *c = &core->agent.contests[vip];
         if (!is_current(core, vip) || core->table->vips[vip].conflict.kind == c->kind) {
             continue;

@@ -79,8 +79,10 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
         }
     }
     bool votes = in_set(table->voters, core->slot);
-    for (int i = 0; votes && !core->voted && i < NODES_MAX; i++) {
-        core->hearing[i].since = now; /* nobody spoke to it before */
+    if (votes && !core->voted) {
+        for (int i = 0; i < NODES_MAX; i++) {
+            core->hearing[i].since = now; /* nobody spoke to it before */
+        }
     }
     core->voted = votes;
     core->seen_changed = table->changed;
@@ -155,13 +157,13 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_TIMER:
     case EV_CONTINUE:
     case EV_APPLIED:
-        break;
+        return;
     case EV_HEARTBEAT:
         voter_heartbeat(core, event->heartbeat, event->now, actions);
-        break;
+        return;
     case EV_ANSWER:
         lease_answer(core, event->answer, event->now);
-        break;
+        return;
     case EV_DISK:
         core->agent.last_term = event->disk.last_term;
         core->agent.last_index = event->disk.last_index;
@@ -170,49 +172,49 @@ static void dispatch(struct core *core, const struct event *event, struct action
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
             contest_caught_up(core, event->now);
         }
-        break;
+        return;
     case EV_ROLE:
         leader_role(core, event, actions);
-        break;
+        return;
     case EV_PROPOSED:
         leader_proposed(core, event);
-        break;
+        return;
     case EV_KERNEL:
         agent_kernel(core, event, actions);
-        break;
+        return;
     case EV_LINKS:
         report_copy(&core->agent.report, event->report);
         core->agent.has_report = core->agent.dirty = true;
         core->agent.report_at = 0;
-        break;
+        return;
     case EV_REPORT:
         request_report(core, event->report, actions);
-        break;
+        return;
     case EV_REQUEST:
         request_change(core, event, actions);
-        break;
+        return;
     case EV_FOREIGN:
         contest_foreign(core, event, actions);
-        break;
+        return;
     case EV_PROBE:
         contest_probe(core, event, actions);
-        break;
+        return;
     case EV_HEALTH:
         health_result(core, event, actions);
-        break;
+        return;
     case EV_HOOK:
         hook_ended(core, event);
-        break;
+        return;
     case EV_RESET:
         hook_reset_done(core, event);
-        break;
+        return;
     case EV_REACHED:
         core->agent.beat_now = true; /* it may wait for one: the first lease, the admission */
         election_reached(core, event);
-        break;
+        return;
     case EV_ASKED:
         reach_asked(core, event);
-        break;
+        return;
     case EV_SHUTDOWN:
         core->agent.shutdown = core->agent.dirty = true;
         core->agent.idle_since = core->agent.shutdown_since = event->now;
@@ -220,10 +222,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
         core->agent.report.leaving = true;
         core->agent.report_at = 0;
         core->agent.shutdown_by = event->now + 4 * core_promise(core);
-        break;
-    default:
-        __builtin_trap();
+        return;
     }
+    __builtin_trap(); /* The caller has passed a value that is no event type. */
 }
 
 void core_step(struct core *core, const struct event *event, struct actions *actions)

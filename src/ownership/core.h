@@ -59,7 +59,7 @@ enum vip_state
     VIP_UNKNOWN, /* this node has no majority, and another one may hold it */
     VIP_ATTACHING, /* it is moving, and its provider has yet to send it to its node */
 };
-#define VIP_STATES_N 6
+#define VIP_STATES_N (VIP_ATTACHING + 1)
 
 static inline bool vip_state_moves(enum vip_state state)
 {

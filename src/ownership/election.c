@@ -48,7 +48,10 @@ void election_step(struct core *core, time_ns now, struct actions *actions)
         return;
     }
     bool late = disk_replaces(core, leader, now, actions) && disk_good(core, core->slot, leader, now);
-    bool told = late || core->lead.restarted || is_deaf(core, leader, now, actions); /* everybody hears that: none is asked */
+    bool told = late || core->lead.restarted; /* everybody hears that: none is asked */
+    if (!told) {
+        told = is_deaf(core, leader, now, actions);
+    }
     if (!told && !in_set(core->agent.missing, leader)) {
         return;
     }
@@ -56,11 +59,19 @@ void election_step(struct core *core, time_ns now, struct actions *actions)
     int agree = 1;
     for (int i = 0; i < core->nodes_end; i++) {
         const struct hearing *h = &core->hearing[i];
-        if (i == core->slot || !in_set(core->table->voters, i) || !h->heard || core_silent(core, i, now) ||
-            (late ? !disk_good(core, i, leader, now) : disk_late(core, i, now))) {
+        if (i == core->slot || !in_set(core->table->voters, i) || !h->heard || core_silent(core, i, now)) {
             continue;
         }
-        if (told ? core_deaf(core, i) : !in_set(h->last.missing, leader)) {
+        if (late && !disk_good(core, i, leader, now)) {
+            continue;
+        }
+        if (!late && disk_late(core, i, now)) {
+            continue;
+        }
+        if (told && core_deaf(core, i)) {
+            continue;
+        }
+        if (!told && !in_set(h->last.missing, leader)) {
             continue;
         }
         agree++;

@@ -18,7 +18,10 @@ static uint64_t wanted(const struct core *core)
     if (core->slot == SLOT_NONE || table->nodes[core->slot].witness) {
         return 0;
     }
-    for (int i = 0; i < table->vips_end && table->checks_index != 0; i++) {
+    if (table->checks_index == 0) {
+        return checks;
+    }
+    for (int i = 0; i < table->vips_end; i++) {
         const struct vip *vip = &table->vips[i];
 
         if (vip_is_there(vip) && (vip->settings.nodes == 0 || in_set(vip->settings.nodes, core->slot))) {
@@ -98,7 +101,10 @@ static bool is_known(const struct core *core, int node, uint64_t passing, uint64
 
 bool health_lead(struct core *core, time_ns now, struct actions *actions)
 {
-    for (int node = 0; core->table->checks_index != 0 && node < NODES_MAX; node++) {
+    if (core->table->checks_index == 0) {
+        return false;
+    }
+    for (int node = 0; node < NODES_MAX; node++) {
         const struct hearing *h = &core->hearing[node];
         bool self = node == core->slot;
         uint64_t checks = self ? core->table->checks_index : h->last.checks;

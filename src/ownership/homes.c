@@ -93,7 +93,10 @@ void homes_step(struct core *core, time_ns now)
 /* What is evened out away from where it was does not come back: it would go to and fro until nobody is waited for. */
 void homes_moves(struct core *core, uint32_t n)
 {
-    for (uint32_t i = 0; i < n && core->lead.awaited; i++) {
+    if (!core->lead.awaited) {
+        return;
+    }
+    for (uint32_t i = 0; i < n; i++) {
         const struct move *move = &core->lead.moves[i];
         int8_t *home = &core->lead.homes[move->vip];
 

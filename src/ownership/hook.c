@@ -104,8 +104,10 @@ static bool runs_before_release(const struct core *core, unsigned vip, time_ns n
     if (!planned(core, v, now) || handover_waits(core, vip, now)) {
         return false;
     }
-    return w->moved == v->moved ? !w->reset && now < w->until
-                                : table_hook(core->table, v, HOOK_BEFORE_RELEASE) != NULL || is_served(core, vip);
+    if (w->moved == v->moved) {
+        return !w->reset && now < w->until;
+    }
+    return table_hook(core->table, v, HOOK_BEFORE_RELEASE) != NULL || is_served(core, vip);
 }
 
 void hook_look(struct core *core, time_ns now)
@@ -166,12 +168,19 @@ static void over(struct waiting *w, uint64_t moved, bool reset, time_ns now)
 void hook_ended(struct core *core, const struct event *event)
 {
     unsigned vip = event->hook.vip;
-    if (event->hook.point == HOOK_BEFORE_TAKE) {
+    switch (event->hook.point) {
+    case HOOK_BEFORE_TAKE:
         over(&core->hook.taking[vip], event->hook.moved, false, event->now);
-    } else if (event->hook.point == HOOK_BEFORE_RELEASE) {
+        break;
+    case HOOK_BEFORE_RELEASE:
         over(&core->hook.leaving[vip], event->hook.moved, false, event->now);
-    } else {
+        break;
+    case HOOK_AFTER_TAKE: /* The caller does not report the end of an after-take or after-release hook. */
+    case HOOK_AFTER_RELEASE:
+    case HOOK_ATTACH:
+    case HOOK_VERIFY:
         contest_attached(core, event);
+        break;
     }
     core->agent.dirty = true;
 }
@@ -204,9 +213,12 @@ static void gave(struct core *core, unsigned vip, unsigned *n, struct actions *a
     bit_put(core->hook.taken, vip, false);
     core->hook.taking[vip].moved = 0; /* to be asked for again, should it come back */
     if (hook) {
-        enum hook_cause cause = v->owner != core->slot       ? HOOK_MOVED
-                                : contest_blocks(core, vip) ? HOOK_FOREIGN
-                                                            : HOOK_LEASE;
+        enum hook_cause cause = HOOK_LEASE;
+        if (v->owner != core->slot) {
+            cause = HOOK_MOVED;
+        } else if (contest_blocks(core, vip)) {
+            cause = HOOK_FOREIGN;
+        }
         ask(vip, HOOK_AFTER_RELEASE, cause, v->moved, hook->timeout_ms * MS, actions);
         ++*n;
     }

@@ -70,7 +70,9 @@ void leader_proposed(struct core *core, const struct event *event)
         core->lead.roster_at = core->lead.configuring ? 0 : core->lead.roster_at;
         core->lead.configuring = false;
         core->lead.own = RULE(L6) || core->lead.barrier ? event->proposed.index : core->table->applied;
-        core->lead.barrier = core->lead.barrier ? core->lead.barrier : event->proposed.index;
+        if (core->lead.barrier == 0) {
+            core->lead.barrier = event->proposed.index;
+        }
         core->lead.plan_dirty |= event->proposed.index != core->table->applied + 1; /* what comes before it is not known yet */
         return;
     }
@@ -92,10 +94,12 @@ static void hand_over(struct core *core, time_ns now, struct actions *actions)
     if (!self || !(self->draining || leaves || core->agent.shutdown)) {
         return;
     }
-    for (int i = 0; i < core->table->vips_end && !core->agent.shutdown; i++) {
-        if (core->table->vips[i].used && core->table->vips[i].owner == core->slot &&
-            table_may_own(core->table, core->slot, &core->table->vips[i])) {
-            return;
+    if (!core->agent.shutdown) {
+        for (int i = 0; i < core->table->vips_end; i++) {
+            if (core->table->vips[i].used && core->table->vips[i].owner == core->slot &&
+                table_may_own(core->table, core->slot, &core->table->vips[i])) {
+                return;
+            }
         }
     }
     if (now < core->lead.transfer_at) {
@@ -138,6 +142,45 @@ static void hand_on(struct core *core, time_ns now, struct actions *actions)
     core_deadline(actions, core->lead.transfer_at);
 }
 
+/* Runs the leader's tasks in the order of their priority, until one makes a decision. Returns whether one did. */
+static bool make_next_decision(struct core *core, time_ns now, struct actions *actions)
+{
+    if (admission_fence(core, now, actions)) {
+        return true;
+    }
+    if (health_lead(core, now, actions)) {
+        return true;
+    }
+    if (reach_lead(core, now, actions)) {
+        return true;
+    }
+    if (admission_clear_or_admit(core, now, actions)) {
+        return true;
+    }
+    if (moves_step(core, now, actions)) {
+        return true;
+    }
+    if (upgrade_step(core, now, actions)) {
+        return true;
+    }
+    if (restart_lead(core, now, actions)) {
+        return true;
+    }
+    if (pace_lead(core, now, actions)) {
+        return true;
+    }
+    if (tune_lead(core, now, actions)) {
+        return true;
+    }
+    if (roster_step(core, now, actions)) {
+        return true;
+    }
+    if (maintenance_lead(core, now, actions)) {
+        return true;
+    }
+    return outage_lead(core, now, actions);
+}
+
 void leader_step(struct core *core, time_ns now, struct actions *actions)
 {
     bool settle = core->settle_dirty;
@@ -178,10 +221,7 @@ void leader_step(struct core *core, time_ns now, struct actions *actions)
         overview_unsettled(core, now, actions);
     }
     overview_lacking(core, now, actions);
-    if (admission_fence(core, now, actions) || health_lead(core, now, actions) || reach_lead(core, now, actions) ||
-        admission_clear_or_admit(core, now, actions) || moves_step(core, now, actions) || upgrade_step(core, now, actions) ||
-        restart_lead(core, now, actions) || pace_lead(core, now, actions) || tune_lead(core, now, actions) ||
-        roster_step(core, now, actions) || maintenance_lead(core, now, actions) || outage_lead(core, now, actions)) {
+    if (make_next_decision(core, now, actions)) {
         return;
     }
     if (settle || core->seen_changed != core->lead.purged) {

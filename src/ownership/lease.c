@@ -42,7 +42,10 @@ static uint64_t believed(struct core *core, int node, int voter, uint64_t releas
 /* Nothing is taken for moves that are yet to come: a wrong word does not outlast what it was about. */
 static void take_released(struct core *core, int voter, const struct answer *answer, time_ns now)
 {
-    for (unsigned i = 0; i < answer->n_released && in_set(core->table->voters, voter); i++) {
+    if (!in_set(core->table->voters, voter)) {
+        return;
+    }
+    for (unsigned i = 0; i < answer->n_released; i++) {
         const struct released_report *r = &answer->released[i];
         int node = table_node_by_id(core->table, r->node);
         uint64_t released = MIN(r->released, core->table->applied);
@@ -108,10 +111,12 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
             core->settle_dirty = true;
         }
     }
-    for (int i = 0; !RULE(V3_NAMED) && i < NODES_MAX; i++) {
-        const struct node *n = &core->table->nodes[i];
-        if (n->used && n->status == NODE_FENCED && core->runout[i][voter].fence != n->fence) {
-            core->runout[i][voter] = (struct runout){n->fence, now};
+    if (!RULE(V3_NAMED)) {
+        for (int i = 0; i < NODES_MAX; i++) {
+            const struct node *n = &core->table->nodes[i];
+            if (n->used && n->status == NODE_FENCED && core->runout[i][voter].fence != n->fence) {
+                core->runout[i][voter] = (struct runout){n->fence, now};
+            }
         }
     }
     take_released(core, voter, answer, now);

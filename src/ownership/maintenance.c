@@ -61,17 +61,34 @@ static bool unsafe_voter(const struct core *core, int node, time_ns now, char re
     return true;
 }
 
+/* Returns why the node is not in service, as words that follow its name, or NULL if it is in service. */
+static const char *describe_out_of_service(const struct core *core, int node, time_ns now)
+{
+    if (core->table->nodes[node].removing) {
+        return "is being removed";
+    }
+    if (core->table->nodes[node].leaving) {
+        return "is shutting down";
+    }
+    switch (core_node_state(core, node, now)) {
+    case NODE_STATE_FENCED:
+        return "is fenced";
+    case NODE_STATE_DOWN:
+        return "is down";
+    case NODE_STATE_UP:
+    case NODE_STATE_DRAINING:
+    case NODE_STATE_DRAINED:
+        break;
+    }
+    return NULL;
+}
+
 static bool unsafe_node(const struct core *core, int node, time_ns now, char ret_why[192])
 {
-    const struct node *n = &core->table->nodes[node];
-    enum node_state state = core_node_state(core, node, now);
+    const char *problem = describe_out_of_service(core, node, now);
 
-    if (n->removing || n->leaving || state == NODE_STATE_FENCED || state == NODE_STATE_DOWN) {
-        snprintf(ret_why, 192, "node %.63s %s", n->name,
-                 n->removing                   ? "is being removed"
-                 : n->leaving                  ? "is shutting down"
-                 : state == NODE_STATE_FENCED ? "is fenced"
-                                              : "is down");
+    if (problem != NULL) {
+        snprintf(ret_why, 192, "node %.63s %s", core->table->nodes[node].name, problem);
         return true;
     }
     return unsafe_voter(core, node, now, ret_why);
@@ -108,9 +125,10 @@ bool maintenance_refuses(struct core *core, const struct maintenance_command *be
         if (node < 0 || node >= NODES_MAX || !core->table->nodes[node].used) {
             continue; /* the table says what is wrong with it */
         }
-        if (unsafe_node(core, node, now, ret_why) ||
-            (i < planned &&
-             core_maintenance_unsafe(core, node, now, &core->lead.scratch, core->lead.moves, ret_why))) {
+        if (unsafe_node(core, node, now, ret_why)) {
+            return true;
+        }
+        if (i < planned && core_maintenance_unsafe(core, node, now, &core->lead.scratch, core->lead.moves, ret_why)) {
             return true;
         }
     }
@@ -220,7 +238,10 @@ static bool unhealthy(const struct core *core, int node, time_ns now, char ret_w
         snprintf(ret_why, 192, "it has no lease yet");
         return true;
     }
-    return lacks_check(core, node, ret_why) || lacks_link(core, node, ret_why);
+    if (lacks_check(core, node, ret_why)) {
+        return true;
+    }
+    return lacks_link(core, node, ret_why);
 }
 
 /* ---------------------------------------------------------------- entries */
@@ -301,7 +322,9 @@ static bool begin_next(struct core *core, time_ns now, struct actions *actions)
     if (m->force || !core_maintenance_unsafe(core, m->steps[at].node, now, &core->lead.scratch, core->lead.moves, why)) {
         return enter(core, at, STEP_DRAINING, "", actions);
     }
-    core->lead.maintenance.refused = core->lead.maintenance.refused ? core->lead.maintenance.refused : now;
+    if (core->lead.maintenance.refused == 0) {
+        core->lead.maintenance.refused = now;
+    }
     if (now < core->lead.maintenance.refused + PATIENCE) {
         return false;
     }
@@ -350,7 +373,9 @@ static bool lead_returning(struct core *core, int at, time_ns now, struct action
     char why[192];
 
     if (!unhealthy(core, m->steps[at].node, now, why)) {
-        core->lead.maintenance.healthy = core->lead.maintenance.healthy ? core->lead.maintenance.healthy : now;
+        if (core->lead.maintenance.healthy == 0) {
+            core->lead.maintenance.healthy = now;
+        }
         time_ns due = core->lead.maintenance.healthy + m->settle_ms * MS;
         if (now >= due) {
             return enter(core, at, STEP_DONE, "", actions);
@@ -359,7 +384,10 @@ static bool lead_returning(struct core *core, int at, time_ns now, struct action
         return false; /* it is on its way, late or not */
     }
     core->lead.maintenance.healthy = 0;
-    return is_late(core, m->return_ms, now, actions) && enter(core, at, STEP_FAILED, why, actions);
+    if (!is_late(core, m->return_ms, now, actions)) {
+        return false;
+    }
+    return enter(core, at, STEP_FAILED, why, actions);
 }
 
 static bool lead_step(struct core *core, int at, time_ns now, struct actions *actions)
@@ -370,8 +398,10 @@ static bool lead_step(struct core *core, int at, time_ns now, struct actions *ac
     case STEP_DRAINING:
         return lead_draining(core, at, now, actions);
     case STEP_RUNNING: /* with nobody left to say that the command has ended, the node itself may show it */
-        return m->lost && m->restart && has_restarted(core, m->steps[at].node) &&
-               enter(core, at, STEP_RETURNING, "", actions);
+        if (m->lost && m->restart && has_restarted(core, m->steps[at].node)) {
+            return enter(core, at, STEP_RETURNING, "", actions);
+        }
+        return false;
     case STEP_RETURNING:
         return lead_returning(core, at, now, actions);
     case STEP_DRAINED:
@@ -379,9 +409,9 @@ static bool lead_step(struct core *core, int at, time_ns now, struct actions *ac
     case STEP_DONE:
     case STEP_FAILED:
     case STEP_SKIPPED:
-    default:
-        return false;
+        break;
     }
+    return false;
 }
 
 /* Since when things are as they are, by this leader's own clock: a new leader waits anew. */
@@ -420,7 +450,13 @@ bool maintenance_lead(struct core *core, time_ns now, struct actions *actions)
     }
     /* Each look is at every VIP; the first one at the planner, too. */
     core->lead.maintenance.look_at = now + core_interval(core) * (m->at == SLOT_NONE ? 4 : 1);
-    if (m->at == SLOT_NONE ? begin_next(core, now, actions) : lead_step(core, m->at, now, actions)) {
+    bool proposed;
+    if (m->at == SLOT_NONE) {
+        proposed = begin_next(core, now, actions);
+    } else {
+        proposed = lead_step(core, m->at, now, actions);
+    }
+    if (proposed) {
         return true;
     }
     core_deadline(actions, core->lead.maintenance.look_at);

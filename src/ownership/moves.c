@@ -87,7 +87,10 @@ static bool is_returning(const struct core *core, time_ns now, struct actions *a
 {
     time_ns until = core->lead.led_since + core_suspect(core);
     bool returning = false;
-    for (int i = 0; i < core->nodes_end && now < until; i++) {
+    if (now >= until) {
+        return false;
+    }
+    for (int i = 0; i < core->nodes_end; i++) {
         const struct node *n = &core->table->nodes[i];
         returning |= n->used && n->status == NODE_ADMITTED && n->leaving && n->leaving_run != core->hearing[i].last.run;
     }
@@ -124,7 +127,11 @@ bool moves_step(struct core *core, time_ns now, struct actions *actions)
     uint32_t left = core->lead.n_planned;
     uint32_t n = plan_portion(core->table, &core->lead.scratch, core->lead.planned, &left,
                               moving ? 0 : core->lead.portion, core->lead.moves);
-    core->lead.planned_by = !left ? 0 : moving ? core->lead.planned_by : now + core_lease(core);
+    if (left == 0) {
+        core->lead.planned_by = 0;
+    } else if (!moving) {
+        core->lead.planned_by = now + core_lease(core);
+    }
     if (!n) {
         return false;
     }

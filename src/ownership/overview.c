@@ -151,7 +151,10 @@ void overview_lacking(struct core *core, time_ns now, struct actions *actions)
     for (int i = 0; i < core->nodes_end; i++) {
         struct lag *lag = &core->lead.lacking[i];
         bool counts = core->table->nodes[i].used && core->table->nodes[i].status == NODE_ADMITTED;
-        uint64_t lacks = counts ? lacks_since(core, i, &lag->more) : 0;
+        uint64_t lacks = 0;
+        if (counts) {
+            lacks = lacks_since(core, i, &lag->more);
+        }
         if (!lacks) {
             lag->since = 0;
             continue;

@@ -9,9 +9,11 @@ static void report_conflicts(struct core *core, int slot, const struct report *r
     uint32_t n = 0;
     for (unsigned i = 0; i < report->n_conflicts && i < CONFLICTS_MAX; i++) {
         const struct conflict_item *item = &report->conflicts[i];
-        const struct vip *v = &core->table->vips[item->vip < VIPS_MAX ? item->vip : 0];
-        if (item->vip < VIPS_MAX && v->used && v->owner == slot && v->moved == item->moved &&
-            v->conflict.kind != item->kind) {
+        if (item->vip >= VIPS_MAX) {
+            continue;
+        }
+        const struct vip *v = &core->table->vips[item->vip];
+        if (v->used && v->owner == slot && v->moved == item->moved && v->conflict.kind != item->kind) {
             core->lead.conflicts[n++] = *item;
         }
     }
@@ -118,6 +120,18 @@ static bool refused_by_maintenance(struct core *core, const struct event *event,
            maintenance_refuses(core, &c->maintenance, now, ret_why);
 }
 
+/* Returns the node that the command drains, or SLOT_NONE. */
+static int get_drained_node(const struct command *command)
+{
+    if (command->type == COMMAND_DRAIN && command->drain.on) {
+        return command->drain.node;
+    }
+    if (command->type == COMMAND_NODE_REMOVE) {
+        return command->node_remove.node;
+    }
+    return SLOT_NONE;
+}
+
 static bool refused(struct core *core, const struct event *event, time_ns now, struct actions *actions)
 {
     const struct command *c = event->request.command;
@@ -126,20 +140,26 @@ static bool refused(struct core *core, const struct event *event, time_ns now, s
         reply(actions, event->request.token, detail[0] ? OUTCOME_FAILED : OUTCOME_STALE, detail);
         return true;
     }
-    const struct move *deletes = c->type == COMMAND_VIP_DELETE ? c->vip_del.vips : c->apply.deletes;
-    uint32_t n = c->type == COMMAND_VIP_DELETE ? c->vip_del.n_vips : c->type == COMMAND_APPLY ? c->apply.n_deletes : 0;
-    FOR_FIRST(delete, deletes, n) {
+    const struct move *deletes = NULL;
+    uint32_t n = 0;
+    if (c->type == COMMAND_VIP_DELETE) {
+        deletes = c->vip_del.vips;
+        n = c->vip_del.n_vips;
+    }
+    if (c->type == COMMAND_APPLY) {
+        deletes = c->apply.deletes;
+        n = c->apply.n_deletes;
+    }
+    for (uint32_t i = 0; i < n; i++) {
         /* deleting is a move: L3; the caller tries again when the table has changed */
-        int vip = delete->vip;
+        int vip = deletes[i].vip;
         if (!leader_ready(core) || (RULE(L3) && !core_settled_move(core, vip, now))) {
             TEXT_PRINT(detail, "VIP %.63s is moving", core->table->vips[vip].name);
             reply(actions, event->request.token, OUTCOME_STALE, detail);
             return true;
         }
     }
-    int drained = c->type == COMMAND_DRAIN && c->drain.on ? c->drain.node
-                  : c->type == COMMAND_NODE_REMOVE        ? c->node_remove.node
-                                                          : SLOT_NONE;
+    int drained = get_drained_node(c);
     if (drained != SLOT_NONE && !event->request.force) {
         int vip = overview_left_nowhere(core, drained, now, &core->lead.scratch, core->lead.moves);
         if (vip != SLOT_NONE) {

@@ -135,6 +135,19 @@ static void note_lost(struct core *core, time_ns now, struct actions *actions)
 
 /* ---------------------------------------------------------------- steps */
 
+static enum log_id get_role_log_id(enum configure_role role)
+{
+    switch (role) {
+    case CONFIGURE_VOTER:
+        return LOG_VOTER;
+    case CONFIGURE_NONE:
+        return LOG_UNLISTED;
+    case CONFIGURE_STANDBY:
+        break;
+    }
+    return LOG_LISTED;
+}
+
 static void configure(struct core *core, int node, enum configure_role role, time_ns now, struct actions *actions)
 {
     struct action *action = core_act(actions, ACT_CONFIGURE, core->table->nodes[node].id);
@@ -143,8 +156,7 @@ static void configure(struct core *core, int node, enum configure_role role, tim
     core->lead.own = NEVER;
     core->lead.configuring = true;
     core->lead.roster_at = now + core_suspect(core); /* if it is refused: not before */
-    core_log(actions, role == CONFIGURE_VOTER ? LOG_VOTER : role == CONFIGURE_NONE ? LOG_UNLISTED : LOG_LISTED,
-             node, SLOT_NONE, 0);
+    core_log(actions, get_role_log_id(role), node, SLOT_NONE, 0);
 }
 
 /* L5: every node that is not cleared has applied the change before. */
@@ -202,14 +214,17 @@ static bool demote(struct core *core, int node, time_ns now, struct actions *act
  * for whom it took a VIP from: with it the table forgets who that was. */
 static bool is_drained(const struct core *core, int node)
 {
-    for (int i = 0; i < core->table->vips_end && !core->lead.plan_dirty; i++) {
+    if (core->lead.plan_dirty) {
+        return false;
+    }
+    for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
 
         if (v->used && (v->prev == node || v->owner == node) && bit_get(core->lead.unsettled, (unsigned)i)) {
             return false;
         }
     }
-    return !core->lead.plan_dirty;
+    return true;
 }
 
 static bool change_voters(struct core *core, time_ns now, struct actions *actions)
@@ -227,9 +242,15 @@ static bool change_voters(struct core *core, time_ns now, struct actions *action
     bool wished = up != SLOT_NONE && core->table->nodes[up].wish == WISH_VOTER && weak > WEAK_NEVER;
     bool grows = n < core->table->voting.count && (n % 2 == 0 || n_fit > 1);
     if (up != SLOT_NONE && (weak >= WEAK_LOST || wished || grows)) {
-        return n < VOTERS_MAX ? promote(core, up, now, actions) : demote(core, down, now, actions);
+        if (n < VOTERS_MAX) {
+            return promote(core, up, now, actions);
+        }
+        return demote(core, down, now, actions);
     }
-    return weak >= WEAK_UNWANTED && demote(core, down, now, actions);
+    if (weak >= WEAK_UNWANTED) {
+        return demote(core, down, now, actions);
+    }
+    return false;
 }
 
 /* ---------------------------------------------------------------- members */
@@ -373,10 +394,14 @@ static enum outcome_code refuse_promotion(const struct core *core, int node, boo
 enum outcome_code roster_refuses(const struct core *core, const struct command *command, bool force, time_ns now,
                                  char ret_why[192])
 {
-    int node = command->type == COMMAND_NODE_REMOVE ? command->node_remove.node
-               : command->type == COMMAND_NODE_SET  ? command->node_set.node
-                                                    : SLOT_NONE;
+    int node = SLOT_NONE;
 
+    if (command->type == COMMAND_NODE_REMOVE) {
+        node = command->node_remove.node;
+    }
+    if (command->type == COMMAND_NODE_SET) {
+        node = command->node_set.node;
+    }
     if (node == SLOT_NONE) {
         return OUTCOME_DONE;
     }
@@ -396,7 +421,13 @@ enum outcome_code roster_refuses(const struct core *core, const struct command *
     if ((command->node_set.set & NODE_SET_WISH) == 0) {
         return OUTCOME_DONE;
     }
-    return command->node_set.wish == WISH_SPARE    ? refuse_leave(core, node, force, now, ret_why)
-           : command->node_set.wish == WISH_VOTER ? refuse_promotion(core, node, force, now, ret_why)
-                                                   : OUTCOME_DONE;
+    switch (command->node_set.wish) {
+    case WISH_SPARE:
+        return refuse_leave(core, node, force, now, ret_why);
+    case WISH_VOTER:
+        return refuse_promotion(core, node, force, now, ret_why);
+    case WISH_AUTO:
+        break;
+    }
+    return OUTCOME_DONE;
 }

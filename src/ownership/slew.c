@@ -79,9 +79,12 @@ void slew_note(struct core *core, const struct slew *seen, time_ns now, struct a
 
     struct core_clock clock;
     core_clock(core, &clock);
-    enum log_id what = !clock.slow_ppm && !clock.fast_ppm ? LOG_CLOCK_STEADY
-                         : clock.unfit                        ? LOG_CLOCK_UNFIT
-                                                              : LOG_CLOCK_SLEWED;
+    enum log_id what = LOG_CLOCK_SLEWED;
+    if (!clock.slow_ppm && !clock.fast_ppm) {
+        what = LOG_CLOCK_STEADY;
+    } else if (clock.unfit) {
+        what = LOG_CLOCK_UNFIT;
+    }
     if (what != core->slew.told && (core->slew.told || what != LOG_CLOCK_STEADY)) {
         uint64_t ppm = MAX(clock.slow_ppm, clock.fast_ppm);
         core_log(actions, what, core->slot, SLOT_NONE, ppm);

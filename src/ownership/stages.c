@@ -96,7 +96,9 @@ void stages_step(struct core *core, time_ns now)
     bool first = true;
     for (uint64_t number = core->stages.open; number < core->stages.seen; number++) {
         struct stage *stage = stage_of(core, number);
-        stage->open = stage->open && !look_at(core, stage, now);
+        if (stage->open) {
+            stage->open = !look_at(core, stage, now);
+        }
         first = first && !stage->open;
         core->stages.open += first;
     }

@@ -13,7 +13,10 @@ uint64_t core_leader(const struct core *core)
 
 uint64_t core_leader_of_others(const struct core *core, time_ns now)
 {
-    for (int i = 0; i < core->nodes_end && core->lead.leader == 0; i++) {
+    if (core->lead.leader != 0) {
+        return 0;
+    }
+    for (int i = 0; i < core->nodes_end; i++) {
         uint64_t named = core->hearing[i].last.leader;
         if (i != core->slot && core->hearing[i].heard && !core_silent(core, i, now) && named != core->self &&
             table_node_by_id(core->table, named) != SLOT_NONE) {
@@ -124,11 +127,17 @@ bool core_vip_by_all(const struct core *core, int vip)
 /* What came of the program of `attach`. */
 static const char *attach_error(uint16_t error, char ret[32])
 {
-    if ((error & 0xf000) != ATTACH_EXITED) {
-        return error == ATTACH_LATE ? "not done in 20 s" : error == ATTACH_UNFIT ? "it cannot be run there" : "it was killed";
+    if ((error & 0xf000) == ATTACH_EXITED) {
+        snprintf(ret, 32, "exit %d", error & 0xff);
+        return ret;
     }
-    snprintf(ret, 32, "exit %d", error & 0xff);
-    return ret;
+    if (error == ATTACH_LATE) {
+        return "not done in 20 s";
+    }
+    if (error == ATTACH_UNFIT) {
+        return "it cannot be run there";
+    }
+    return "it was killed";
 }
 
 bool core_vip_refused(const struct core *core, int vip, char ret_why[192])
@@ -392,9 +401,13 @@ void core_node_slew(const struct core *core, int node, time_ns now, struct core_
 {
     const struct heartbeat *last = &core->hearing[node].last;
     bool own = node == core->slot, heard = core->hearing[node].heard && !core_silent(core, node, now);
-    *ret = (struct core_slew){
-        .slow_ppm = own ? slew_slow_ppm(core) : heard ? last->slow_ppm : 0,
-        .fast_ppm = own ? slew_fast_ppm(core) : heard ? last->fast_ppm : 0,
-    };
+    *ret = (struct core_slew){0};
+    if (own) {
+        ret->slow_ppm = slew_slow_ppm(core);
+        ret->fast_ppm = slew_fast_ppm(core);
+    } else if (heard) {
+        ret->slow_ppm = last->slow_ppm;
+        ret->fast_ppm = last->fast_ppm;
+    }
     ret->unfit = slew_is_unfit(ret->slow_ppm, ret->fast_ppm);
 }

@@ -78,7 +78,11 @@ static void hear(struct core *core, int node, const struct heartbeat *heartbeat,
     } else if (!h->unserved || core_silent(core, node, now)) {
         h->unserved = now;
     }
-    h->returned = !heartbeat->returns ? 0 : h->returned && !core_silent(core, node, now) ? h->returned : now;
+    if (!heartbeat->returns) {
+        h->returned = 0;
+    } else if (!h->returned || core_silent(core, node, now)) {
+        h->returned = now;
+    }
     restart_note_heartbeat(core, node, heartbeat, now);
     h->last = *heartbeat;
     h->heard = now;
@@ -95,7 +99,10 @@ static void hear(struct core *core, int node, const struct heartbeat *heartbeat,
 /* What this voter promised, and has heard, goes out of turn to those who wait for it. */
 static void tell(struct core *core, uint64_t whom, time_ns now, struct actions *actions)
 {
-    for (int i = 0; i < core->nodes_end && armed(core); i++) {
+    if (!armed(core)) {
+        return;
+    }
+    for (int i = 0; i < core->nodes_end; i++) {
         if (in_set(whom, i) && i != core->slot && core->table->nodes[i].used) {
             fill_answer(core, i, now, &core->pushed[i]);
             core_act(actions, ACT_ANSWER, core->table->nodes[i].id)->answer = &core->pushed[i];
@@ -158,7 +165,10 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
     answer->seq = heartbeat->seq;
     struct supported *last = &core->voter.supported[node];
     time_ns before = last->run == heartbeat->run ? last->before : core->voter.promised[node];
-    time_ns lease = heartbeat->returns ? 0 : voter_ack(core, node, heartbeat->gen, now);
+    time_ns lease = 0;
+    if (!heartbeat->returns) {
+        lease = voter_ack(core, node, heartbeat->gen, now);
+    }
     answer->acked = lease > 0;
     answer->lease_us = (uint32_t)(lease / 1000);
     if (answer->acked) {
@@ -184,8 +194,12 @@ void voter_table_changed(struct core *core, time_ns now, struct actions *actions
         }
     }
     core->voter.fences_told = newest;
-    for (int i = 0; !RULE(V1_KEEP) && i < NODES_MAX; i++) {
-        core->voter.promised[i] *= core->table->nodes[i].gen != core->table->changed;
+    if (!RULE(V1_KEEP)) {
+        for (int i = 0; i < NODES_MAX; i++) {
+            if (core->table->nodes[i].gen == core->table->changed) {
+                core->voter.promised[i] = 0;
+            }
+        }
     }
     tell(core, whom, now, actions);
 }
