@@ -6,17 +6,53 @@
 /* Memory for one tree: the limit also bounds what a stranger's 4 KiB can make of it. */
 #define ARENA_LIMIT ((size_t)256 << 10)
 
-/* What every hello has, under the names of the members. */
-#define NAMED(row, member) {#member, row(hello, member)}
-static const struct named
+enum member_type
+{
+    MEMBER_UINT,
+    MEMBER_OPTIONAL_UINT, /* always written; read as 0 if it is missing or no number */
+    MEMBER_BOOL,
+    MEMBER_STRING,
+};
+
+/* A member of struct hello that every hello carries, with the member's name as its key. The tables of these rows
+ * serve both writing and reading, and their order is the order on the wire. */
+struct hello_member
 {
     const char *key;
-    struct field field;
-} MEMBERS[] = {
-    NAMED(UINT, protocol_min), NAMED(UINT, protocol_max), NAMED(TEXT, cluster),  NAMED(UINT, cluster_id), NAMED(TEXT, name),
-    NAMED(UINT, from),         NAMED(UINT, to),           NAMED(UINT, identity), NAMED(UINT, pinned),     NAMED(UINT, run),
-    NAMED(BOOL, founded),      NAMED(UINT, founders),     NAMED(TEXT, version),  NAMED(UINT, format),     NAMED(UINT, last_term),
-    NAMED(UINT, last_index),   NAMED(UINT, seen_run),     NAMED(UINT, seen_term), NAMED(UINT, seen_index), NAMED(UINT, link),
+    enum member_type type;
+    size_t offset;
+    size_t size;
+};
+
+#define HELLO_MEMBER(name, type) {#name, type, offsetof(struct hello, name), sizeof((struct hello *)0)->name}
+
+/* These members are written before the keys of a refusal. */
+static const struct hello_member PROTOCOL_MEMBERS[] = {
+    HELLO_MEMBER(protocol_min, MEMBER_UINT),
+    HELLO_MEMBER(protocol_max, MEMBER_UINT),
+};
+
+/* These members are written after the keys of a refusal. */
+static const struct hello_member SENDER_MEMBERS[] = {
+    HELLO_MEMBER(cluster, MEMBER_STRING),
+    HELLO_MEMBER(cluster_id, MEMBER_UINT),
+    HELLO_MEMBER(name, MEMBER_STRING),
+    HELLO_MEMBER(from, MEMBER_UINT),
+    HELLO_MEMBER(to, MEMBER_UINT),
+    HELLO_MEMBER(identity, MEMBER_UINT),
+    HELLO_MEMBER(pinned, MEMBER_UINT),
+    HELLO_MEMBER(run, MEMBER_UINT),
+    HELLO_MEMBER(host, MEMBER_OPTIONAL_UINT), /* The first versions do not send the host. */
+    HELLO_MEMBER(founded, MEMBER_BOOL),
+    HELLO_MEMBER(founders, MEMBER_UINT),
+    HELLO_MEMBER(version, MEMBER_STRING),
+    HELLO_MEMBER(format, MEMBER_UINT),
+    HELLO_MEMBER(last_term, MEMBER_UINT),
+    HELLO_MEMBER(last_index, MEMBER_UINT),
+    HELLO_MEMBER(seen_run, MEMBER_UINT),
+    HELLO_MEMBER(seen_term, MEMBER_UINT),
+    HELLO_MEMBER(seen_index, MEMBER_UINT),
+    HELLO_MEMBER(link, MEMBER_UINT),
 };
 
 /* Graphic ASCII without the quote: fit for a log line as it is. A refusal may come from a node that has no name yet. */
@@ -24,7 +60,10 @@ static bool is_name(const char *text, size_t size, bool may_be_empty)
 {
     size_t n = strnlen(text, size);
 
-    if (n == size || (n == 0 && !may_be_empty)) {
+    if (n == size) {
+        return false;
+    }
+    if (n == 0 && !may_be_empty) {
         return false;
     }
     for (size_t i = 0; i < n; i++) {
@@ -44,27 +83,60 @@ static bool is_sound(const struct hello *hello)
            (hello->refused || (hello->from != 0 && hello->run != 0));
 }
 
-struct value *hello_value(struct value_arena *arena, const struct hello *hello)
+static void write_members(struct value_arena *arena, struct value *map, const struct hello_member *members, size_t n,
+                          const struct hello *hello)
+{
+    FOR_FIRST(member, members, n) {
+        const char *at = (const char *)hello + member->offset;
+
+        switch (member->type) {
+        case MEMBER_UINT:
+        case MEMBER_OPTIONAL_UINT:
+            value_put_uint(arena, map, member->key, field_load(at, member->size));
+            break;
+        case MEMBER_BOOL:
+            value_put_bool(arena, map, member->key, *(const bool *)at);
+            break;
+        case MEMBER_STRING:
+            value_put_string(arena, map, member->key, at);
+            break;
+        }
+    }
+}
+
+static struct value *write_voters(struct value_arena *arena, const struct hello *hello)
 {
     struct value *voters = value_array(arena);
-    struct value *map = value_row(arena, "protocol_min %u, protocol_max %u, refused %p?, gone %d?", hello->protocol_min, hello->protocol_max,
-                                  hello->refused ? (void *)value_string(arena, hello->reason) : NULL, hello->gone);
 
-    value_fill(arena, map, "cluster %s, cluster_id %ju, name %s, from %ju, to %ju, identity %ju, pinned %ju, run %ju, host %ju", hello->cluster,
-               hello->cluster_id, hello->name, hello->from, hello->to, hello->identity, hello->pinned, hello->run, hello->host);
-    value_fill(arena, map, "founded %d, founders %ju, version %s, format %u", hello->founded, hello->founders, hello->version, hello->format);
-    value_fill(arena, map, "last_term %ju, last_index %ju, seen_run %ju, seen_term %ju, seen_index %ju, link %ju", hello->last_term, hello->last_index,
-               hello->seen_run, hello->seen_term, hello->seen_index, hello->link);
+    FOR_FIRST(voter, hello->voters, MIN(hello->n_voters, VOTERS_MAX)) {
+        struct value *item = value_map(arena);
+        value_put_uint(arena, item, "id", voter->id);
+        value_put_bytes(arena, item, "credential", voter->credential, CREDENTIAL_SIZE);
+        value_push(arena, voters, item);
+    }
+    return voters;
+}
+
+struct value *hello_value(struct value_arena *arena, const struct hello *hello)
+{
+    struct value *map = value_map(arena);
+
+    write_members(arena, map, PROTOCOL_MEMBERS, LENGTH(PROTOCOL_MEMBERS), hello);
+    if (hello->refused) {
+        value_put_string(arena, map, "refused", hello->reason);
+    }
+    if (hello->gone) {
+        value_put_bool(arena, map, "gone", true);
+    }
+    write_members(arena, map, SENDER_MEMBERS, LENGTH(SENDER_MEMBERS), hello);
     if (hello->proof_len > 0) {
         value_put_bytes(arena, map, "credential", hello->credential, sizeof hello->credential);
         value_put_bytes(arena, map, "proof", hello->proof, hello->proof_len);
     }
-    FOR_FIRST(voter, hello->voters, MIN(hello->n_voters, VOTERS_MAX)) {
-        struct value *item = value_row(arena, "id %ju", voter->id);
-        value_put_bytes(arena, item, "credential", voter->credential, CREDENTIAL_SIZE);
-        value_push(arena, voters, item);
+    if (hello->n_voters > 0) {
+        value_put(arena, map, "voters", write_voters(arena, hello));
     }
-    return value_fill(arena, map, "voters %p?", hello->n_voters > 0 ? (void *)voters : NULL);
+    return map;
 }
 
 int hello_encode(const struct hello *hello, void *buf, size_t size, size_t *ret_len)
@@ -76,12 +148,19 @@ int hello_encode(const struct hello *hello, void *buf, size_t size, size_t *ret_
         return -EINVAL;
     }
     struct value *tree = hello_value(&arena, hello);
-    int r = value_failed(&arena) ? -ENOMEM : value_encode(tree, 0, size, &bytes, ret_len);
-    if (r == 0) {
-        memcpy(buf, bytes, *ret_len);
-        free(bytes);
+    if (value_failed(&arena)) {
+        return -ENOMEM;
     }
-    return r == -E2BIG ? -ENOBUFS : r;
+    int err = value_encode(tree, 0, size, &bytes, ret_len);
+    if (err == -E2BIG) {
+        return -ENOBUFS;
+    }
+    if (err != 0) {
+        return err;
+    }
+    memcpy(buf, bytes, *ret_len);
+    free(bytes);
+    return 0;
 }
 
 /* Only to be shown: cut and cleaned rather than refused. */
@@ -95,13 +174,47 @@ static void take_reason(const char *text, char ret[HELLO_REASON_SIZE])
     }
 }
 
-static bool take_member(const struct value *value, const struct field *field, char *at)
+/* Returns false if the value is missing, has the wrong type, or does not fit into the member. */
+static bool read_member(const struct value *value, const struct hello_member *member, struct hello *hello)
 {
-    if (field->type == FIELD_TEXT) {
-        return value_is(value, VALUE_STRING) && text_copy(at, field->size, value->string);
+    char *at = (char *)hello + member->offset;
+
+    switch (member->type) {
+    case MEMBER_UINT:
+        if (!value_is(value, VALUE_UINT)) {
+            return false;
+        }
+        if (value->unsigned_integer > UINT64_MAX >> (64 - 8 * member->size)) {
+            return false;
+        }
+        field_store(at, member->size, value->unsigned_integer);
+        return true;
+    case MEMBER_OPTIONAL_UINT:
+        field_store(at, member->size, value_as_uint(value, 0));
+        return true;
+    case MEMBER_BOOL:
+        if (!value_is(value, VALUE_BOOL)) {
+            return false;
+        }
+        *(bool *)at = value->boolean;
+        return true;
+    case MEMBER_STRING:
+        if (!value_is(value, VALUE_STRING)) {
+            return false;
+        }
+        return text_copy(at, member->size, value->string);
     }
-    field_store(at, field->size, value_as_uint(value, value_as_bool(value, false)));
-    return field->type == FIELD_BOOL ? value_is(value, VALUE_BOOL) : value_is(value, VALUE_UINT) && value->unsigned_integer <= field->max;
+    return false;
+}
+
+static bool read_members(const struct value *map, const struct hello_member *members, size_t n, struct hello *hello)
+{
+    FOR_FIRST(member, members, n) {
+        if (!read_member(value_get(map, member->key), member, hello)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool take_credential(const struct value *map, uint8_t ret[CREDENTIAL_SIZE])
@@ -109,28 +222,73 @@ static bool take_credential(const struct value *map, uint8_t ret[CREDENTIAL_SIZE
     return value_as_bytes(value_get(map, "credential"), ret, CREDENTIAL_SIZE) == CREDENTIAL_SIZE;
 }
 
+static bool read_refusal(const struct value *map, struct hello *hello)
+{
+    const struct value *refused = value_get(map, "refused");
+    const struct value *gone = value_get(map, "gone");
+
+    if (gone != NULL && !value_is(gone, VALUE_BOOL)) {
+        return false;
+    }
+    hello->gone = value_as_bool(gone, false);
+    if (refused != NULL) {
+        hello->refused = true;
+        take_reason(value_as_string(refused, "no reason given"), hello->reason);
+    }
+    return true;
+}
+
+static bool read_proof(const struct value *map, struct hello *hello)
+{
+    if (value_get(map, "credential") == NULL) {
+        return true; /* The first versions send no credential. */
+    }
+    if (!take_credential(map, hello->credential)) {
+        return false;
+    }
+    hello->proof_len = (uint8_t)value_as_bytes(value_get(map, "proof"), hello->proof, sizeof hello->proof);
+    return hello->proof_len > 0;
+}
+
+static bool read_voters(const struct value *map, struct hello *hello)
+{
+    FOR_ITEMS(item, value_get(map, "voters")) {
+        if (hello->n_voters >= VOTERS_MAX) {
+            return false;
+        }
+        struct member_credential *voter = &hello->voters[hello->n_voters];
+        voter->id = value_get_uint(item, "id", 0);
+        if (voter->id == 0) {
+            return false;
+        }
+        if (!take_credential(item, voter->credential)) {
+            return false;
+        }
+        hello->n_voters++;
+    }
+    return true;
+}
+
 int hello_read(const struct value *map, struct hello *ret)
 {
-    const struct value *refused = value_get(map, "refused"), *gone = value_get(map, "gone");
-    struct hello hello = {.refused = refused, .gone = value_as_bool(gone, false), .host = value_get_uint(map, "host", 0) /* the first versions did not tell */};
-    bool good = gone == NULL || value_is(gone, VALUE_BOOL);
+    struct hello hello = {0};
 
-    FOR_ALL(member, MEMBERS) {
-        good &= take_member(value_get(map, member->key), &member->field, (char *)&hello + member->field.offset);
+    if (!read_members(map, PROTOCOL_MEMBERS, LENGTH(PROTOCOL_MEMBERS), &hello)) {
+        return -EBADMSG;
     }
-    take_reason(value_as_string(refused, refused != NULL ? "no reason given" : ""), hello.reason);
-    if (value_get(map, "credential") != NULL) { /* nor this */
-        hello.proof_len = (uint8_t)value_as_bytes(value_get(map, "proof"), hello.proof, sizeof hello.proof);
-        good &= take_credential(map, hello.credential) && hello.proof_len > 0;
+    if (!read_refusal(map, &hello)) {
+        return -EBADMSG;
     }
-    FOR_ITEMS(item, value_get(map, "voters")) {
-        struct member_credential *voter = &hello.voters[hello.n_voters];
-        good = good && hello.n_voters++ < VOTERS_MAX && (voter->id = value_get_uint(item, "id", 0)) != 0 && take_credential(item, voter->credential);
-        if (!good) {
-            break;
-        }
+    if (!read_members(map, SENDER_MEMBERS, LENGTH(SENDER_MEMBERS), &hello)) {
+        return -EBADMSG;
     }
-    if (!good || !is_sound(&hello)) {
+    if (!read_proof(map, &hello)) {
+        return -EBADMSG;
+    }
+    if (!read_voters(map, &hello)) {
+        return -EBADMSG;
+    }
+    if (!is_sound(&hello)) {
         return -EBADMSG;
     }
     *ret = hello;
@@ -141,9 +299,15 @@ int hello_decode(const void *data, size_t len, struct hello *ret)
 {
     AUTO_ARENA(arena, ARENA_LIMIT);
     const struct value *map = NULL;
-    int r = len > channel_max(CHANNEL_HELLO) ? -E2BIG : value_decode(&arena, data, len, &map);
 
-    return r < 0 ? r : hello_read(map, ret);
+    if (len > channel_max(CHANNEL_HELLO)) {
+        return -E2BIG;
+    }
+    int err = value_decode(&arena, data, len, &map);
+    if (err < 0) {
+        return err;
+    }
+    return hello_read(map, ret);
 }
 
 uint32_t hello_protocol(const struct hello *a, const struct hello *b)
