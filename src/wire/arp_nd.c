@@ -83,7 +83,13 @@ static int parse_options(const uint8_t *options, size_t size, unsigned wanted, s
 {
     bool found = false;
     while (size > 0) {
-        if (size < 2 || options[1] == 0 || (size_t)options[1] * ND_OPTION_UNIT > size) {
+        if (size < 2) {
+            return -EBADMSG;
+        }
+        if (options[1] == 0) {
+            return -EBADMSG;
+        }
+        if ((size_t)options[1] * ND_OPTION_UNIT > size) {
             return -EBADMSG;
         }
         if (options[0] == wanted && options[1] == 1 && !found) {
@@ -99,9 +105,14 @@ static int parse_options(const uint8_t *options, size_t size, unsigned wanted, s
 
 static int parse_nd_body(const uint8_t *ip, const uint8_t *nd, size_t size, struct arp_nd *message)
 {
+    if (size < ND_HEADER) {
+        return -EBADMSG;
+    }
     const uint8_t *source = ip + 8, *destination = ip + 24, *target = nd + 8;
-    if (ip[7] != ND_HOP_LIMIT || size < ND_HEADER || nd[1] != 0 || target[0] == 0xff ||
-        checksum_with_addresses(source, destination, IPV6_NEXT_ICMP, nd, size) != 0) {
+    if (ip[7] != ND_HOP_LIMIT || nd[1] != 0 || target[0] == 0xff) {
+        return -EBADMSG;
+    }
+    if (checksum_with_addresses(source, destination, IPV6_NEXT_ICMP, nd, size) != 0) {
         return -EBADMSG;
     }
     bool solicitation = nd[0] == ND_SOLICITATION;
@@ -135,7 +146,10 @@ static int parse_ipv6(const uint8_t *ip, size_t size, struct arp_nd *message)
         return ARP_ND_OTHER;
     }
     size_t payload = get16(ip + 4);
-    if (payload > size - IPV6_HEADER || payload == 0) {
+    if (payload > size - IPV6_HEADER) {
+        return -EBADMSG;
+    }
+    if (payload == 0) {
         return -EBADMSG;
     }
     const uint8_t *nd = ip + IPV6_HEADER;

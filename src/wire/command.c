@@ -34,7 +34,10 @@ static int decode(struct scratch *scratch, const void *bytes, size_t len, struct
     unpacker.scratch = scratch;
     values = unpack_array(&unpacker, HEAD_VALUES(1), HEAD_VALUES(FORMAT_LAST));
     format = unpack_uint(&unpacker, UINT64_MAX);
-    if (len > bytes_max(format) || unpacker.failed) {
+    if (unpacker.failed) {
+        return -EBADMSG;
+    }
+    if (len > bytes_max(format)) {
         return -EBADMSG;
     }
     if (format < FORMAT_FIRST || format > FORMAT_LAST) {
@@ -49,7 +52,16 @@ static int decode(struct scratch *scratch, const void *bytes, size_t len, struct
         ret->answer = unpack_bytes(&unpacker, SESSIONS_ANSWERS_BYTES, &ret->answer_size);
     }
     fields = command_fields(type);
-    if (unpacker.failed || values != HEAD_VALUES(format) || fields == NULL || format_since((enum command_type)type) > format) {
+    if (unpacker.failed) {
+        return -EBADMSG;
+    }
+    if (values != HEAD_VALUES(format)) {
+        return -EBADMSG;
+    }
+    if (fields == NULL) {
+        return -EBADMSG;
+    }
+    if (format_since((enum command_type)type) > format) {
         return -EBADMSG;
     }
     ret->type = (enum command_type)type;
@@ -57,7 +69,10 @@ static int decode(struct scratch *scratch, const void *bytes, size_t len, struct
     if (scratch->full) {
         return -ENOBUFS;
     }
-    return is_valid(ret) ? unpacker_done(&unpacker) : -EBADMSG;
+    if (!is_valid(ret)) {
+        return -EBADMSG;
+    }
+    return unpacker_done(&unpacker);
 }
 
 uint32_t command_format(const void *bytes, size_t len)
@@ -96,7 +111,6 @@ int command_encode(const struct command *command, void *buf, size_t size, size_t
     const struct field *fields = command_fields(command->type);
     struct packer packer;
     size_t len;
-    int r;
 
     if (fields == NULL) {
         return -EINVAL;
@@ -119,12 +133,13 @@ int command_encode(const struct command *command, void *buf, size_t size, size_t
     if (!packer.failed && packer.used > bytes_max(format)) {
         return -EMSGSIZE;
     }
-    r = packer_done(&packer, &len);
-    if (r == 0 && buf != NULL && !command_is_sound(buf, len)) { /* every node would stop at it for good */
-        r = -EINVAL;
+    int err = packer_done(&packer, &len);
+    if (err != 0) {
+        return err;
     }
-    if (r == 0) {
-        *ret_len = len;
+    if (buf != NULL && !command_is_sound(buf, len)) { /* every node would stop at it for good */
+        return -EINVAL;
     }
-    return r;
+    *ret_len = len;
+    return 0;
 }

@@ -11,32 +11,61 @@ uint32_t control_frame_len(const unsigned char bytes[CONTROL_FRAME_SIZE])
 
 static int encode(struct value_arena *arena, const struct value *envelope, size_t limit, void **ret, size_t *ret_len)
 {
-    int r = value_failed(arena) ? -ENOMEM : value_encode(envelope, CONTROL_FRAME_SIZE, limit, ret, ret_len);
-
-    if (r == 0) {
-        big_endian_put(*ret, *ret_len - CONTROL_FRAME_SIZE, CONTROL_FRAME_SIZE);
+    if (value_failed(arena)) {
+        return -ENOMEM;
     }
-    return r;
+    int err = value_encode(envelope, CONTROL_FRAME_SIZE, limit, ret, ret_len);
+    if (err != 0) {
+        return err;
+    }
+    big_endian_put(*ret, *ret_len - CONTROL_FRAME_SIZE, CONTROL_FRAME_SIZE);
+    return 0;
 }
 
-/* A tree of another arena stays as it was: only its root is copied. */
-static void *graft(struct value_arena *arena, const struct value *tree)
+/* Puts a tree of another arena into the map, unless the tree is NULL. Only its root is copied, so the tree stays
+ * as it was. */
+static void put_optional_tree(struct value_arena *arena, struct value *map, const char *key, const struct value *tree)
 {
-    struct value *root = tree != NULL ? value_nil(arena) : NULL;
-
-    if (root != NULL) {
-        *root = *tree;
-        root->next = NULL;
+    if (tree == NULL) {
+        return;
     }
-    return root;
+    struct value *root = value_nil(arena);
+    if (root == NULL) {
+        return; /* The arena has recorded the failure. */
+    }
+    *root = *tree;
+    root->next = NULL;
+    value_put(arena, map, key, root);
+}
+
+static void put_optional_flag(struct value_arena *arena, struct value *map, const char *key, bool flag)
+{
+    if (flag) {
+        value_put_bool(arena, map, key, true);
+    }
+}
+
+static void put_optional_string(struct value_arena *arena, struct value *map, const char *key, const char *string)
+{
+    if (string != NULL && string[0] != '\0') {
+        value_put_string(arena, map, key, string);
+    }
 }
 
 int control_request_encode(const struct control_request *request, void **ret, size_t *ret_len)
 {
     AUTO_ARENA(arena, ENVELOPE_MAX);
-    struct value *envelope = value_row(&arena, "v %u, id %ju, op %s, args %p?, force %d?, dry_run %d?, timeout_ms %u?", CONTROL_VERSION, request->id, request->op,
-                                       graft(&arena, request->args), request->force, request->dry_run, request->timeout_ms);
+    struct value *envelope = value_map(&arena);
 
+    value_put_uint(&arena, envelope, "v", CONTROL_VERSION);
+    value_put_uint(&arena, envelope, "id", request->id);
+    value_put_string(&arena, envelope, "op", request->op);
+    put_optional_tree(&arena, envelope, "args", request->args);
+    put_optional_flag(&arena, envelope, "force", request->force);
+    put_optional_flag(&arena, envelope, "dry_run", request->dry_run);
+    if (request->timeout_ms != 0) {
+        value_put_uint(&arena, envelope, "timeout_ms", request->timeout_ms);
+    }
     if (request->has_since) {
         value_put_uint(&arena, envelope, "since", request->since);
     }
@@ -48,7 +77,10 @@ int control_request_date(uint8_t **bytes, size_t *len, uint64_t since)
     static const char key[] = "\xa5since\xcf"; /* and a number of eight bytes, as MessagePack has them */
     enum { KEY = sizeof key - 1, FEW = 0x80, FEW_MAX = 0x8f };
 
-    if (*len == 0 || (*bytes)[0] < FEW || (*bytes)[0] >= FEW_MAX) { /* a map with up to 15 keys has their number in its first byte */
+    if (*len == 0) {
+        return -EBADMSG;
+    }
+    if ((*bytes)[0] < FEW || (*bytes)[0] >= FEW_MAX) { /* a map with up to 15 keys has their number in its first byte */
         return -EBADMSG;
     }
     uint8_t *longer = realloc(*bytes, *len + KEY + 8);
@@ -66,11 +98,18 @@ int control_request_date(uint8_t **bytes, size_t *len, uint64_t since)
 int control_reply_encode(const struct control_reply *reply, void **ret, size_t *ret_len)
 {
     AUTO_ARENA(arena, ENVELOPE_MAX * 4);
+    struct value *envelope = value_map(&arena);
 
-    return encode(&arena,
-                  value_row(&arena, "v %u, code %u, error %s?, hint %s?, index %ju, retry %d?, unknown %d?, local %d?, result %p?", CONTROL_VERSION, reply->code,
-                            reply->error, reply->hint, reply->index, reply->retry, reply->unknown, reply->local, graft(&arena, reply->result)),
-                  CONTROL_REPLY_MAX, ret, ret_len);
+    value_put_uint(&arena, envelope, "v", CONTROL_VERSION);
+    value_put_uint(&arena, envelope, "code", reply->code);
+    put_optional_string(&arena, envelope, "error", reply->error);
+    put_optional_string(&arena, envelope, "hint", reply->hint);
+    value_put_uint(&arena, envelope, "index", reply->index);
+    put_optional_flag(&arena, envelope, "retry", reply->retry);
+    put_optional_flag(&arena, envelope, "unknown", reply->unknown);
+    put_optional_flag(&arena, envelope, "local", reply->local);
+    put_optional_tree(&arena, envelope, "result", reply->result);
+    return encode(&arena, envelope, CONTROL_REPLY_MAX, ret, ret_len);
 }
 
 static const char *request_read(const struct value *envelope, const struct value *nothing, struct control_request *ret)
@@ -85,7 +124,10 @@ static const char *request_read(const struct value *envelope, const struct value
     if (value_get_uint(envelope, "v", 0) != CONTROL_VERSION) {
         return "the request is of another version of the control protocol (this daemon speaks version 1)";
     }
-    if (op == NULL || op[0] == '\0' || strlen(op) >= CONTROL_OP_SIZE) {
+    if (op == NULL || op[0] == '\0') {
+        return "the request names no operation";
+    }
+    if (strlen(op) >= CONTROL_OP_SIZE) {
         return "the request names no operation";
     }
     if (args != NULL && !value_is(args, VALUE_MAP)) {
@@ -104,16 +146,31 @@ static const char *request_read(const struct value *envelope, const struct value
     return NULL;
 }
 
+static const char *describe_decode_error(int err)
+{
+    if (err == -ENOMEM) {
+        return "out of memory";
+    }
+    if (err == -E2BIG) {
+        return "the request is beyond a limit";
+    }
+    return "the request is malformed";
+}
+
 int control_request_decode(struct value_arena *arena, const void *bytes, size_t len, struct control_request *ret,
                            const char **ret_why)
 {
     const struct value *envelope;
     const struct value *nothing = value_map(arena);
-    int r = nothing == NULL ? -ENOMEM : value_decode(arena, bytes, len, &envelope);
 
-    if (r < 0) {
-        *ret_why = r == -ENOMEM ? "out of memory" : r == -E2BIG ? "the request is beyond a limit" : "the request is malformed";
-        return r;
+    if (nothing == NULL) {
+        *ret_why = describe_decode_error(-ENOMEM);
+        return -ENOMEM;
+    }
+    int err = value_decode(arena, bytes, len, &envelope);
+    if (err < 0) {
+        *ret_why = describe_decode_error(err);
+        return err;
     }
     const char *why = request_read(envelope, nothing, ret);
     if (why != NULL) {
@@ -150,5 +207,8 @@ int control_reply_decode(struct value_arena *arena, const void *bytes, size_t le
 
 int control_reply_decode_frame(struct value_arena *arena, const void *frame, size_t len, struct control_reply *ret)
 {
-    return len <= CONTROL_FRAME_SIZE ? -EBADMSG : control_reply_decode(arena, (const uint8_t *)frame + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE, ret);
+    if (len <= CONTROL_FRAME_SIZE) {
+        return -EBADMSG;
+    }
+    return control_reply_decode(arena, (const uint8_t *)frame + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE, ret);
 }

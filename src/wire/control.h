@@ -34,7 +34,7 @@ enum control_code
     CONTROL_NOT_FOUND,
     CONTROL_CONFLICT,
 };
-#define CONTROL_CODES_N 8
+#define CONTROL_CODES_N (CONTROL_CONFLICT + 1)
 
 /* What a person is told then, by whoever finds it out. */
 #define CONTROL_UNKNOWN_ERROR "the answer was lost: the change may have been done, or may still be"

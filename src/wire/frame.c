@@ -13,7 +13,7 @@ struct channel_row
     size_t max;
 };
 
-static const struct channel_row CHANNELS[CHANNELS_N] = {
+static const struct channel_row CHANNELS[] = {
     [CHANNEL_HELLO] = {"hello", 4 * KIB},
     /* a snapshot of a full table, or a batch of entries, in one message; and what describes it */
     [CHANNEL_RAFT] = {"raft", 64 * MIB + 64 * KIB},
@@ -22,6 +22,7 @@ static const struct channel_row CHANNELS[CHANNELS_N] = {
     [CHANNEL_REPORT] = {"report", MIB},
     [CHANNEL_PING] = {"ping", 64},
 };
+_Static_assert(LENGTH(CHANNELS) == CHANNELS_N, "each channel has a row");
 
 static bool is_channel(unsigned number)
 {
@@ -84,14 +85,20 @@ static int check_header(struct frame_decoder *decoder)
     if (have > 5 && (!is_channel(header[5]) || (decoder->allowed & CHANNEL_BIT(header[5])) == 0)) {
         return -EPROTO;
     }
-    if ((have > 6 && header[6] != 0) || (have > 7 && header[7] != 0)) {
+    if (have > 6 && header[6] != 0) {
+        return -EPROTO;
+    }
+    if (have > 7 && header[7] != 0) {
         return -EPROTO;
     }
     if (have < FRAME_HEADER) {
         return 0;
     }
     decoder->len = big_endian_get(header + 8, 4);
-    return decoder->len > channel_max(header[5]) ? -EMSGSIZE : 0;
+    if (decoder->len > channel_max(header[5])) {
+        return -EMSGSIZE;
+    }
+    return 0;
 }
 
 /* Makes room for the bytes at hand: at most double of what arrived, or one step. */

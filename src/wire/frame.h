@@ -22,7 +22,7 @@ enum channel
     CHANNEL_REPORT,        /* what a node says of itself, to the leader */
     CHANNEL_PING,          /* the connection lives */
 };
-#define CHANNELS_N 7 /* one past the last */
+#define CHANNELS_N (CHANNEL_PING + 1) /* one past the last */
 
 /* A set of channels. */
 #define CHANNEL_BIT(channel) (1u << (channel))

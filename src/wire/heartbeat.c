@@ -201,13 +201,33 @@ size_t answer_encode(const struct answer *answer, uint32_t format, uint64_t clus
 
 /* ------------------------------------------------------------------ both */
 
+/* Reads the body of a datagram whose type is set. Returns false if the type is unknown or an id is zero. */
+static bool unpack_body(struct unpacker *unpacker, struct datagram_message *datagram)
+{
+    switch (datagram->type) {
+    case DATAGRAM_HEARTBEAT:
+        unpack_struct(unpacker, HEARTBEAT, &datagram->heartbeat);
+        return datagram->heartbeat.from != 0 && datagram->heartbeat.run != 0;
+    case DATAGRAM_ANSWER:
+        unpack_struct(unpacker, ANSWER, &datagram->answer);
+        return datagram->answer.from != 0 && datagram->answer.to != 0;
+    }
+    return false;
+}
+
 int heartbeat_decode(const void *bytes, size_t len, uint64_t cluster, struct datagram_message *ret)
 {
     const uint8_t *head = bytes;
     struct unpacker unpacker;
     struct datagram_message datagram;
 
-    if (len < HEAD || len > DATAGRAM_MAX || memcmp(head, MAGIC, sizeof MAGIC) != 0) {
+    if (len < HEAD) {
+        return -EBADMSG;
+    }
+    if (len > DATAGRAM_MAX) {
+        return -EBADMSG;
+    }
+    if (memcmp(head, MAGIC, sizeof MAGIC) != 0) {
         return -EBADMSG;
     }
     if (head[4] < FORMAT_FIRST || head[4] > FORMAT_LAST) {
@@ -222,15 +242,8 @@ int heartbeat_decode(const void *bytes, size_t len, uint64_t cluster, struct dat
     memset(&datagram, 0, sizeof datagram);
     unpacker_init(&unpacker, head + HEAD, len - HEAD);
     unpacker.format = head[4];
-    if (head[5] == DATAGRAM_HEARTBEAT) {
-        datagram.type = DATAGRAM_HEARTBEAT;
-        unpack_struct(&unpacker, HEARTBEAT, &datagram.heartbeat);
-        unpacker.failed |= datagram.heartbeat.from == 0 || datagram.heartbeat.run == 0;
-    } else if (head[5] == DATAGRAM_ANSWER) {
-        datagram.type = DATAGRAM_ANSWER;
-        unpack_struct(&unpacker, ANSWER, &datagram.answer);
-        unpacker.failed |= datagram.answer.from == 0 || datagram.answer.to == 0;
-    } else {
+    datagram.type = (enum datagram_type)head[5];
+    if (!unpack_body(&unpacker, &datagram)) {
         return -EBADMSG;
     }
     if (unpacker_done(&unpacker) != 0) {

@@ -60,7 +60,11 @@ void pack_int(struct packer *packer, int64_t value)
 
 void pack_bool(struct packer *packer, bool value)
 {
-    (void)(value ? msgpack_pack_true(TO(packer)) : msgpack_pack_false(TO(packer)));
+    if (value) {
+        msgpack_pack_true(TO(packer));
+    } else {
+        msgpack_pack_false(TO(packer));
+    }
 }
 
 void pack_text(struct packer *packer, const char *text)
@@ -138,7 +142,10 @@ static const uint8_t *take(struct unpacker *unpacker, size_t len)
 {
     const uint8_t *at = unpacker->at;
 
-    if (unpacker->failed || (size_t)(unpacker->end - at) < len) {
+    if (unpacker->failed) {
+        return NULL;
+    }
+    if ((size_t)(unpacker->end - at) < len) {
         unpacker->failed = true;
         return NULL;
     }
@@ -194,7 +201,12 @@ uint64_t unpack_uint(struct unpacker *unpacker, uint64_t max)
     bool negative;
     uint64_t value = take_number(unpacker, &negative);
 
-    unpacker->failed |= negative || value > max;
+    if (negative) {
+        unpacker->failed = true;
+    }
+    if (value > max) {
+        unpacker->failed = true;
+    }
     return unpacker->failed ? 0 : value;
 }
 
@@ -203,7 +215,15 @@ int64_t unpack_int(struct unpacker *unpacker, int64_t min, int64_t max)
     bool negative;
     uint64_t value = take_number(unpacker, &negative);
 
-    unpacker->failed |= (!negative && value > INT64_MAX) || (int64_t)value < min || (int64_t)value > max;
+    if (!negative && value > INT64_MAX) {
+        unpacker->failed = true;
+    }
+    if ((int64_t)value < min) {
+        unpacker->failed = true;
+    }
+    if ((int64_t)value > max) {
+        unpacker->failed = true;
+    }
     return unpacker->failed ? 0 : (int64_t)value;
 }
 
@@ -230,7 +250,15 @@ void unpack_text(struct unpacker *unpacker, char *ret, size_t size)
     }
     at = take(unpacker, len);
     memset(ret, 0, size);
-    if (at == NULL || len >= size || memchr(at, '\0', len) != NULL) {
+    if (at == NULL) {
+        unpacker->failed = true;
+        return;
+    }
+    if (len >= size) {
+        unpacker->failed = true;
+        return;
+    }
+    if (memchr(at, '\0', len) != NULL) {
         unpacker->failed = true;
         return;
     }
@@ -266,7 +294,15 @@ uint32_t unpack_array(struct unpacker *unpacker, uint32_t min, uint32_t max)
     } else {
         unpacker->failed = true;
     }
-    unpacker->failed |= n < min || n > max || n > (uint64_t)(unpacker->end - unpacker->at);
+    if (n < min) {
+        unpacker->failed = true;
+    }
+    if (n > max) {
+        unpacker->failed = true;
+    }
+    if (n > (uint64_t)(unpacker->end - unpacker->at)) {
+        unpacker->failed = true;
+    }
     return unpacker->failed ? 0 : (uint32_t)n;
 }
 
@@ -280,11 +316,17 @@ struct addr unpack_addr(struct unpacker *unpacker)
         len = (size_t)take_big_endian(unpacker, 1);
         at = take(unpacker, len);
     }
-    if (at == NULL || (len != 0 && len != 4 && len != 16)) {
+    if (at == NULL) {
         unpacker->failed = true;
         return addr;
     }
-    addr.family = len == 4 ? 4 : len == 16 ? 6 : 0;
+    if (len != 0 && len != 4 && len != 16) {
+        unpacker->failed = true;
+        return addr;
+    }
+    if (len != 0) {
+        addr.family = len == 4 ? 4 : 6;
+    }
     memcpy(addr.bytes, at, len);
     return addr;
 }

@@ -5,7 +5,7 @@
 #define CONFIGURATION_FORMAT 1         /* the library's encoding of configurations */
 
 /* Versions that the library gives its messages; its rules for older ones are of no use to us. */
-static int message_version(int type)
+static int message_version(enum raft_message_type type)
 {
     switch (type) {
     case RAFT_REQUEST_VOTE:
@@ -16,9 +16,8 @@ static int message_version(int type)
     case RAFT_INSTALL_SNAPSHOT:
     case RAFT_TIMEOUT_NOW:
         return 0;
-    default:
-        return -1;
     }
+    return -1;
 }
 
 /* ------------------------------------------------------------------ writing */
@@ -76,16 +75,15 @@ size_t raft_message_size(const struct raft_message *message, const struct raft_b
                raft_message_pad(message->install_snapshot.data.len);
     case RAFT_TIMEOUT_NOW:
         return RAFT_MESSAGE_HEADER + 16;
-    default:
-        return 0;
     }
+    return 0;
 }
 
 static void put_header(uint8_t **at, const struct raft_message *message, unsigned flags, uint64_t n, raft_term term)
 {
     put(at, FORMAT, 1);
     put(at, message->type, 1);
-    put(at, (uint64_t)message_version((int)message->type), 1);
+    put(at, (uint64_t)message_version(message->type), 1);
     put(at, flags, 1);
     put(at, n, 4);
     put(at, term, 8);
@@ -180,9 +178,8 @@ void raft_message_encode(const struct raft_message *message, const struct raft_b
         put(&at, message->timeout_now.last_log_index, 8);
         put(&at, message->timeout_now.last_log_term, 8);
         return;
-    default:
-        abort(); /* raft_message_size() was 0 */
     }
+    abort(); /* raft_message_size() was 0 */
 }
 
 /* ------------------------------------------------------------------ reading */
@@ -216,13 +213,19 @@ static uint64_t get_number(struct cursor *in)
 {
     uint64_t value = get(in, 8);
 
-    in->bad |= value >= NUMBER_MAX;
+    if (value >= NUMBER_MAX) {
+        in->bad = true;
+    }
     return value;
 }
 
 static void get_zeros(struct cursor *in, int bytes)
 {
-    in->bad = get(in, bytes) != 0 || in->bad;
+    uint64_t value = get(in, bytes);
+
+    if (value != 0) {
+        in->bad = true;
+    }
 }
 
 /* The buffer is the frame's; the library's type is not const. */
@@ -230,7 +233,11 @@ static void get_padded(struct cursor *in, size_t len, struct raft_buffer *ret)
 {
     size_t padded = raft_message_pad(len);
 
-    if (len > RAFT_MESSAGE_MAX || in->left < padded) {
+    if (len > RAFT_MESSAGE_MAX) {
+        in->bad = true;
+        return;
+    }
+    if (in->left < padded) {
         in->bad = true;
         return;
     }
@@ -249,19 +256,35 @@ int raft_message_check_configuration(const void *data, size_t len)
     uint64_t ids[RAFT_MESSAGE_SERVERS_MAX];
     const char *addresses[RAFT_MESSAGE_SERVERS_MAX];
 
-    if (len > RAFT_MESSAGE_CONFIGURATION_MAX || get(&in, 1) != CONFIGURATION_FORMAT) {
+    if (len > RAFT_MESSAGE_CONFIGURATION_MAX) {
+        return -EBADMSG;
+    }
+    uint64_t format = get(&in, 1);
+    if (format != CONFIGURATION_FORMAT) {
         return -EBADMSG;
     }
     uint64_t n = get(&in, 8);
-    if (in.bad || n == 0 || n > RAFT_MESSAGE_SERVERS_MAX) {
+    if (in.bad || n == 0) {
+        return -EBADMSG;
+    }
+    if (n > RAFT_MESSAGE_SERVERS_MAX) {
         return -EBADMSG;
     }
     bool voters = false;
     for (uint64_t i = 0; i < n; i++) {
         ids[i] = get(&in, 8);
+        if (in.bad || ids[i] == 0) {
+            return -EBADMSG;
+        }
+        if (in.left == 0) {
+            return -EBADMSG;
+        }
         addresses[i] = (const char *)in.at;
-        const uint8_t *end = in.bad || in.left == 0 ? NULL : memchr(in.at, 0, in.left);
-        if (ids[i] == 0 || end == NULL || end - in.at > RAFT_MESSAGE_ADDRESS_MAX) {
+        const uint8_t *end = memchr(in.at, 0, in.left);
+        if (end == NULL) {
+            return -EBADMSG;
+        }
+        if (end - in.at > RAFT_MESSAGE_ADDRESS_MAX) {
             return -EBADMSG;
         }
         in.left -= (size_t)(end - in.at) + 1;
@@ -277,8 +300,11 @@ int raft_message_check_configuration(const void *data, size_t len)
             }
         }
     }
-    if (!voters || in.left >= 8) {
-        return -EBADMSG; /* nobody could lead any more; more than padding */
+    if (!voters) {
+        return -EBADMSG; /* Nobody could lead any more. */
+    }
+    if (in.left >= 8) {
+        return -EBADMSG; /* More than the padding is left. */
     }
     while (in.left > 0) {
         get_zeros(&in, 1);
@@ -302,9 +328,8 @@ static bool entry_is_sound(const struct raft_append_entries *append, unsigned i)
         return true;
     case RAFT_CHANGE:
         return i == 0;
-    default:
-        return false;
     }
+    return false;
 }
 
 static int decode_append(struct cursor *in, uint64_t n, struct raft_entry *entries, struct raft_append_entries *append)
@@ -314,7 +339,10 @@ static int decode_append(struct cursor *in, uint64_t n, struct raft_entry *entri
     append->leader_commit = get_number(in);
     append->entries = n > 0 ? entries : NULL;
     append->n_entries = (unsigned)n;
-    if ((append->prev_log_index == 0) != (append->prev_log_term == 0) || append->prev_log_term > append->term) {
+    if ((append->prev_log_index == 0) != (append->prev_log_term == 0)) {
+        return -EBADMSG;
+    }
+    if (append->prev_log_term > append->term) {
         return -EBADMSG;
     }
     for (unsigned i = 0; i < n && !in->bad; i++) {
@@ -347,11 +375,19 @@ static int decode_snapshot(struct cursor *in, uint64_t n, struct raft_install_sn
     install->conf_index = get_number(in);
     uint64_t len = get(in, 8);
 
-    if (install->last_index == 0 || install->last_term == 0 || install->last_term > install->term ||
-        install->conf_index == 0 || install->conf_index > install->last_index) {
+    if (install->last_index == 0 || install->last_term == 0 || install->conf_index == 0) {
         return -EBADMSG;
     }
-    if (n > RAFT_MESSAGE_CONFIGURATION_MAX || len > RAFT_MESSAGE_SNAPSHOT_MAX) {
+    if (install->last_term > install->term) {
+        return -EBADMSG;
+    }
+    if (install->conf_index > install->last_index) {
+        return -EBADMSG;
+    }
+    if (n > RAFT_MESSAGE_CONFIGURATION_MAX) {
+        return -EMSGSIZE;
+    }
+    if (len > RAFT_MESSAGE_SNAPSHOT_MAX) {
         return -EMSGSIZE;
     }
     get_padded(in, (size_t)n, ret_configuration);
@@ -381,7 +417,7 @@ static void decode_vote_result(struct cursor *in, struct raft_request_vote_resul
 static int decode_body(struct cursor *in, unsigned flags, uint64_t n, raft_term term, struct raft_entry *entries,
                        struct raft_message *ret, struct raft_buffer *ret_configuration)
 {
-    uint8_t version = (uint8_t)message_version((int)ret->type);
+    uint8_t version = (uint8_t)message_version(ret->type);
 
     switch (ret->type) {
     case RAFT_APPEND_ENTRIES:
@@ -411,12 +447,11 @@ static int decode_body(struct cursor *in, unsigned flags, uint64_t n, raft_term 
         ret->timeout_now.last_log_index = get_number(in);
         ret->timeout_now.last_log_term = get_number(in);
         return 0;
-    default:
-        return -EBADMSG;
     }
+    return -EBADMSG;
 }
 
-static bool header_is_sound(int type, unsigned flags, uint64_t n, raft_term term)
+static bool header_is_sound(enum raft_message_type type, unsigned flags, uint64_t n, raft_term term)
 {
     unsigned allowed = type == RAFT_REQUEST_VOTE || type == RAFT_REQUEST_VOTE_RESULT ? 3u : 0u;
 
@@ -438,7 +473,7 @@ int raft_message_decode(const void *frame, size_t len, struct raft_entry *entrie
         return -EBADMSG;
     }
     uint64_t format = get(&in, 1);
-    int type = (int)get(&in, 1);
+    enum raft_message_type type = (enum raft_message_type)get(&in, 1);
     int version = (int)get(&in, 1);
     unsigned flags = (unsigned)get(&in, 1);
     uint64_t n = get(&in, 4);
@@ -450,14 +485,23 @@ int raft_message_decode(const void *frame, size_t len, struct raft_entry *entrie
     if (in.bad || message_version(type) < 0 || !header_is_sound(type, flags, n, term)) {
         return -EBADMSG;
     }
-    if (type != RAFT_INSTALL_SNAPSHOT && (len > RAFT_MESSAGE_APPEND_MAX || n > RAFT_MESSAGE_ENTRIES_MAX)) {
+    if (type != RAFT_INSTALL_SNAPSHOT && len > RAFT_MESSAGE_APPEND_MAX) {
         return -EMSGSIZE;
     }
-    *ret = (struct raft_message){.type = (enum raft_message_type)type};
-    *ret_configuration = (struct raft_buffer){0};
-    int r = decode_body(&in, flags, n, term, entries, ret, ret_configuration);
-    if (r == 0 && (in.bad || in.left != 0)) {
-        r = -EBADMSG;
+    if (type != RAFT_INSTALL_SNAPSHOT && n > RAFT_MESSAGE_ENTRIES_MAX) {
+        return -EMSGSIZE;
     }
-    return r;
+    *ret = (struct raft_message){.type = type};
+    *ret_configuration = (struct raft_buffer){0};
+    int err = decode_body(&in, flags, n, term, entries, ret, ret_configuration);
+    if (err != 0) {
+        return err;
+    }
+    if (in.bad) {
+        return -EBADMSG;
+    }
+    if (in.left != 0) {
+        return -EBADMSG;
+    }
+    return 0;
 }

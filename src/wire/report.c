@@ -109,7 +109,14 @@ static void unpack_report(struct unpacker *unpacker, struct report *ret)
     uint32_t values = unpack_array(unpacker, 1, UINT32_MAX);
     uint64_t format = unpack_uint(unpacker, UINT64_MAX);
 
-    unpacker->failed |= format < FORMAT_FIRST || format > FORMAT_LAST || values != 1 + fields_n(REPORT, (uint32_t)format);
+    if (format < FORMAT_FIRST || format > FORMAT_LAST) {
+        unpacker->failed = true;
+        return;
+    }
+    if (values != 1 + fields_n(REPORT, (uint32_t)format)) {
+        unpacker->failed = true;
+        return;
+    }
     unpacker->format = (uint32_t)format;
     unpack_fields(unpacker, REPORT, ret);
     unpacker->failed |= !is_fit(ret->version);

@@ -172,7 +172,9 @@ static void unpack_services(struct unpacker *unpacker, struct table *ret)
     for (uint32_t i = 1; i < n && !unpacker->failed; i += 2) {
         int slot = (int)unpack_uint(unpacker, SERVICES_MAX - 1);
 
-        unpacker->failed |= slot < ret->services_end; /* in their order, so none is there twice */
+        if (slot < ret->services_end) {
+            unpacker->failed = true; /* in their order, so none is there twice */
+        }
         unpack_struct(unpacker, SERVICE_FIELDS, &ret->services[slot]);
         ret->services_end = slot + 1;
     }
@@ -289,7 +291,10 @@ static void unpack_history_names(struct unpacker *unpacker, struct table *ret)
     ret->n_events = unpack_uint(unpacker, UINT64_MAX);
     ret->n_history_names = unpack_uint(unpacker, UINT64_MAX);
     const void *names = unpack_bytes(unpacker, HISTORY_NAMES_BYTES, &len);
-    unpacker->failed |= len != kept(ret->n_history_names, HISTORY_NAMES_BYTES);
+    if (len != kept(ret->n_history_names, HISTORY_NAMES_BYTES)) {
+        unpacker->failed = true;
+        return;
+    }
     if (!unpacker->failed && len > 0) {
         memcpy(ret->history_names, names, len);
     }
@@ -301,7 +306,10 @@ static void unpack_history(struct unpacker *unpacker, struct table *ret)
     uint32_t values = history_values(unpacker->format);
 
     ret->n_history = ret->n_events = unpack_uint(unpacker, UINT64_MAX);
-    if (unpacker->failed || kept(ret->n_history, HISTORY_MAX) != n - head) {
+    if (unpacker->failed) {
+        return;
+    }
+    if (kept(ret->n_history, HISTORY_MAX) != n - head) {
         unpacker->failed = true;
         return;
     }
@@ -322,7 +330,12 @@ static void unpack_history(struct unpacker *unpacker, struct table *ret)
         }
         unpack_fields(unpacker, SNAPSHOT_HISTORY_NAMES, entry);
     }
-    unpacker->failed = unpacker->failed || !history_judge(ret);
+    if (unpacker->failed) {
+        return;
+    }
+    if (!history_judge(ret)) {
+        unpacker->failed = true;
+    }
 }
 
 static void pack_ring(struct packer *packer, uint64_t written, size_t size, const struct field *fields, const void *entries, size_t entry_size)
@@ -341,7 +354,9 @@ static uint64_t unpack_ring(struct unpacker *unpacker, size_t size, const struct
     uint32_t n = unpack_array(unpacker, 1, 1 + (uint32_t)size);
     uint64_t written = unpack_uint(unpacker, UINT64_MAX);
 
-    unpacker->failed |= kept(written, size) != n - 1;
+    if (kept(written, size) != n - 1) {
+        unpacker->failed = true;
+    }
     for (uint32_t i = 0; !unpacker->failed && i < n - 1; i++) {
         unpack_struct(unpacker, fields, (char *)ret_entries + i * entry_size);
     }
@@ -423,20 +438,36 @@ static int unpack_table(struct unpacker *unpacker, struct table *ret)
     return 0;
 }
 
-int snapshot_decode(const void *bytes, size_t len, struct table *ret)
+static int decode_and_validate(const void *bytes, size_t len, struct table *ret)
 {
     struct unpacker unpacker;
     char why[192];
 
     unpacker_init(&unpacker, bytes, len);
-    int r = unpack_table(&unpacker, ret);
-    r = r ? r : unpacker_done(&unpacker);
-    if (r == 0) {
-        table_index(ret);
-        r = snapshot_sound(ret) && table_valid(ret, why) ? 0 : -EBADMSG;
+    int err = unpack_table(&unpacker, ret);
+    if (err != 0) {
+        return err;
     }
-    if (r != 0) {
+    err = unpacker_done(&unpacker);
+    if (err != 0) {
+        return err;
+    }
+    table_index(ret);
+    if (!snapshot_sound(ret)) {
+        return -EBADMSG;
+    }
+    if (!table_valid(ret, why)) {
+        return -EBADMSG;
+    }
+    return 0;
+}
+
+int snapshot_decode(const void *bytes, size_t len, struct table *ret)
+{
+    int err = decode_and_validate(bytes, len, ret);
+
+    if (err != 0) {
         table_init(ret);
     }
-    return r;
+    return err;
 }

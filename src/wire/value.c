@@ -102,7 +102,10 @@ static const char *arena_text(struct value_arena *arena, const char *text, size_
 static struct value *make(struct value_arena *arena, struct value is)
 {
     struct value *value = value_arena_take(arena, sizeof *value);
-    return value != NULL ? memcpy(value, &is, sizeof is) : NULL;
+    if (value == NULL) {
+        return NULL;
+    }
+    return memcpy(value, &is, sizeof is);
 }
 
 #define MAKE(arena, ...) make(arena, (struct value){.type = __VA_ARGS__})
@@ -129,22 +132,33 @@ struct value *value_int(struct value_arena *arena, int64_t integer)
 
 struct value *value_text(struct value_arena *arena, const char *text, size_t n)
 {
-    const char *copy = n <= VALUE_STRING_MAX ? arena_text(arena, text, n) : NULL;
-
-    arena->failed |= copy == NULL;
-    return copy != NULL ? MAKE(arena, VALUE_STRING, .n = (uint32_t)n, .string = copy) : NULL;
+    if (n > VALUE_STRING_MAX) {
+        arena->failed = true;
+        return NULL;
+    }
+    const char *copy = arena_text(arena, text, n);
+    if (copy == NULL) {
+        return NULL; /* The arena has recorded the failure. */
+    }
+    return MAKE(arena, VALUE_STRING, .n = (uint32_t)n, .string = copy);
 }
 
 struct value *value_string(struct value_arena *arena, const char *text)
 {
-    return text == NULL ? value_nil(arena) : value_text(arena, text, strlen(text));
+    if (text == NULL) {
+        return value_nil(arena);
+    }
+    return value_text(arena, text, strlen(text));
 }
 
 static struct value *write_text(struct value_arena *arena, const char *format, va_list args)
 {
     char text[1024];
 
-    return value_string(arena, vsnprintf(text, sizeof text, format, args) < 0 ? NULL : text);
+    if (vsnprintf(text, sizeof text, format, args) < 0) {
+        return value_nil(arena);
+    }
+    return value_string(arena, text);
 }
 
 struct value *value_format(struct value_arena *arena, const char *format, ...)
@@ -233,15 +247,35 @@ static struct value *convert(struct value_arena *arena, const char *conversion, 
     switch (conversion[wide]) {
     case 's':
         text = va_arg(*args, const char *);
-        return may_lack && (text == NULL || text[0] == '\0') ? NULL : value_string(arena, text);
+        if (may_lack && (text == NULL || text[0] == '\0')) {
+            return NULL;
+        }
+        return value_string(arena, text);
     case 'p':
         return va_arg(*args, struct value *);
     case 'u':
-        number = wide ? va_arg(*args, uintmax_t) : va_arg(*args, unsigned);
-        return may_lack && number == 0 ? NULL : value_uint(arena, number);
+        if (wide) {
+            number = va_arg(*args, uintmax_t);
+        } else {
+            number = va_arg(*args, unsigned);
+        }
+        if (may_lack && number == 0) {
+            return NULL;
+        }
+        return value_uint(arena, number);
     case 'd':
-        integer = wide ? va_arg(*args, intmax_t) : va_arg(*args, int);
-        return may_lack && integer == 0 ? NULL : wide ? value_int(arena, integer) : value_bool(arena, integer != 0);
+        if (wide) {
+            integer = va_arg(*args, intmax_t);
+        } else {
+            integer = va_arg(*args, int);
+        }
+        if (may_lack && integer == 0) {
+            return NULL;
+        }
+        if (wide) {
+            return value_int(arena, integer);
+        }
+        return value_bool(arena, integer != 0);
     default:
         abort();
     }
@@ -407,7 +441,13 @@ void value_put_bytes(struct value_arena *arena, struct value *map, const char *k
 
 static int digit_of(char c)
 {
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+    if (c >= '0' && c <= '9') {
+        return c - '0';
+    }
+    if (c >= 'a' && c <= 'f') {
+        return c - 'a' + 10;
+    }
+    return -1;
 }
 
 size_t value_as_bytes(const struct value *value, uint8_t *ret, size_t max)
@@ -415,7 +455,10 @@ size_t value_as_bytes(const struct value *value, uint8_t *ret, size_t max)
     const char *text = value_as_string(value, "");
     size_t len = strlen(text);
 
-    if (len % 2 != 0 || len / 2 > max) {
+    if (len % 2 != 0) {
+        return 0;
+    }
+    if (len / 2 > max) {
         return 0;
     }
     for (size_t i = 0; i < len; i += 2) {

@@ -152,10 +152,13 @@ int value_decode(struct value_arena *arena, const void *bytes, size_t len, const
     decoder_init(&context);
     int r = decoder_execute(&context, bytes, len, &at);
     arena->failed = failed;
-    if (r < 0) {
-        return r != STOP_LIMIT ? -EBADMSG : arena->starved ? -ENOMEM : -E2BIG;
+    if (r == STOP_LIMIT) {
+        return arena->starved ? -ENOMEM : -E2BIG;
     }
-    if (r == 0 || at != len) {
+    if (r <= 0) {
+        return -EBADMSG;
+    }
+    if (at != len) {
         return -EBADMSG;
     }
     *ret = decoder_data(&context);
@@ -199,21 +202,60 @@ static int encoding_write(void *user, const char *bytes, size_t n)
 
 static int pack_text(msgpack_packer *packer, const char *text, size_t n)
 {
-    int r = msgpack_pack_str(packer, n);
+    int err = msgpack_pack_str(packer, n);
 
-    return r < 0 ? r : msgpack_pack_str_body(packer, text, n);
+    if (err < 0) {
+        return err;
+    }
+    return msgpack_pack_str_body(packer, text, n);
+}
+
+static int pack(msgpack_packer *packer, const struct value *value, int depth);
+
+/* Writes an array or a map with its items. Returns 0, or -1 with the reason in encoding->error. */
+static int pack_container(msgpack_packer *packer, const struct value *container, int depth)
+{
+    bool is_map = container->type == VALUE_MAP;
+    int err;
+
+    if (depth >= VALUE_DEPTH_MAX) {
+        ((struct encoding *)packer->data)->error = -E2BIG;
+        return -1;
+    }
+    if (is_map) {
+        err = msgpack_pack_map(packer, container->n);
+    } else {
+        err = msgpack_pack_array(packer, container->n);
+    }
+    if (err < 0) {
+        return err;
+    }
+    for (const struct value *item = container->items.first; item != NULL; item = item->next) {
+        if (is_map) {
+            err = pack_text(packer, item->key, strlen(item->key));
+            if (err < 0) {
+                return err;
+            }
+        }
+        err = pack(packer, item, depth + 1);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return 0;
 }
 
 /* -1: encoding->error tells. */
 static int pack(msgpack_packer *packer, const struct value *value, int depth)
 {
-    int r;
-
     switch (value->type) {
     case VALUE_NIL:
         return msgpack_pack_nil(packer);
     case VALUE_BOOL:
-        return value->boolean ? msgpack_pack_true(packer) : msgpack_pack_false(packer);
+        if (value->boolean) {
+            return msgpack_pack_true(packer);
+        }
+        return msgpack_pack_false(packer);
     case VALUE_INT:
         return msgpack_pack_int64(packer, value->integer);
     case VALUE_UINT:
@@ -222,16 +264,7 @@ static int pack(msgpack_packer *packer, const struct value *value, int depth)
         return pack_text(packer, value->string, value->n);
     case VALUE_ARRAY:
     case VALUE_MAP:
-        if (depth >= VALUE_DEPTH_MAX) {
-            ((struct encoding *)packer->data)->error = -E2BIG;
-            return -1;
-        }
-        r = value->type == VALUE_MAP ? msgpack_pack_map(packer, value->n) : msgpack_pack_array(packer, value->n);
-        for (const struct value *item = value->items.first; r >= 0 && item != NULL; item = item->next) {
-            r = value->type == VALUE_MAP ? pack_text(packer, item->key, strlen(item->key)) : 0;
-            r = r < 0 ? r : pack(packer, item, depth + 1);
-        }
-        return r;
+        return pack_container(packer, value, depth);
     }
     abort();
 }
