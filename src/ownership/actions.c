@@ -1,9 +1,14 @@
+/* Builds the list of actions that one step of the core returns to its caller. */
+
 #include "ownership/core_private.h"
 
+/* Appends an action for the node with the id `to`, or for no node if `to` is 0. Returns the action, whose
+ * other members the caller fills in. */
 struct action *core_act(struct actions *actions, enum action_type type, uint64_t to)
 {
     if (actions->n == ACTIONS_MAX) {
-        __builtin_trap(); /* a step's actions are bounded by construction */
+        /* This cannot happen, because every producer of actions limits their number for one step. */
+        __builtin_trap();
     }
     struct action *action = &actions->list[actions->n++];
     action->type = type;
@@ -11,10 +16,11 @@ struct action *core_act(struct actions *actions, enum action_type type, uint64_t
     return action;
 }
 
+/* Appends a log message to the actions of this step. `node` and `vip` are slots or SLOT_NONE. */
 void core_log(struct actions *actions, enum log_id id, int node, int vip, uint64_t value)
 {
     if (actions->n_logs == LOGS_MAX) {
-        return; /* words give way to deeds */
+        return; /* Further messages are dropped, so that the other actions always fit. */
     }
     actions->n_logs++;
     struct action *action = core_act(actions, ACT_LOG, 0);
@@ -25,6 +31,7 @@ void core_log(struct actions *actions, enum log_id id, int node, int vip, uint64
     action->log.value = value;
 }
 
+/* Requests the next EV_TIMER no later than `at`. */
 void core_deadline(struct actions *actions, time_ns at)
 {
     if (at < actions->deadline) {

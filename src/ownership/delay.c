@@ -1,62 +1,106 @@
-/* How late this node, the others and their messages are: what a timing has to bear. Each node keeps the longest delays of the last half to
- * whole minute and tells them in its heartbeats.
+/* Measures the delays that the timing has to tolerate. Each node keeps its longest delays of the last 30
+ * to 60 seconds, and reports them in its heartbeats.
  *
- * A message that was lost is no delay: a shorter or longer interval is none the better for it. So what counts is how late the own event loop
- * is; the time between two heartbeats of which none was lost between them; the round trip of the newest heartbeat that a majority acked; and, as
- * a burst of losses takes its time, whatever the interval is, how long there was no ack at all once that is too long for chance.
+ * A lost message is not a delay, because another heartbeat interval would not prevent the loss. These
+ * count:
+ * - how late this node's event loop runs;
+ * - the time between two heartbeats of a peer with consecutive sequence numbers;
+ * - the round trip of the newest heartbeat that a majority has acked;
+ * - a time without any ack that is too long for random loss, as a burst of losses lasts equally long with
+ *   every interval.
  *
- * With `timing: auto`, a long pause after which the same process went on is remembered for days, as it is likely to come again. */
+ * With `timing: auto`, a long pause after which the same process continued is remembered for days, because
+ * it is likely to happen again. */
 
 #include "ownership/core_private.h"
 
-#define DELAY_KEEP (30000 * MS)
-#define DELAY_MAX (3000 * MS) /* what takes longer no timing bears ... */
-#define LATE_MAX (10000 * MS) /* ... but a host that stands still for seconds does so for less, too */
-#define OUTAGE (500 * MS)     /* a single delay of more than this, and than `suspect`, is a failure ... */
-#define OUTAGES (10000 * MS)  /* ... unless it is the third in this time */
-#define PAUSE_MIN (500 * MS)  /* A longer delay of a process is remembered for PAUSE_MEMORY_DAYS. */
-#define PAUSE_MEMORY (PAUSE_MEMORY_DAYS * 86400000ull * MS)
-#define BURST 3               /* intervals without an ack: after 2.25 a node asks four times as often (beat.c) */
+/* The longest delays are kept for two measuring windows of this length: the current one and the previous one.
+ */
+#define DELAY_WINDOW_NS (30000 * MS)
+/* A longer delay of the network or of a peer is ignored, because no timing would tolerate it. */
+#define DELAY_MAX_NS (3000 * MS)
+/* The limit for a delay of the event loop is higher, as a host that stalls for seconds also has shorter
+ * stalls. */
+#define LOOP_DELAY_MAX_NS (10000 * MS)
+/* A delay that exceeds both this time and `suspect` counts as a failure, and does not affect the timing. */
+#define FAILURE_MIN_NS (500 * MS)
+/* The third network failure within this time counts as a delay, so it does affect the timing. */
+#define FAILURE_WINDOW_NS (10000 * MS)
+/* A longer delay of a process is a pause, which is remembered for PAUSE_MEMORY_DAYS. */
+#define PAUSE_MIN_NS (500 * MS)
+#define DAY_NS (86400000ull * MS)
+#define PAUSE_MEMORY_NS (PAUSE_MEMORY_DAYS * DAY_NS)
+/* More heartbeat intervals without an ack are a burst of losses, not random loss: after 2.25 intervals a node
+ * sends its heartbeats four times as often (beat.c). */
+#define BURST_MIN_INTERVALS 3
 
-/* A network that fails once must not make every later failover slow. */
-static bool is_single_failure(struct core *core, time_ns took)
+/* Returns whether a delay is an isolated failure, which the timing ignores: a network that fails once must
+ * not make every later failover slow. Records the time of each failure, to recognise repeated ones. */
+static bool detect_isolated_failure(struct core *core, time_ns duration)
 {
-    time_ns *at = core->delays.outages, now = core->last_now, first = at[1];
+    time_ns *failed_at = core->delays.outages;
+    time_ns second_last = failed_at[1];
+    time_ns now = core->last_now;
 
-    if (took <= OUTAGE || took <= core_suspect(core) || !timing_is_auto(&core->table->settings)) {
+    if (duration <= FAILURE_MIN_NS || duration <= core_suspect(core) ||
+        !timing_is_auto(&core->table->settings)) {
         return false;
     }
-    at[1] = at[0];
-    at[0] = now;
-    return first == 0 || now - first > OUTAGES;
+    failed_at[1] = failed_at[0];
+    failed_at[0] = now;
+    return second_last == 0 || now - second_last > FAILURE_WINDOW_NS;
 }
 
-static void note(struct core *core, struct delay kept[2], time_ns took, enum delay_cause cause, int node)
+/* Starts a new measuring window if the current one has ended. */
+static void rotate_delay_windows(struct core *core)
 {
     time_ns now = core->last_now;
 
-    if (now >= core->delays.turn_at) {
-        bool fresh = now < core->delays.turn_at + DELAY_KEEP;
-        core->delays.own[1] = fresh ? core->delays.own[0] : (struct delay){0};
-        core->delays.seen[1] = fresh ? core->delays.seen[0] : (struct delay){0};
-        core->delays.own[0] = core->delays.seen[0] = (struct delay){0};
-        core->delays.turn_at = now + DELAY_KEEP;
-    }
-    if (cause != DELAY_NETWORK && took > PAUSE_MIN && timing_is_auto(&core->table->settings)) {
-        took = MIN(took, TIMING_MAX_MS * MS);
-        core->delays.pause = (struct delay){.ms = (uint32_t)(took / MS), .cause = (uint8_t)cause, .node = (int8_t)node};
-        core->delays.pause_until = now + PAUSE_MEMORY;
-    } else if (took > (cause == DELAY_LOOP ? LATE_MAX : DELAY_MAX) || is_single_failure(core, took)) {
+    if (now < core->delays.turn_at) {
         return;
     }
-    if (took / MS > timing_limit_ms(&core->table->timing) && kept[0].times < UINT8_MAX) {
-        kept[0].times++;
+    bool is_recent = now < core->delays.turn_at + DELAY_WINDOW_NS;
+    core->delays.own[1] = is_recent ? core->delays.own[0] : (struct delay){0};
+    core->delays.seen[1] = is_recent ? core->delays.seen[0] : (struct delay){0};
+    core->delays.own[0] = (struct delay){0};
+    core->delays.seen[0] = (struct delay){0};
+    core->delays.turn_at = now + DELAY_WINDOW_NS;
+}
+
+/* Records a delay of `node` in windows[0], the current measuring window, unless the delay counts as a
+ * failure. */
+static void record_delay(struct core *core, struct delay windows[2], time_ns duration, enum delay_cause cause,
+                         int node)
+{
+    time_ns duration_max = cause == DELAY_LOOP ? LOOP_DELAY_MAX_NS : DELAY_MAX_NS;
+    struct delay *longest = &windows[0];
+
+    rotate_delay_windows(core);
+    if (cause != DELAY_NETWORK && duration > PAUSE_MIN_NS && timing_is_auto(&core->table->settings)) {
+        duration = MIN(duration, TIMING_MAX_MS * MS);
+        core->delays.pause =
+            (struct delay){.ms = (uint32_t)(duration / MS), .cause = (uint8_t)cause, .node = (int8_t)node};
+        core->delays.pause_until = core->last_now + PAUSE_MEMORY_NS;
+    } else {
+        if (duration > duration_max) {
+            return;
+        }
+        if (detect_isolated_failure(core, duration)) {
+            return;
+        }
     }
-    if (took / MS > kept[0].ms) {
-        kept[0] = (struct delay){.ms = (uint32_t)(took / MS), .cause = (uint8_t)cause, .node = (int8_t)node, .times = kept[0].times};
+    if (duration / MS > timing_limit_ms(&core->table->timing) && longest->times < UINT8_MAX) {
+        longest->times++;
+    }
+    if (duration / MS > longest->ms) {
+        longest->ms = (uint32_t)(duration / MS);
+        longest->cause = (uint8_t)cause;
+        longest->node = (int8_t)node;
     }
 }
 
+/* Records by how much this node's event loop is late for the step that begins, and forgets an expired
+ * pause. */
 void delay_loop(struct core *core, time_ns late)
 {
     if (core->last_now >= core->delays.pause_until || !timing_is_auto(&core->table->settings)) {
@@ -68,65 +112,89 @@ void delay_loop(struct core *core, time_ns late)
     if (late > core_interval(core) / 4) {
         core->delays.awake = core->last_now;
     }
-    note(core, core->delays.own, late, DELAY_LOOP, core->slot);
+    record_delay(core, core->delays.own, late, DELAY_LOOP, core->slot);
 }
 
+/* Records how late a heartbeat of `node` arrives. Must be called before the heartbeat is stored. */
 void delay_heard(struct core *core, int node, const struct heartbeat *heartbeat)
 {
     const struct hearing *h = &core->hearing[node];
-    time_ns now = core->last_now, from = h->heard, interval = core_interval(core) * (h->last.rests ? REST_INTERVALS : 1);
-    bool next = from != 0 && h->last.run == heartbeat->run && heartbeat->seq == h->last.seq + 1;
+    time_ns now = core->last_now;
+    time_ns previous_at = h->heard;
+    time_ns interval = core_interval(core) * (h->last.rests ? REST_INTERVALS : 1);
 
-    if (next && from >= h->since && from > core->delays.awake && now >= core->pace.brisk_by && now - from > interval) {
-        note(core, core->delays.seen, now - from - interval, DELAY_SILENCE, node);
+    bool is_consecutive =
+        previous_at != 0 && h->last.run == heartbeat->run && heartbeat->seq == h->last.seq + 1;
+    bool was_listening = previous_at >= h->since && previous_at > core->delays.awake;
+    if (is_consecutive && was_listening && now >= core->pace.brisk_by && now - previous_at > interval) {
+        record_delay(core, core->delays.seen, now - previous_at - interval, DELAY_SILENCE, node);
     }
 }
 
+/* Records the delay of the network when a majority has acked a newer heartbeat. `acked` is the send time
+ * of that heartbeat, and `before` the send time of the one that a majority had acked previously. */
 void delay_acked(struct core *core, time_ns before, time_ns acked)
 {
-    bool rested = core->agent.rested || core->agent.told.rests;
-    time_ns now = core->last_now, interval = core_interval(core) * (rested ? REST_INTERVALS : 1);
+    bool was_idle = core->agent.rested || core->agent.told.rests;
+    time_ns interval = core_interval(core) * (was_idle ? REST_INTERVALS : 1);
 
-    if (core->agent.running && core->slot != SLOT_NONE && before > core->delays.awake && acked > before &&
-        core->table->voters != 1ull << core->slot /* then nobody is waited for */) {
-        time_ns trip = now - acked, gap = acked - before; /* the round trip is no part of the gap: a long one is no loss */
-        trip -= MIN(core->agent.kept, trip);
-        bool burst = gap > BURST * interval && gap - interval > trip;
-        note(core, core->delays.own, burst ? gap - interval : trip, DELAY_NETWORK, core->slot);
+    if (!core->agent.running || core->slot == SLOT_NONE || before <= core->delays.awake || acked <= before) {
+        return;
     }
+    if (core->table->voters == 1ull << core->slot) {
+        return; /* The only voter does not wait for the network. */
+    }
+    time_ns round_trip = core->last_now - acked;
+    round_trip -= MIN(core->agent.kept, round_trip);
+    /* The gap is measured between send times, so that a long round trip does not look like a loss. */
+    time_ns gap = acked - before;
+    bool is_burst = gap > BURST_MIN_INTERVALS * interval && gap - interval > round_trip;
+    record_delay(core, core->delays.own, is_burst ? gap - interval : round_trip, DELAY_NETWORK, core->slot);
 }
 
-static struct delay longer(const struct delay kept[2])
+/* Returns the longer delay of the two measuring windows, with the sum of their counts. */
+static struct delay combine_delay_windows(const struct delay windows[2])
 {
-    struct delay ret = kept[0].ms >= kept[1].ms ? kept[0] : kept[1];
-    unsigned times = kept[0].times + kept[1].times;
+    struct delay longest = windows[0].ms >= windows[1].ms ? windows[0] : windows[1];
+    unsigned times = windows[0].times + windows[1].times;
 
-    ret.times = (uint8_t)MIN(times, UINT8_MAX);
-    return ret;
+    longest.times = (uint8_t)MIN(times, UINT8_MAX);
+    return longest;
 }
 
+/* Puts this node's longest delays and its remembered pause into an outgoing heartbeat. */
 void delay_tell(const struct core *core, struct heartbeat *beat)
 {
-    beat->own_delay = longer(core->delays.own);
-    beat->seen_delay = longer(core->delays.seen);
+    beat->own_delay = combine_delay_windows(core->delays.own);
+    beat->seen_delay = combine_delay_windows(core->delays.seen);
     beat->pause = core->delays.pause;
 }
 
-/* A node whose loop was late is not heard meanwhile, either, and others may miss its acks: of delays that are about as long, that is the cause. */
-static void take(struct delay *ret, const struct delay *delay, const struct core *core)
+/* Merges a reported delay into the longest delay so far. When the cause is chosen, a late event loop
+ * weighs double: it also makes its node look silent and its acks late, so it explains other delays of
+ * about the same length. */
+static void merge_delay(struct delay *longest, const struct delay *delay, const struct core *core)
 {
-    bool known = delay->cause != DELAY_NONE && delay->node >= 0 && core->table->nodes[delay->node].used;
-    uint32_t weight = delay->cause == DELAY_LOOP ? 2 : 1, other = ret->cause == DELAY_LOOP ? 2 : 1;
-
-    if (known && delay->ms * weight > ret->ms * other) {
-        struct delay before = *ret;
-        *ret = *delay;
-        ret->ms = MAX(before.ms, ret->ms);
-        ret->times = MAX(before.times, ret->times);
-    } else if (known) {
-        ret->ms = MAX(delay->ms, ret->ms);
-        ret->times = MAX(delay->times, ret->times);
+    if (delay->cause == DELAY_NONE || delay->node < 0 || !core->table->nodes[delay->node].used) {
+        return;
     }
+    uint32_t weight = delay->cause == DELAY_LOOP ? 2 : 1;
+    uint32_t longest_weight = longest->cause == DELAY_LOOP ? 2 : 1;
+    if (delay->ms * weight > longest->ms * longest_weight) {
+        longest->cause = delay->cause;
+        longest->node = delay->node;
+    }
+    longest->ms = MAX(delay->ms, longest->ms);
+    longest->times = MAX(delay->times, longest->times);
+}
+
+/* Returns whether the slot has this node, or a member whose heartbeats are arriving. */
+static bool has_current_heartbeat(const struct core *core, int node, time_ns now)
+{
+    if (!core->table->nodes[node].used) {
+        return false;
+    }
+    return node == core->slot || (core->hearing[node].heard != 0 && !core_silent(core, node, now));
 }
 
 void core_delay(const struct core *core, time_ns now, struct delay *ret)
@@ -134,9 +202,9 @@ void core_delay(const struct core *core, time_ns now, struct delay *ret)
     *ret = (struct delay){0};
     for (int i = 0; i < core->nodes_end; i++) {
         const struct hearing *h = &core->hearing[i];
-        if (core->table->nodes[i].used && (i == core->slot || (h->heard != 0 && !core_silent(core, i, now)))) {
-            take(ret, &h->last.own_delay, core);
-            take(ret, &h->last.seen_delay, core);
+        if (has_current_heartbeat(core, i, now)) {
+            merge_delay(ret, &h->last.own_delay, core);
+            merge_delay(ret, &h->last.seen_delay, core);
         }
     }
 }
@@ -147,8 +215,8 @@ struct delay core_pause(const struct core *core, time_ns now)
 
     for (int i = 0; i < core->nodes_end; i++) {
         const struct hearing *h = &core->hearing[i];
-        if (core->table->nodes[i].used && (i == core->slot || (h->heard != 0 && !core_silent(core, i, now)))) {
-            take(&pause, &h->last.pause, core);
+        if (has_current_heartbeat(core, i, now)) {
+            merge_delay(&pause, &h->last.pause, core);
         }
     }
     return pause;

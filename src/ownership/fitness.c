@@ -1,79 +1,95 @@
-/* Since when each node could have held each VIP (docs/design/placement.md), by the leader's own clock.
+/* Tracks since when each node has been able to hold each VIP, by the leader's clock
+ * (docs/design/placement.md).
  *
- * Whatever makes a node unfit for a VIP, and fit again, is seen in the one answer of plan_could_hold(): a daemon that is not heard, a drain, a check,
- * an interface, a lost subnet, a kernel that refuses the address. So its time begins anew, and who fails again and again is held down. Nothing of it
- * outlives a leadership: the next leader knows only who is usable. */
+ * plan_could_hold() covers every reason why a node cannot hold a VIP: missing heartbeats, a drain, a
+ * failing health check, an interface that is down, a lost subnet, or a kernel that rejects the address.
+ * When a node becomes able again, its time starts anew, and a node that fails repeatedly is held down.
+ * This state is lost with the leadership: the next leader knows only which nodes are usable. */
 
 #include "ownership/core_private.h"
 
+#define SINCE_MS_MASK ((1ull << 48) - 1) /* the 48 bits of fitness.since_ms */
+
+/* Discards the fitness of all VIPs when this node becomes the leader. */
 void fitness_begin(struct core *core)
 {
     memset(core->lead.fit.known, 0, sizeof core->lead.fit.known);
-    core->lead.fit.seen = core->lead.fit.unsteady = 0;
+    core->lead.fit.seen = 0;
+    core->lead.fit.unsteady = 0;
 }
 
-/* What people take from a node is no failure of it. */
-static bool is_withdrawn(const struct node *node)
+/* Returns whether an administrator has removed, drained or stopped the node, which does not count as a
+ * failure. */
+static bool is_taken_out_of_service(const struct node *node)
 {
     return !node->used || node->draining || node->leaving;
 }
 
-/* Of this VIP nothing is known yet. */
-static void forget(struct core *core, int vip)
+static void reset_vip_fitness(struct core *core, int vip)
 {
     FOR_FIRST(fit, core->lead.fit.of[vip], core->nodes_end) {
-        if (fit->since_ms || fit->falls) { /* what is never written takes no memory */
+        /* Entries that are zero already are not written, so that their pages take no memory. */
+        if (fit->since_ms || fit->falls) {
             *fit = (struct fitness){0};
         }
     }
 }
 
-static void fall(struct core *core, int vip, int node, time_ns now)
+/* Records that `node` has become unable to hold the VIP, and marks a node that fails repeatedly as unsteady.
+ */
+static void count_failure(struct core *core, int vip, int node, time_ns now)
 {
     struct fitness *fit = &core->lead.fit.of[vip][node];
 
-    if (!is_withdrawn(&core->table->nodes[node])) {
-        fit->falls = backoff_count(plan_hold_down(core->table), fit->falls, now / MS - fit->since_ms);
-        core->lead.fit.unsteady |= (uint64_t)(fit->falls > core->table->settings.hold_after) << node;
+    if (is_taken_out_of_service(&core->table->nodes[node])) {
+        return;
+    }
+    fit->falls = backoff_count(plan_hold_down(core->table), fit->falls, now / MS - fit->since_ms);
+    if (fit->falls > core->table->settings.hold_after) {
+        core->lead.fit.unsteady |= 1ull << node;
     }
 }
 
-static void look_at(struct core *core, int vip, uint64_t could, time_ns now)
+/* Compares the set of nodes that could hold the VIP now with the previous set, and records the changes. */
+static void update_vip_fitness(struct core *core, int vip, uint64_t could, time_ns now)
 {
     uint64_t before = core->lead.fit.could[vip];
     FOR_BITS(node, before & ~could) {
-        fall(core, vip, node, now);
+        count_failure(core, vip, node, now);
     }
     FOR_BITS(node, could & ~before) {
-        core->lead.fit.of[vip][node].since_ms = now / MS & ((1ull << 48) - 1);
+        core->lead.fit.of[vip][node].since_ms = now / MS & SINCE_MS_MASK;
     }
 }
 
+/* Updates the fitness of all VIPs if the table or the set of usable nodes has changed. Runs on the leader. */
 void fitness_step(struct core *core, const struct plan_input *input, time_ns now)
 {
-    uint64_t matters[BIT_WORDS];
+    uint64_t tracked_vips[BIT_WORDS];
     if (core->lead.fit.seen == core->table->changed && core->lead.fit.usable == input->usable) {
         return;
     }
     core->lead.fit.seen = core->table->changed;
     core->lead.fit.usable = input->usable;
-    plan_could_hold(input, &core->lead.scratch, matters);
+    plan_could_hold(input, &core->lead.scratch, tracked_vips);
     for (int i = 0; i < core->table->vips_end; i++) {
         uint64_t could = core->lead.scratch.able[i];
-        if (!bit_get(matters, (unsigned)i)) {
+        if (!bit_get(tracked_vips, (unsigned)i)) {
             bit_put(core->lead.fit.known, (unsigned)i, false);
             continue;
         }
         if (!bit_get(core->lead.fit.known, (unsigned)i)) {
             bit_put(core->lead.fit.known, (unsigned)i, true);
-            forget(core, i);
+            reset_vip_fitness(core, i);
         } else {
-            look_at(core, i, could, now);
+            update_vip_fitness(core, i, could, now);
         }
         core->lead.fit.could[i] = could;
     }
 }
 
+/* Fills in the members of the planner's input that tell since when each node has been usable, and able to
+ * hold each VIP. */
 void core_fitness(const struct core *core, time_ns now, struct plan_input *ret)
 {
     memset(ret->steady_ms, 0, sizeof ret->steady_ms);

@@ -1,13 +1,14 @@
 /* Planned moves: the previous owner keeps a VIP until the next owner has applied the move.
  *
- * The next owner applies the move only when the entry is on its own disk. If the previous owner released the VIP
- * earlier, nobody would hold it for that time. Waiting is safe, because the next owner needs `released` (N2), which is
- * not reported while the address is in the kernel (N3). For the VIP it is as if this node had not applied the move
- * yet: the address is renewed, and its routes stay. See docs/design/leases.md. */
+ * The next owner applies the move only when the entry is on its own disk. If the previous owner released the
+ * VIP earlier, nobody would hold it for that time. Waiting is safe, because the next owner needs `released`
+ * (N2), which is not reported while the address is in the kernel (N3). For the VIP it is as if this node had
+ * not applied the move yet: the address is renewed, and its routes stay. See docs/design/leases.md. */
 
 #include "ownership/core_private.h"
 
-/* After a fault the VIP may be of no use where it is, so such a move does not wait. */
+/* Returns whether a move for this reason may wait for the next owner. After a fault the VIP may be of no
+ * use where it is, so such a move does not wait. */
 static bool is_planned_reason(enum reason reason)
 {
     switch (reason) {
@@ -38,29 +39,31 @@ static bool serves_moved_vip(const struct core *core, unsigned slot, time_ns now
     if (!is_planned_reason(vip->reason) || !core_is_leased(core, now) || now >= core->agent.gate) {
         return false;
     }
-    return bit_get(core->agent.present, slot) && !bit_get(core->agent.late, slot) && bit_get(core->hook.taken, slot) &&
-           addr_equal(&vip->address.addr, &core->agent.where[slot]);
+    return bit_get(core->agent.present, slot) && !bit_get(core->agent.late, slot) &&
+           bit_get(core->hook.taken, slot) && addr_equal(&vip->address.addr, &core->agent.where[slot]);
 }
 
 static bool next_owner_is_behind(const struct core *core, const struct vip *vip, time_ns now)
 {
-    if (core->hearing[vip->owner].applied >= vip->moved || core->table->nodes[vip->owner].status != NODE_ADMITTED) {
+    if (core->hearing[vip->owner].applied >= vip->moved ||
+        core->table->nodes[vip->owner].status != NODE_ADMITTED) {
         return false;
     }
-    /* Only voters receive heartbeats all the time, so silence means nothing to other nodes. */
+    /* Only voters receive heartbeats regularly, so other nodes cannot conclude anything from silence. */
     return !core->voted || (!core_silent(core, vip->owner, now) && !disk_dead(core, vip->owner, now));
 }
 
-/* `released` is one index for all VIPs. So while one move waits, no VIP of that or a later move could be taken by its
- * next owner, and they all wait. So does a move that handover_update() has not seen yet. */
+/* A node reports its releases as one log index, `released`, for all VIPs. So while one move waits for its
+ * next owner, no VIP of that move or a later one could be taken over, and they all wait. A move that
+ * handover_update() has not seen yet waits, too. */
 bool handover_waits(const struct core *core, unsigned vip, time_ns now)
 {
     return core->table->format >= HANDOVER_FORMAT && core->table->vips[vip].moved > core->handover.cleared &&
            serves_moved_vip(core, vip, now);
 }
 
-/* Returns the index of the first move whose next owner is behind, or NEVER. */
-static uint64_t first_awaited_move(const struct core *core, time_ns now)
+/* Returns the log index of the first move that its next owner has not applied yet, or NEVER. */
+static uint64_t find_first_awaited_move(const struct core *core, time_ns now)
 {
     uint64_t first = NEVER;
 
@@ -73,7 +76,7 @@ static uint64_t first_awaited_move(const struct core *core, time_ns now)
     return first;
 }
 
-/* Returns whether a VIP has left this node because of a fault, by the move `index` or a later one. */
+/* Returns whether a fault has moved a VIP away from this node, at the log index `index` or later. */
 static bool has_urgent_move(const struct core *core, uint64_t index)
 {
     FOR_USED_VIPS(slot, vip, core->table) {
@@ -90,7 +93,7 @@ void handover_update(struct core *core, time_ns now)
     uint64_t first = NEVER;
 
     if (core->moved > core->handover.cleared) {
-        first = first_awaited_move(core, now);
+        first = find_first_awaited_move(core, now);
     }
     bool has_expired = core->handover.waits && now >= core->handover.until;
     if (first == NEVER || has_expired || has_urgent_move(core, first)) {
@@ -114,7 +117,8 @@ uint64_t handover_previous_owners(const struct core *core)
     }
     for (int i = 0; i < core->nodes_end; i++) {
         bool has_released = core->hearing[i].released >= core->wanted[i];
-        if (in_set(core->waiters[i], core->slot) && !has_released && core->table->nodes[i].status == NODE_ADMITTED) {
+        if (in_set(core->waiters[i], core->slot) && !has_released &&
+            core->table->nodes[i].status == NODE_ADMITTED) {
             nodes |= 1ull << i;
         }
     }

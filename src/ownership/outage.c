@@ -1,17 +1,32 @@
-/* How long VIPs were without a holder, measured by the node that takes them: from the last word of an owner that was fenced, from the
- * release by one that was not, or from the end of this node's own lease.
+/* Measures outages: how long VIPs were without a holder.
  *
- * What began before this run is not known, nor is what a VIP missed that was disabled. Nodes that do not vote hear no other owners: of a
- * VIP that an owner gives away they take it that it had it. */
+ * The node that takes over a VIP measures from the last heartbeat of a fenced owner, from the release by
+ * any other owner, or from the end of its own lease. It does not measure an outage that began before the
+ * daemon started, or the time for which a VIP was disabled. A node that does not vote receives no
+ * heartbeats from other owners, so it assumes that the previous owner did hold the VIP.
+ *
+ * The leader also records long outages in the history. Nothing can be committed without a majority, so the
+ * first leader afterwards does that. It was a member before the outage, or its log would be too old for it
+ * to be elected. It knows since when it has had no majority, after a restart from a timestamp on its disk. */
 
 #include "ownership/core_private.h"
 
 #include "table/history.h"
 
-#define LEAVES NEVER /* its owner has yet to let go of it */
+/* This start time of an outage means that the previous owner has not released the VIP yet. */
+#define RELEASE_PENDING NEVER
+/* The leader scans all VIPs for outages at this interval, plus the time for each VIP. */
+#define SCAN_INTERVAL_NS (250 * MS)
+#define SCAN_INTERVAL_PER_VIP_NS 20000u
+/* A shorter outage is not recorded in the history. */
+#define RECORDED_OUTAGE_MIN_MS 1000
+/* VIPs that are held again within this time of each other are recorded as one outage. */
+#define OUTAGE_GROUPING_MS 1000
+#define OUTAGE_FORMAT 3 /* the first format that has COMMAND_OUTAGE */
 
-/* When the node was heard last. */
-static void note_fence(struct core *core, int node, time_ns now)
+/* Records when the outage of a fenced node's VIPs began: at its last heartbeat or, if this node is the
+ * fenced one, at the end of its lease. */
+static void record_fenced_node(struct core *core, int node, time_ns now)
 {
     time_ns heard = node == core->slot ? core->outage.lost : core->hearing[node].heard;
     time_ns silence = node == core->slot ? 0 : core_suspect(core);
@@ -19,15 +34,19 @@ static void note_fence(struct core *core, int node, time_ns now)
     core->outage.silent[node] = heard != 0 && heard < now ? heard : now - silence;
 }
 
-/* Whether the node had the VIP by the move that this node saw last. Of its own it knows when it began to hold one. */
-static bool had(const struct core *core, int node, int vip)
+/* Returns whether another node held the VIP after the last move that this node has seen. Returns false for
+ * this node, which has ended the outage itself if it did hold the VIP. */
+static bool node_held_vip(const struct core *core, int node, int vip)
 {
     const struct heartbeat *last = &core->hearing[node].last;
 
-    return node != core->slot && (!in_set(core->table->voters, core->slot) || core_holds(last->held, &last->lacks, vip, core->outage.moved[vip]));
+    return node != core->slot && (!in_set(core->table->voters, core->slot) ||
+                                  core_holds(last->held, &last->lacks, vip, core->outage.moved[vip]));
 }
 
-static void note_move(struct core *core, const struct history_event *event, const struct history *entry, time_ns now)
+/* Updates the start time of the outage of a VIP that was added or moved. */
+static void record_vip_move(struct core *core, const struct history_event *event, const struct history *entry,
+                            time_ns now)
 {
     int vip = table_vip_by_name(core->table, event->subject);
 
@@ -37,13 +56,21 @@ static void note_move(struct core *core, const struct history_event *event, cons
     time_ns *since = &core->outage.since[vip];
     if (entry->kind == HISTORY_VIP_ADD || entry->reason == REASON_DISABLED) {
         *since = 0;
-    } else if (event->from != SLOT_NONE && (*since == 0 || had(core, event->from, vip))) {
+    } else if (event->from != SLOT_NONE && (*since == 0 || node_held_vip(core, event->from, vip))) {
         time_ns silent = core->outage.silent[event->from];
-        *since = silent != 0 ? silent : event->to == SLOT_NONE ? now : LEAVES;
+        if (silent != 0) {
+            *since = silent;
+        } else if (event->to == SLOT_NONE) {
+            *since = now;
+        } else {
+            *since = RELEASE_PENDING;
+        }
     }
     core->outage.moved[vip] = entry->index;
 }
 
+/* Reads the new events of the history, to find the moves and the fencing of nodes with which outages
+ * begin. */
 void outage_table_changed(struct core *core, time_ns now)
 {
     const struct table *table = core->table;
@@ -51,15 +78,16 @@ void outage_table_changed(struct core *core, time_ns now)
     struct history_walk walk;
 
     if (!core->caught_up || core->outage.seen > history_end(table)) {
-        core->outage.seen = history_end(table); /* before this run; or a snapshot took the table back */
+        /* The events are older than this process, or a snapshot has replaced the table with an older one. */
+        core->outage.seen = history_end(table);
     }
     history_go(&walk, table, core->outage.seen);
     while (core->outage.seen < history_end(table) && history_next(&walk, &event)) {
         const struct history *entry = &table->history[event.entry % HISTORY_MAX];
         if (entry->kind == HISTORY_MOVE || entry->kind == HISTORY_VIP_ADD) {
-            note_move(core, &event, entry, now);
+            record_vip_move(core, &event, entry, now);
         } else if (entry->kind == HISTORY_FENCE && event.to != SLOT_NONE) {
-            note_fence(core, event.to, now);
+            record_fenced_node(core, event.to, now);
         } else if (entry->kind == HISTORY_ADMIT && event.to != SLOT_NONE) {
             core->outage.silent[event.to] = 0;
         }
@@ -67,13 +95,15 @@ void outage_table_changed(struct core *core, time_ns now)
     core->outage.seen = history_end(table);
 }
 
+/* Starts the outage of a VIP that this node is to hold, now that its previous owner has released it. */
 void outage_released(struct core *core, int vip, time_ns now)
 {
-    if (core->outage.since[vip] == LEAVES) {
+    if (core->outage.since[vip] == RELEASE_PENDING) {
         core->outage.since[vip] = now;
     }
 }
 
+/* Ends the outage of a VIP that this node now holds, and adds its length to the histogram. */
 void outage_ends(struct core *core, int vip, time_ns now)
 {
     time_ns since = core->outage.since[vip];
@@ -84,7 +114,8 @@ void outage_ends(struct core *core, int vip, time_ns now)
     core->outage.since[vip] = 0;
 }
 
-/* What it held until its lease's end, which it may learn of long after: it was stopped. */
+/* Records that this node's lease has begun or ended. The outage of its VIPs starts when the lease ended in
+ * the kernel, which may be long ago if the process was stopped. */
 void outage_lease(struct core *core, bool running, time_ns now)
 {
     time_ns end = core->agent.gate != 0 && core->agent.gate < now ? core->agent.gate : now;
@@ -93,9 +124,13 @@ void outage_lease(struct core *core, bool running, time_ns now)
     if (!running && core->outage.alone_ms == 0) {
         core->outage.alone_ms = core->wall_ms - (int64_t)((now - end) / MS);
     } else if (running && core->lead.leader != 0 && core->lead.leader != core->self) {
-        core->outage.alone_ms = 0; /* others went on without it */
+        /* Another node leads, so the cluster had a majority without this node. */
+        core->outage.alone_ms = 0;
     }
-    FOR_VIP_BITS(vip, core, !running ? core->agent.present[w] & ~core->agent.silent[w] : 0) {
+    if (running) {
+        return;
+    }
+    FOR_VIP_BITS(vip, core, core->agent.present[w] & ~core->agent.silent[w]) {
         if (core->table->vips[vip].owner == core->slot && core->outage.since[vip] == 0) {
             core->outage.since[vip] = end;
         }
@@ -112,20 +147,14 @@ uint64_t core_alone_ms(const struct core *core, time_ns now)
     return core->outage.lost != 0 && core->outage.lost < now ? (now - core->outage.lost) / MS : 0;
 }
 
-/* ------------------------------------------------------------------ what history is told
- *
- * While nobody has a majority nothing can be written down. So the first leader afterwards does it: it was there before, for else its log would be
- * too old to be elected, and knows since when it has been alone, also by a trace on its disk if it was started anew. */
-
-#define LOOK (250 * MS)
-#define LONG_MS 1000    /* a shorter outage of all is not told ... */
-#define GATHER_MS 1000  /* VIPs that are held again within that belong together */
-
+/* Sets the Unix time at which this node last had a majority before the daemon started, or 0 if that is
+ * unknown. */
 void core_lived(struct core *core, int64_t alive_ms)
 {
     core->outage.alone_ms = alive_ms;
 }
 
+/* Forgets since when this node has had no majority, because another node leads and will record any outage. */
 void outage_led(struct core *core)
 {
     core->outage.alone_ms = 0;
@@ -136,59 +165,84 @@ int64_t core_missing_ms(const struct core *core, int vip)
     return core_is_leader(core) && core->outage.term == core->lead.term ? core->outage.missing[vip] : 0;
 }
 
-static bool is_wanted(const struct vip *v)
+static bool is_enabled_vip(const struct vip *v)
 {
     return vip_is_there(v) && v->settings.enabled;
 }
 
-/* It leads from here on, or again has a majority: what had an owner was held until it was alone. */
-static void begin(struct core *core)
+/* Returns whether the table shows that the VIP had a holder before this node became the leader. */
+static bool vip_had_holder(const struct vip *v)
+{
+    if (!is_enabled_vip(v)) {
+        return false;
+    }
+    if (v->owner == SLOT_NONE) {
+        return v->reason == REASON_CRASH || v->reason == REASON_HEALTH;
+    }
+    return !v->fresh || v->conflict.kind == CONFLICT_NONE;
+}
+
+/* Starts to track outages when this node becomes the leader, or regains its majority. A VIP that has an
+ * owner is assumed to have been held until this node lost its majority. */
+static void start_tracking_outages(struct core *core)
 {
     int64_t alone_ms = core->outage.alone_ms;
-    bool anew = core->outage.term != core->lead.term, all = alone_ms != 0 && core->wall_ms - alone_ms >= LONG_MS;
+    bool is_new_term = core->outage.term != core->lead.term;
+    bool lacked_majority = alone_ms != 0 && core->wall_ms - alone_ms >= RECORDED_OUTAGE_MIN_MS;
 
     core->outage.term = core->lead.term;
     core->outage.alone_ms = 0;
-    core->outage.no_majority = all || (!anew && core->outage.no_majority);
+    core->outage.no_majority = lacked_majority || (!is_new_term && core->outage.no_majority);
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
-        bool taken = v->reason == REASON_CRASH || v->reason == REASON_HEALTH;
-        if (anew) {
+        if (is_new_term) {
             core->outage.missing[i] = 0;
-            bit_put(core->outage.had, (unsigned)i, is_wanted(v) && (v->owner == SLOT_NONE ? taken : !v->fresh || v->conflict.kind == CONFLICT_NONE));
+            bit_put(core->outage.had, (unsigned)i, vip_had_holder(v));
         }
-        if (all && bit_get(core->outage.had, (unsigned)i) && core->outage.missing[i] == 0) {
-            core->outage.missing[i] = v->owner == SLOT_NONE && v->moved_ms < alone_ms ? v->moved_ms : alone_ms;
+        if (lacked_majority && bit_get(core->outage.had, (unsigned)i) && core->outage.missing[i] == 0) {
+            core->outage.missing[i] =
+                v->owner == SLOT_NONE && v->moved_ms < alone_ms ? v->moved_ms : alone_ms;
         }
     }
-    core->outage.n_back = anew ? 0 : core->outage.n_back;
+    if (is_new_term) {
+        core->outage.n_back = 0;
+    }
 }
 
-static void comes_back(struct core *core, int vip)
+/* Adds a VIP that is held again to the outage that the leader will record in the history. */
+static void add_recovered_vip(struct core *core, int vip)
 {
     if (core->outage.n_back == 0 || core->outage.missing[vip] < core->outage.from_ms) {
         core->outage.from_ms = core->outage.missing[vip];
     }
     core->outage.until_ms = core->wall_ms;
-    core->outage.back[core->outage.n_back++] = (uint16_t)vip;
+    core->outage.back[core->outage.n_back] = (uint16_t)vip;
+    core->outage.n_back++;
 }
 
-static void look(struct core *core, time_ns now)
+/* Notes since when each VIP has had no holder, and collects the VIPs that are held again after a long
+ * outage. */
+static void scan_vips_for_outages(struct core *core, time_ns now)
 {
-    /* A failover is told by its moves; it takes no longer than a promise. */
-    int64_t longest = core->outage.no_majority ? LONG_MS : (int64_t)(core_promise(core) / MS) + LONG_MS;
+    /* An ordinary failover takes no longer than a promise, and the history already shows it as moves. */
+    int64_t recorded_min_ms = core->outage.no_majority
+                                  ? RECORDED_OUTAGE_MIN_MS
+                                  : (int64_t)(core_promise(core) / MS) + RECORDED_OUTAGE_MIN_MS;
 
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
         int64_t *missing = &core->outage.missing[i];
-        if (!is_wanted(v)) {
+        if (!is_enabled_vip(v)) {
             *missing = 0;
             bit_put(core->outage.had, (unsigned)i, false);
         } else if (!state_held(core, i, now)) {
-            *missing = *missing == 0 && bit_get(core->outage.had, (unsigned)i) ? core->wall_ms : *missing;
+            if (*missing == 0 && bit_get(core->outage.had, (unsigned)i)) {
+                *missing = core->wall_ms;
+            }
         } else {
-            if (*missing != 0 && core->wall_ms - *missing >= longest && core->outage.n_back < VIPS_MAX) {
-                comes_back(core, i);
+            if (*missing != 0 && core->wall_ms - *missing >= recorded_min_ms &&
+                core->outage.n_back < VIPS_MAX) {
+                add_recovered_vip(core, i);
             }
             *missing = 0;
             bit_put(core->outage.had, (unsigned)i, true);
@@ -196,8 +250,9 @@ static void look(struct core *core, time_ns now)
     }
 }
 
-/* Whether the table has what is to be told: each VIP that there still is has the time. */
-static bool is_told(const struct core *core)
+/* Returns whether the collected outage has been committed. Its command sets `held_ms` in each of its VIPs,
+ * so the first VIP that still exists shows that. */
+static bool is_outage_in_table(const struct core *core)
 {
     for (uint32_t i = 0; i < core->outage.n_back; i++) {
         const struct vip *v = &core->table->vips[core->outage.back[i]];
@@ -208,23 +263,26 @@ static bool is_told(const struct core *core)
     return true;
 }
 
+/* Proposes a history entry for a long outage once it is over. Runs on the leader. Returns whether it
+ * proposed a command. */
 bool outage_lead(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->outage.term != core->lead.term || core->outage.alone_ms != 0) {
-        begin(core);
+        start_tracking_outages(core);
     }
-    if (core->outage.n_back > 0 && is_told(core)) {
-        core->outage.n_back = 0; /* the table has it */
+    if (core->outage.n_back > 0 && is_outage_in_table(core)) {
+        core->outage.n_back = 0;
         core->outage.no_majority = false;
     }
     if (now < core->outage.look_at) {
         core_deadline(actions, core->outage.look_at);
         return false;
     }
-    core->outage.look_at = now + LOOK + (time_ns)core->table->vips_end * 20000u;
-    look(core, now);
+    core->outage.look_at = now + SCAN_INTERVAL_NS + (time_ns)core->table->vips_end * SCAN_INTERVAL_PER_VIP_NS;
+    scan_vips_for_outages(core, now);
     core_deadline(actions, core->outage.look_at);
-    if (core->outage.n_back == 0 || core->wall_ms - core->outage.until_ms < GATHER_MS || core->table->format < 3) {
+    if (core->outage.n_back == 0 || core->wall_ms - core->outage.until_ms < OUTAGE_GROUPING_MS ||
+        core->table->format < OUTAGE_FORMAT) {
         return false;
     }
     struct command *command = leader_command(core, COMMAND_OUTAGE);

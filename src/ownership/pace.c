@@ -1,93 +1,121 @@
-/* The timing, and how it changes while some nodes go by the new one and others by an earlier one (docs/design/leases.md).
+/* The cluster's timing, and how it changes while some nodes use the new values and others the previous
+ * ones (docs/design/leases.md).
  *
- * Nobody has to agree with anybody on it. An ack says how long a lease it is good for, and that is less than what the voter promised with it,
- * whatever the timing of either table (N1). What a voter promised is forgotten with its run: the next one waits for the longest
- * promise that the run before may have made (V2). So the table keeps the earlier times until every member has applied the change,
- * and until what was promised by then has run out.
+ * The nodes need not agree on the timing. Each ack carries the length of the lease that it supports, which
+ * is shorter than the voter's promise, whatever timing either node uses (rule N1 in docs/safety.md). A
+ * voter forgets its promises when it restarts, so it then waits for the longest promise that it may have
+ * made before (V2). For that, the table keeps the previous timing until every member has applied the
+ * change and the promises made until then have expired.
  *
- * For service: who has yet to learn of the change is missed, and promised, by the longer time of both; and heartbeats keep the
- * shorter interval for two promises. */
+ * For availability, a node that has not applied the change yet gets the longer of the two `suspect`
+ * timeouts and promises, and heartbeats keep the shorter interval for the length of two promises. */
 
 #include "ownership/core_private.h"
 
-static const struct timing_change *change_of(const struct core *core)
+/* After all members have applied a change of the timing, it stays open for this many of the longest
+ * promises. A voter makes longer promises for the length of one, and the last of them expires after a
+ * second. That is doubled, because one clock may be a quarter too slow and another a quarter too fast
+ * (SLEW_MAX_PPM). */
+#define CHANGE_OPEN_PROMISES 4
+
+static const struct timing_change *get_timing_change(const struct core *core)
 {
     return &core->table->timing_change;
 }
 
+/* Returns the `suspect` timeout: how long a node may send no heartbeat before it counts as silent. */
 time_ns core_suspect(const struct core *core)
 {
     return core->table->timing.suspect_ms * MS;
 }
 
+/* Returns the interval between this node's heartbeats. Just after a change of the timing, that is the
+ * shorter of the old and the new interval. */
 time_ns core_interval(const struct core *core)
 {
-    bool brisk = core->last_now < core->pace.brisk_by && change_of(core)->open;
-    return (brisk ? change_of(core)->lenient.interval_ms : core->table->timing.interval_ms) * MS;
+    bool keeps_short_interval = core->last_now < core->pace.brisk_by && get_timing_change(core)->open;
+    return (keeps_short_interval ? get_timing_change(core)->lenient.interval_ms
+                                 : core->table->timing.interval_ms) *
+           MS;
 }
 
+/* Returns the length of a voter's promise in the current timing. */
 time_ns core_promise(const struct core *core)
 {
     return core->table->timing.promise_ms * MS;
 }
 
+/* Returns the length of the lease that a promise of the given length supports (rule N1). */
 time_ns pace_lease(const struct core *core, time_ns promise)
 {
     if (!RULE(N1_LENGTH)) {
         return promise;
     }
-    /* lease = promise * (1 - drift) / (1 + drift) - margin, drift 1 % */
+    /* The lease is promise * (1 - drift) / (1 + drift) - margin, for a clock drift of 1 %. */
     return promise * 99 / 101 - core->table->timing.margin_ms * MS;
 }
 
+/* Returns the length of a lease in the current timing, on a clock that is not slewed. */
 time_ns core_lease(const struct core *core)
 {
     return pace_lease(core, core_promise(core));
 }
 
+/* Returns the length of the longest promise that any voter may still be bound by (rule V2). */
 time_ns pace_longest(const struct core *core)
 {
     return RULE(V2_LONGEST) ? timing_in_transit(core->table).promise_ms * MS : core_promise(core);
 }
 
+/* Returns an upper bound for the length of any lease that this node may have had, also before it was
+ * restarted (rules N4 and V4). */
 time_ns pace_longest_lease(const struct core *core)
 {
-    return change_of(core)->open ? pace_longest(core) : core_lease(core);
+    return get_timing_change(core)->open ? pace_longest(core) : core_lease(core);
 }
 
-/* By its last heartbeat the node has not applied the change. */
-static bool has_yet_to_learn(const struct core *core, int node)
+/* Returns whether the node's last heartbeat shows that it has not applied the open change of the timing. */
+static bool uses_previous_timing(const struct core *core, int node)
 {
-    const struct timing_change *change = change_of(core);
+    const struct timing_change *change = get_timing_change(core);
 
-    return change->open && !change->is_for_restart && node != core->slot && core->hearing[node].last.applied < change->index;
+    return change->open && !change->is_for_restart && node != core->slot &&
+           core->hearing[node].last.applied < change->index;
 }
 
+/* Returns the `suspect` timeout for one node. The timeout is longer if the node is an idle standby, still
+ * uses the previous timing, or has announced a restart. */
 time_ns pace_suspect(const struct core *core, int node)
 {
-    time_ns suspect = has_yet_to_learn(core, node) ? change_of(core)->lenient.suspect_ms * MS : core_suspect(core);
+    time_ns suspect = uses_previous_timing(core, node) ? get_timing_change(core)->lenient.suspect_ms * MS
+                                                       : core_suspect(core);
     if (core->hearing[node].last.rests) {
-        suspect *= REST_INTERVALS; /* as many heartbeats may be lost */
+        /* An idle standby sends heartbeats less often, and may lose as many of them as any other node. */
+        suspect *= REST_INTERVALS;
     }
     return MAX(suspect, restart_grace(core, node));
 }
 
+/* Returns the length of the promise that this voter makes to `node` now (rule V1). */
 time_ns pace_promise(const struct core *core, int node, time_ns now)
 {
-    bool restarts = change_of(core)->open && restart_is_announced(core, node);
-    bool lenient = now < core->pace.lenient_by && (has_yet_to_learn(core, node) || restarts);
-    return lenient ? change_of(core)->lenient.promise_ms * MS : core_promise(core);
+    bool restarts = get_timing_change(core)->open && restart_is_announced(core, node);
+    bool lenient = now < core->pace.lenient_by && (uses_previous_timing(core, node) || restarts);
+    return lenient ? get_timing_change(core)->lenient.promise_ms * MS : core_promise(core);
 }
 
+/* Returns how long a node may take to release a VIP before the leader fences it (rule L1). Just after a
+ * change of the timing the longer limit applies, because a user hook may have started before the change. */
 time_ns pace_release(const struct core *core, time_ns now)
 {
     return now < core->pace.lenient_by ? pace_longest_lease(core) : core_lease(core);
 }
 
-/* A run that begins with the change is lenient with nobody, or there would be no end of the longer promises. */
+/* Starts the transition periods when the table has a new change of the timing. A daemon that finds the
+ * change while it catches up makes none of the longer promises, or restarts could prolong them for ever. */
 void pace_table_changed(struct core *core, time_ns now)
 {
-    const struct timing_change *change = change_of(core);
+    const struct timing_change *change = get_timing_change(core);
     if (change->index != core->pace.index) {
         core->pace.index = change->index;
         core->pace.lenient_by = core->caught_up ? now + change->lenient.promise_ms * MS : 0;
@@ -95,23 +123,29 @@ void pace_table_changed(struct core *core, time_ns now)
     }
 }
 
-/* Whether every member has applied the change at some time. One that is away is waited for: it may come back with promises that it made a
- * moment before. */
+/* Returns the set of members that are not known to have applied the open change of the timing. A member
+ * that is down is included, because it may return with promises that it made just before. */
 uint64_t core_timing_awaits(const struct core *core)
 {
-    uint64_t unaware = 0;
-    for (int i = 0; change_of(core)->open && i < core->nodes_end; i++) {
-        bool knows = core->hearing[i].applied >= change_of(core)->index;
-        unaware |= (uint64_t)(core->table->nodes[i].used && !knows) << i;
+    const struct timing_change *change = get_timing_change(core);
+    uint64_t awaited = 0;
+
+    if (!change->open) {
+        return 0;
     }
-    return unaware;
+    for (int i = 0; i < core->nodes_end; i++) {
+        if (core->table->nodes[i].used && core->hearing[i].applied < change->index) {
+            awaited |= 1ull << i;
+        }
+    }
+    return awaited;
 }
 
-/* By then a voter has been lenient for one promise, and the last of these has run out: two, on clocks of which one may be a quarter slower
- * and the other a quarter faster than they should be (SLEW_MAX_PPM). */
+/* Proposes the end of a change of the timing, once every member has applied it and all longer promises
+ * have expired (rule L7). Runs on the leader. Returns whether it proposed a command. */
 bool pace_lead(struct core *core, time_ns now, struct actions *actions)
 {
-    const struct timing_change *change = change_of(core);
+    const struct timing_change *change = get_timing_change(core);
     if (!change->open || (core_timing_awaits(core) && RULE(L7))) {
         return false;
     }
@@ -119,7 +153,8 @@ bool pace_lead(struct core *core, time_ns now, struct actions *actions)
         core->pace.learned = change->index;
         core->pace.learned_at = now;
     }
-    time_ns at = core->pace.learned_at + (RULE(L7) ? 4 * change->lenient.promise_ms * MS : 0);
+    time_ns at =
+        core->pace.learned_at + (RULE(L7) ? CHANGE_OPEN_PROMISES * change->lenient.promise_ms * MS : 0);
     if (now < at) {
         core_deadline(actions, at);
         return false;

@@ -1,37 +1,52 @@
-/* What this node knows of the others: who speaks, who hears, and whether an earlier owner has let go. */
+/* What this node knows about its peers from their heartbeats: which of them are silent, which of them
+ * receive from a majority, and whether the previous owner of a VIP has released it. */
 
 #include "ownership/core_private.h"
 
+/* Returns whether no heartbeat of `node` has arrived within its `suspect` timeout. This node is never
+ * silent to itself. */
 bool core_silent(const struct core *core, int node, time_ns now)
 {
     const struct hearing *h = &core->hearing[node];
-    time_ns from = MAX(h->heard, h->since);
-    return node != core->slot && now > from && now - from > pace_suspect(core, node);
+    time_ns silent_since = MAX(h->heard, h->since);
+    return node != core->slot && now > silent_since && now - silent_since > pace_suspect(core, node);
 }
 
+/* Returns whether this node receives heartbeats from a majority of the voters. It counts itself if it votes.
+ */
 bool core_hears_majority(const struct core *core, time_ns now)
 {
-    int heard = 0;
+    int n_alive = 0;
     for (int i = 0; i < core->nodes_end; i++) {
-        heard += in_set(core->table->voters, i) && (i == core->slot || !core_silent(core, i, now));
+        if (in_set(core->table->voters, i) && (i == core->slot || !core_silent(core, i, now))) {
+            n_alive++;
+        }
     }
-    return heard > 0 && heard >= majority_of(core->table->voters);
+    return n_alive > 0 && n_alive >= majority_of(core->table->voters);
 }
 
+/* Returns whether the last heartbeat of `node` reports that it does not receive from a majority of the
+ * voters. */
 bool core_deaf(const struct core *core, int node)
 {
-    uint64_t hears = core->table->voters & ~core->hearing[node].last.missing;
-    return __builtin_popcountll(hears) < majority_of(core->table->voters);
+    uint64_t received_from = core->table->voters & ~core->hearing[node].last.missing;
+    return __builtin_popcountll(received_from) < majority_of(core->table->voters);
 }
 
+/* Returns the time from which a node that reports no acks from a majority is believed, which is one
+ * heartbeat interval after its first such report. Returns NEVER if the node gets acks. */
 time_ns core_unserved_at(const struct core *core, int node)
 {
     return core->hearing[node].unserved ? core->hearing[node].unserved + core_interval(core) : NEVER;
 }
 
+/* Returns the time at which the leader gives up on a node that gets no acks and has returned its promises,
+ * or NEVER if the node is not in that state. A node that can receive would request new promises within one
+ * round trip. */
 time_ns core_given_up_at(const struct core *core, int node)
 {
-    time_ns returned = core->hearing[node].returned, at = core_unserved_at(core, node);
+    time_ns returned = core->hearing[node].returned;
+    time_ns at = core_unserved_at(core, node);
     if (!returned || at == NEVER) {
         return NEVER;
     }
@@ -39,15 +54,18 @@ time_ns core_given_up_at(const struct core *core, int node)
     return MAX(returned, at);
 }
 
+/* Returns the time at which the promises of a majority of the voters to the fenced `node` have expired, or
+ * NEVER if that is not known yet (rules V3, L2 and N2 in docs/safety.md). */
 time_ns core_runout(const struct core *core, int node)
 {
     const struct node *fenced = &core->table->nodes[node];
-    time_ns at[VOTERS_MAX + 1];
+    time_ns at[VOTERS_MAX + 1]; /* expiry times that voters have reported, in ascending order */
     int n = 0;
     for (int v = 0; v < core->nodes_end && n < VOTERS_MAX; v++) {
         const struct runout *r = &core->runout[node][v];
         if (in_set(core->table->voters, v) && r->fence && (r->fence == fenced->fence || !RULE(L2_APPLIED))) {
-            int i = n++;
+            int i = n;
+            n++;
             for (; i > 0 && at[i - 1] > r->at; i--) {
                 at[i] = at[i - 1];
             }
@@ -55,9 +73,15 @@ time_ns core_runout(const struct core *core, int node)
         }
     }
     int need = RULE(L2_MAJORITY) ? majority_of(core->table->voters) : 1;
-    return need > 0 && n >= need && !slew_unfit(core) ? at[need - 1] + slew_wait(core) : NEVER;
+    if (need <= 0 || n < need || slew_unfit(core)) {
+        return NEVER;
+    }
+    return at[need - 1] + slew_wait(core);
 }
 
+/* Returns whether the previous owner of the VIP certainly does not hold it any more: that node has
+ * reported the release, or it is cleared, or its promises have expired (rules N2 and L3 in
+ * docs/safety.md). */
 bool core_settled_move(const struct core *core, int vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];

@@ -1,7 +1,9 @@
-/* Commands that the leader proposes, one at a time. */
+/* Builds and proposes the commands that the leader decides on by itself, one at a time. */
 
 #include "ownership/core_private.h"
 
+/* Initialises the leader's single command buffer. Returns the command, which the caller fills in and
+ * passes on with leader_propose(). */
 struct command *leader_command(struct core *core, enum command_type type)
 {
     struct command *command = &core->lead.command;
@@ -12,24 +14,31 @@ struct command *leader_command(struct core *core, enum command_type type)
     return command;
 }
 
+/* Proposes the command that leader_command() has prepared. The rest of a current plan is discarded, and
+ * will be computed again. */
 void leader_propose(struct core *core, struct actions *actions)
 {
     core->lead.own = NEVER;
-    core->lead.plan_dirty = core->lead.plan_dirty || core->lead.n_planned;
+    if (core->lead.n_planned > 0) {
+        core->lead.plan_dirty = true;
+    }
     core->lead.n_planned = 0;
     struct action *action = core_act(actions, ACT_PROPOSE, 0);
     action->propose.token = 0;
     action->propose.command = &core->lead.command;
 }
 
-/* L6: its barrier, and since then its own last decision, stand in the table. */
+/* Returns whether this node leads, and has applied both its Raft barrier and its own last proposal (rule
+ * L6 in docs/safety.md). */
 bool leader_ready(const struct core *core)
 {
-    return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier && core->table->applied >= core->lead.own;
+    return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier &&
+           core->table->applied >= core->lead.own;
 }
 
+/* Returns whether this node leads a bootstrapped cluster and has applied its Raft barrier. */
 bool core_is_leader(const struct core *core)
 {
-    return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier && core->table->applied >= core->lead.barrier &&
-           core->table->cluster_id;
+    return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier &&
+           core->table->applied >= core->lead.barrier && core->table->cluster_id;
 }

@@ -1,13 +1,31 @@
-/* Whether VIPs are reached. A few nodes of its subnet ask each VIP as a client does; what they find out travels in their heartbeats, so that
- * every voter knows it, and the next leader, too. Nothing of it is safety: no lease and no promise depends on it. */
+/* Decides whether VIPs are reachable.
+ *
+ * A few nodes in the subnet of each VIP, its probers, probe it as a client would. Their results travel in
+ * their heartbeats, so every voter has them, and so has the next leader. The owner of the VIP reports what
+ * it knows about its own kernel. No lease or promise depends on any of this. See
+ * docs/design/reachability.md. */
 
 #include "ownership/core_private.h"
 #include "table/lookup.h"
 
-_Static_assert(REACH_LAST <= SILENCE_LAST, "what a node says of a VIP has room in the table");
+_Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe result");
 
-/* ---------------------------------------------------------------- who asks */
+#define REACH_FORMAT 2 /* the first format whose heartbeats carry probe results */
+/* From this format on, a probe result may compare the VIP with its owner's own address. */
+#define COMPARISON_FORMAT 3
+/* The leader evaluates the probe results at this interval. */
+#define EVALUATION_INTERVAL_NS (500 * MS)
+/* A VIP that has been unreachable for this long is recorded in the table and the history. */
+#define RECORD_AFTER_NS (2000 * MS)
+/* A VIP that has been unreachable for this long may be moved to another node. */
+#define MOVE_AFTER_NS (5000 * MS)
 
+/* A VIP stays away from a node where it was unreachable for ten minutes. That hold-down doubles whenever
+ * the VIP is unreachable there again, up to 21 hours. It is reset when the VIP has been reachable for as
+ * long as it was kept away. */
+static const struct backoff UNREACHABLE_HOLD_DOWN = {.first_ms = 600000, .most_ms = 600000 << 7};
+
+/* Returns the index of the first interface of `node` that is up and in the address's subnet, or SLOT_NONE. */
 int reach_link(const struct table *table, int node, const struct addr *addr)
 {
     const struct node *n = &table->nodes[node];
@@ -20,20 +38,23 @@ int reach_link(const struct table *table, int node, const struct addr *addr)
     return SLOT_NONE;
 }
 
-/* A node of the first format says nothing of it. */
-static bool can_ask(const struct table *table, int node, const struct vip *vip)
+/* Returns whether `node` is able to probe the VIP. A node that reads only the first format reports no
+ * probe results. */
+static bool can_probe_vip(const struct table *table, int node, const struct vip *vip)
 {
     const struct node *n = &table->nodes[node];
 
-    return n->used && n->status == NODE_ADMITTED && n->reads_last >= 2 && node != vip->owner &&
+    return n->used && n->status == NODE_ADMITTED && n->reads_last >= REACH_FORMAT && node != vip->owner &&
            reach_link(table, node, &vip->address.addr) != SLOT_NONE;
 }
 
-/* The first ones from a place on that is another one for each VIP, so that all have as much to ask. Of a routed VIP its owner asks the routers. */
+/* Returns the set of nodes that probe the VIP. The search starts at another slot for each VIP, which
+ * spreads the load evenly. A routed VIP is probed by its owner, which sends echoes to the routers. */
 uint64_t reach_askers(const struct table *table, int vip)
 {
     uint64_t askers = 0;
-    int n = 0, end = NODES_MAX;
+    int n = 0;
+    int end = NODES_MAX;
 
     if (table->vips[vip].settings.bgp) {
         return table->vips[vip].owner == SLOT_NONE ? 0 : 1ull << table->vips[vip].owner;
@@ -43,7 +64,7 @@ uint64_t reach_askers(const struct table *table, int vip)
     }
     for (int i = 0; i < end && n < REACH_ASKERS; i++) {
         int node = (vip + i) % end;
-        if (table->nodes[node].used && can_ask(table, node, &table->vips[vip])) {
+        if (table->nodes[node].used && can_probe_vip(table, node, &table->vips[vip])) {
             askers |= 1ull << node;
             n++;
         }
@@ -51,8 +72,9 @@ uint64_t reach_askers(const struct table *table, int vip)
     return askers;
 }
 
-/* Where nobody answers, this node may be cut off itself. Where the VIP's node does, something stops what is for the VIP alone. A host that never
- * answered may have a firewall that drops the questions. */
+/* Classifies a probe that got no reply. If no host replies on the interface, the prober itself may be cut
+ * off. If the owner replies at its own address, something blocks the VIP's packets alone. If the owner has
+ * never replied, its firewall may drop the probes. */
 enum reach reach_judge(const struct silence *silence)
 {
     if (!silence->others && !silence->own) {
@@ -64,25 +86,55 @@ enum reach reach_judge(const struct silence *silence)
     if (silence->own) {
         return silence->unfound || silence->answered ? REACH_NOT_PASSED : REACH_CLOSED;
     }
-    return silence->unfound ? REACH_NO_NEIGHBOUR : silence->answered ? REACH_SILENT : REACH_FILTERED;
+    if (silence->unfound) {
+        return REACH_NO_NEIGHBOUR;
+    }
+    return silence->answered ? REACH_SILENT : REACH_FILTERED;
 }
 
-/* ---------------------------------------------------------------- what is said */
-
-/* What there is no room for is asked again in its turn. */
+/* Queues this node's probe results for its next heartbeats. Results that do not fit are dropped, as their
+ * VIPs will be probed again. */
 void reach_asked(struct core *core, const struct event *event)
 {
     for (unsigned i = 0; i < event->asked.n && core->reach.n < REACH_QUEUE; i++) {
-        core->reach.queue[(core->reach.head + core->reach.n++) % REACH_QUEUE] = event->asked.list[i];
+        core->reach.queue[(core->reach.head + core->reach.n) % REACH_QUEUE] = event->asked.list[i];
+        core->reach.n++;
     }
 }
 
-/* Without the comparison with the node's own address, which older nodes do not know. */
-static enum reach as_known(uint32_t format, enum reach reach)
+/* Returns the probe result as a cluster of the given format can express it. Older nodes do not know the
+ * results that compare the VIP with its owner's own address. */
+static enum reach downgrade_probe_result(uint32_t format, enum reach reach)
 {
-    return format >= 3 ? reach : reach == REACH_NOT_PASSED ? REACH_NO_NEIGHBOUR : reach == REACH_CLOSED ? REACH_FILTERED : reach;
+    if (format >= COMPARISON_FORMAT) {
+        return reach;
+    }
+    switch (reach) {
+    case REACH_NOT_PASSED:
+        return REACH_NO_NEIGHBOUR;
+    case REACH_CLOSED:
+        return REACH_FILTERED;
+    case REACH_UNKNOWN:
+    case REACH_ANSWERED:
+    case REACH_SILENT:
+    case REACH_NO_NEIGHBOUR:
+    case REACH_FILTERED:
+    case REACH_NO_ROUTE:
+    case REACH_ALONE:
+    case REACH_OTHER_MAC:
+    case REACH_NO_ARP:
+    case REACH_DROPPED:
+    case REACH_NO_GATEWAY:
+    case REACH_ANSWERED_FAR:
+    case REACH_GATEWAY_SILENT:
+    case REACH_MUTE:
+        break;
+    }
+    return reach;
 }
 
+/* Moves queued probe results into an outgoing heartbeat, and records them locally. Results from before the
+ * last move of their VIP are dropped. */
 void reach_tell(struct core *core, struct heartbeat *beat)
 {
     while (core->reach.n > 0 && beat->n_reaches < REACHES_MAX) {
@@ -91,18 +143,22 @@ void reach_tell(struct core *core, struct heartbeat *beat)
         core->reach.n--;
         if (core->table->vips[asked->item.vip].moved == asked->moved) {
             beat->reaches[beat->n_reaches] = asked->item;
-            beat->reaches[beat->n_reaches++].reach = (uint8_t)as_known(core->table->format, (enum reach)asked->item.reach);
+            beat->reaches[beat->n_reaches].reach =
+                (uint8_t)downgrade_probe_result(core->table->format, (enum reach)asked->item.reach);
+            beat->n_reaches++;
         }
     }
     reach_hear(core, core->slot, beat);
 }
 
-static void note(struct reach_known *known, int node, int owner, enum reach reach)
+/* Replaces the previous result of the prober `node` for one VIP with its new result. */
+static void record_probe_result(struct reach_known *known, int node, int owner, enum reach reach)
 {
     uint64_t bit = 1ull << node;
 
     if (reach == REACH_CLOSED && (known->reached_on & ~(1ull << owner)) == 0) {
-        reach = REACH_FILTERED; /* a firewall may drop the questions alone, wherever the VIP is */
+        /* The VIP was not reachable on any other node before, so a firewall may just drop the probes. */
+        reach = REACH_FILTERED;
     }
     known->far = reach == REACH_ANSWERED_FAR ? known->far | bit : known->far & ~bit;
     known->again = (known->again & ~bit) | (known->failed & bit);
@@ -110,75 +166,123 @@ static void note(struct reach_known *known, int node, int owner, enum reach reac
     known->failed &= ~bit;
     known->filtered &= ~bit;
     known->compared &= ~bit;
-    if (reach == REACH_ANSWERED || reach == REACH_ANSWERED_FAR) {
+    switch (reach) {
+    case REACH_ANSWERED:
+    case REACH_ANSWERED_FAR:
         known->answered |= bit;
         known->reached_on = 1ull << owner;
-    } else if (reach == REACH_NOT_PASSED || reach == REACH_CLOSED) {
+        break;
+    case REACH_NOT_PASSED:
+    case REACH_CLOSED:
         known->failed |= bit;
         known->compared |= bit;
         known->why = (uint8_t)reach;
-    } else if (reach == REACH_SILENT || reach == REACH_NO_NEIGHBOUR || reach == REACH_OTHER_MAC) {
+        break;
+    case REACH_SILENT:
+    case REACH_NO_NEIGHBOUR:
+    case REACH_OTHER_MAC:
         known->failed |= bit;
         known->why = (uint8_t)reach;
-    } else if (reach == REACH_FILTERED) {
+        break;
+    case REACH_FILTERED:
         known->filtered |= bit;
+        break;
+    case REACH_UNKNOWN:
+    case REACH_NO_ROUTE:
+    case REACH_ALONE:
+    case REACH_NO_ARP:
+    case REACH_DROPPED:
+    case REACH_NO_GATEWAY:
+    case REACH_GATEWAY_SILENT:
+    case REACH_MUTE:
+        break;
     }
 }
 
-/* By its own settings the owner's kernel answers no client of the subnet. */
-static bool refuses(enum reach own)
+/* Returns whether the owner reports that its kernel's configuration prevents any reply to clients in the
+ * subnet. */
+static bool owner_kernel_drops_clients(enum reach own)
 {
-    return own == REACH_NO_ROUTE || own == REACH_DROPPED || own == REACH_NO_ARP || own == REACH_MUTE;
+    switch (own) {
+    case REACH_NO_ROUTE:
+    case REACH_DROPPED:
+    case REACH_NO_ARP:
+    case REACH_MUTE:
+        return true;
+    case REACH_UNKNOWN:
+    case REACH_ANSWERED:
+    case REACH_SILENT:
+    case REACH_NO_NEIGHBOUR:
+    case REACH_FILTERED:
+    case REACH_ALONE:
+    case REACH_OTHER_MAC:
+    case REACH_NO_GATEWAY:
+    case REACH_ANSWERED_FAR:
+    case REACH_GATEWAY_SILENT:
+    case REACH_NOT_PASSED:
+    case REACH_CLOSED:
+        break;
+    }
+    return false;
 }
 
-/* Nodes that get no answer, and the owner's own word, if a firewall may be the reason: its silence alone proves nothing. */
-static uint64_t silent_to(uint64_t failed, uint64_t filtered, enum reach own)
+/* Returns the probers whose missing replies count against the VIP. Probes that a firewall may have dropped
+ * count only if the owner also reports a fault of its kernel. */
+static uint64_t get_probers_without_reply(uint64_t failed, uint64_t filtered, enum reach own)
 {
-    return failed | (refuses(own) ? filtered : 0);
+    return failed | (owner_kernel_drops_clients(own) ? filtered : 0);
 }
 
-/* Whether the word of other nodes speaks against it, or the owner's own; not that nobody has a gateway. */
-static bool is_doubted(const struct reach_known *known)
+/* Returns whether a prober or the owner reports a problem with the VIP. An owner without a gateway is a
+ * problem only if a prober has one. */
+static bool may_be_unreachable(const struct reach_known *known)
 {
-    return refuses((enum reach)known->own) || known->failed || (known->own == REACH_NO_GATEWAY && known->far) || known->own == REACH_GATEWAY_SILENT;
+    return owner_kernel_drops_clients((enum reach)known->own) || known->failed ||
+           (known->own == REACH_NO_GATEWAY && known->far) || known->own == REACH_GATEWAY_SILENT;
 }
 
+/* Records the probe results in a heartbeat of `node`, which may be this node. */
 void reach_hear(struct core *core, int node, const struct heartbeat *heartbeat)
 {
     FOR_FIRST(item, heartbeat->reaches, heartbeat->n_reaches) {
         const struct vip *vip = &core->table->vips[item->vip];
         struct reach_known *known = &core->reach.known[item->vip];
         if (!vip->used || vip->owner == SLOT_NONE || heartbeat->applied < vip->moved) {
-            continue; /* it speaks of where the VIP was */
+            continue; /* The result is about a previous owner of the VIP. */
         }
         if (known->moved != vip->moved) {
-            *known = (struct reach_known){.moved = vip->moved, .reached_on = vip->fresh ? 0 : known->reached_on};
+            *known =
+                (struct reach_known){.moved = vip->moved, .reached_on = vip->fresh ? 0 : known->reached_on};
         }
         if (node == vip->owner && !vip->settings.bgp) {
             known->own = item->reach;
         } else {
-            note(known, node, vip->owner, (enum reach)item->reach);
+            record_probe_result(known, node, vip->owner, (enum reach)item->reach);
         }
-        core->reach.silence = core->reach.silence || is_doubted(known);
+        if (may_be_unreachable(known)) {
+            core->reach.silence = true;
+        }
     }
 }
 
-/* ---------------------------------------------------------------- what is known */
-
-/* By the owner's own word no client of the subnet gets an answer. */
-static bool is_cut_off(enum reach own)
+/* Returns whether the owner's own report means that no client in the subnet gets a reply from the VIP. */
+static bool is_owner_cut_off(enum reach own)
 {
-    return refuses(own) || own == REACH_ALONE;
+    return owner_kernel_drops_clients(own) || own == REACH_ALONE;
 }
 
-/* False: nothing was heard of where it is now. */
-static bool words_of(const struct core *core, int vip, struct reach_words *ret)
+/* Collects the results of the VIP's current probers and the report of its owner. Returns false if there is
+ * no result since the VIP's last move. */
+static bool collect_probe_results(const struct core *core, int vip, struct reach_words *ret)
 {
     const struct reach_known *known = &core->reach.known[vip];
     const struct vip *v = &core->table->vips[vip];
 
-    if (!v->used || v->owner == SLOT_NONE || known->moved != v->moved ||
-        !(known->answered | known->failed | known->filtered | refuses((enum reach)known->own))) {
+    if (!v->used || v->owner == SLOT_NONE || known->moved != v->moved) {
+        return false;
+    }
+    bool has_result = (known->answered | known->failed | known->filtered) != 0;
+    if (!has_result && !owner_kernel_drops_clients((enum reach)known->own)) {
         return false;
     }
     uint64_t askers = reach_askers(core->table, vip);
@@ -194,12 +298,13 @@ static bool words_of(const struct core *core, int vip, struct reach_words *ret)
     return true;
 }
 
+/* Returns whether the VIP is reachable on its current owner. With REACHED_NO, *ret_why is the reason. */
 enum reached core_reached(const struct core *core, int vip, enum reach *ret_why)
 {
     struct reach_words words;
 
     *ret_why = REACH_UNKNOWN;
-    if (!words_of(core, vip, &words)) {
+    if (!collect_probe_results(core, vip, &words)) {
         return REACHED_UNKNOWN;
     }
     if (words.own == REACH_NO_GATEWAY && words.far) {
@@ -213,134 +318,185 @@ enum reached core_reached(const struct core *core, int vip, enum reach *ret_why)
     if (words.answered) {
         return REACHED_YES;
     }
-    if (refuses(words.own) || words.failed) {
-        *ret_why = is_cut_off(words.own) ? words.own : (enum reach)core->reach.known[vip].why;
+    if (owner_kernel_drops_clients(words.own) || words.failed) {
+        *ret_why = is_owner_cut_off(words.own) ? words.own : (enum reach)core->reach.known[vip].why;
         return REACHED_NO;
     }
     return REACHED_UNKNOWN;
 }
 
+/* Returns the probers that have twice got no reply from the VIP, although another prober gets replies. */
 uint64_t core_reached_but_by(const struct core *core, int vip)
 {
     struct reach_words words;
 
-    return words_of(core, vip, &words) && words.answered ? words.failed & core->reach.known[vip].again : 0;
+    if (!collect_probe_results(core, vip, &words)) {
+        return 0;
+    }
+    return words.answered ? words.failed & core->reach.known[vip].again : 0;
 }
 
-/* ---------------------------------------------------------------- what follows */
-
-#define LOOK_EVERY (500 * MS)
-#define TOLD_AFTER (2000 * MS)          /* history is told of a silence that lasts */
-#define LEAVES_AFTER (5000 * MS)        /* ... and the VIP leaves */
-
-/* Where it was not reached it is not offered to again for ten minutes, and twice as long each time that it was not reached there again, up to 21 hours.
- * That is over when it was well for as long as it had been kept away. */
-static const struct backoff SHUNNED = {.first_ms = 600000, .most_ms = 600000 << 7};
-
-/* One node alone may be faulty. */
-static bool is_agreed(uint64_t nodes, uint64_t askers)
+/* Returns whether `nodes` are at least two probers, or all probers that there are. A single prober may be
+ * faulty itself. */
+static bool enough_probers_agree(uint64_t nodes, uint64_t askers)
 {
     return __builtin_popcountll(nodes) >= 2 || (nodes && nodes == askers);
 }
 
-/* An owner that hears others in the subnet serves clients, whoever else is cut off from it, and silence alone may be a firewall's: unless those that
- * ask get answers of that very node, by its own address. */
+/* Returns whether the VIP must leave its owner (rule R1 in docs/safety.md). `able` is the set of nodes
+ * that could take it.
+ *
+ * An owner that receives from other hosts in the subnet serves clients, even if the probers are cut off
+ * from it, and a firewall may drop only the probes. So missing replies count only if the owner reports
+ * that it is cut off, or if the owner replies to the same probers at its own address. */
 bool reach_leaves(const struct reach_words *words, uint64_t able)
 {
     uint64_t silent = words->compared;
 
-    if (words->answered) { /* clients beyond the subnet get no answer, and would from others */
-        return words->own == REACH_NO_GATEWAY && (words->far & able) != 0 && is_agreed(words->far, words->askers);
+    if (words->answered) {
+        /* A VIP that replies moves only if clients beyond the subnet could reach it on another node, but not
+         * here. */
+        return words->own == REACH_NO_GATEWAY && (words->far & able) != 0 &&
+               enough_probers_agree(words->far, words->askers);
     }
-    if (!RULE(R1) || is_cut_off(words->own)) {
-        silent = silent_to(words->failed, words->filtered, words->own);
+    if (!RULE(R1) || is_owner_cut_off(words->own)) {
+        silent = get_probers_without_reply(words->failed, words->filtered, words->own);
     }
-    return is_agreed(silent, words->askers) && (silent & able) != 0; /* who asked and hears others can do better */
+    /* One of these probers must be able to take the VIP, as it is known to receive from the subnet. */
+    return enough_probers_agree(silent, words->askers) && (silent & able) != 0;
 }
 
-/* Nodes that the VIP may be given to. The owner of a routed one speaks for them, as it alone asks. */
-static uint64_t able(const struct core *core, const struct vip *vip, time_ns now)
+/* Returns the other nodes that could take the VIP. For a routed VIP the set includes the owner if there is
+ * such a node, because the owner is the only prober and stands in for the others. */
+static uint64_t find_alternative_owners(const struct core *core, const struct vip *vip, time_ns now)
 {
     uint64_t nodes = 0;
 
     FOR_BITS(node, core_usable(core, now) & ~(1ull << vip->owner)) {
-        nodes |= (uint64_t)table_may_own(core->table, node, vip) << node;
+        if (table_may_own(core->table, node, vip)) {
+            nodes |= 1ull << node;
+        }
     }
     return nodes && vip->settings.bgp ? nodes | 1ull << vip->owner : nodes;
 }
 
-/* It is not reached where it is, once more: whether it had been let go back there, and that was too soon. */
-static void note_relapse(struct core *core, int vip, time_ns now)
+/* Updates the VIP's count of repeated failures, and with it the hold-down, if the VIP is unreachable again
+ * on a node to which it was allowed to return. */
+static void count_repeated_failure(struct core *core, int vip, time_ns now)
 {
-    uint16_t *relapses = &core->reach.relapses[vip];
-    bool again = core->reach.offered_to[vip] >> core->table->vips[vip].owner & 1;
-    time_ns offered = again ? core->reach.offered[vip] : 0;
+    uint16_t *n_repeats = &core->reach.relapses[vip];
+    time_ns allowed_back_at = core->reach.offered[vip];
 
-    if (offered) {
-        *relapses = backoff_count(SHUNNED, *relapses + 1u, (now - offered) / MS) - 1;
+    if (!in_set(core->reach.offered_to[vip], core->table->vips[vip].owner) || allowed_back_at == 0) {
+        return;
     }
-    core->reach.offered[vip] = again ? 0 : core->reach.offered[vip];
+    *n_repeats = backoff_count(UNREACHABLE_HOLD_DOWN, *n_repeats + 1u, (now - allowed_back_at) / MS) - 1;
+    core->reach.offered[vip] = 0;
 }
 
-/* One answer that came late on a busy host proves nothing: somebody found it twice, or the owner knows the cause. */
-static bool is_lasting(const struct reach_known *known)
+/* Returns whether one prober has failed twice in a row, or the owner knows the cause. A single missing
+ * reply proves nothing, as it may just be late on a busy host. */
+static bool is_failure_confirmed(const struct reach_known *known)
 {
-    return (known->failed & known->again) != 0 || is_cut_off((enum reach)known->own) || known->own == REACH_NO_GATEWAY ||
-           known->own == REACH_GATEWAY_SILENT;
+    return (known->failed & known->again) != 0 || is_owner_cut_off((enum reach)known->own) ||
+           known->own == REACH_NO_GATEWAY || known->own == REACH_GATEWAY_SILENT;
 }
 
-/* Where the VIP is not to go: fills in what the table should say. */
-static void judge(struct core *core, int vip, time_ns now, struct reached_item *ret)
+/* Times the hold-down that keeps the VIP off nodes where it was unreachable, and lifts it in `item` when it
+ * is over. */
+static void update_hold_down(struct core *core, int vip, time_ns now, struct reached_item *item)
+{
+    uint64_t avoided_nodes = core->table->vips[vip].unreached;
+    time_ns *since = &core->reach.shunned[vip];
+
+    if (avoided_nodes == 0) {
+        *since = 0;
+    } else if (*since == 0) {
+        *since = now;
+    }
+    if (*since != 0 &&
+        now - *since >= backoff_ms(UNREACHABLE_HOLD_DOWN, core->reach.relapses[vip] + 1u) * MS) {
+        item->unreached = 0;
+        core->reach.offered[vip] = now;
+        core->reach.offered_to[vip] = avoided_nodes;
+    }
+}
+
+/* Computes what the table should record about the VIP: why it is unreachable, and which nodes it must avoid.
+ */
+static void evaluate_vip_reachability(struct core *core, int vip, time_ns now, struct reached_item *ret)
 {
     const struct vip *v = &core->table->vips[vip];
     struct reach_known *known = &core->reach.known[vip];
-    time_ns *shunned = &core->reach.shunned[vip];
-    struct reach_words words;
-    enum reach why;
-    enum reached reached = state_held(core, vip, now) ? core_reached(core, vip, &why) : REACHED_UNKNOWN;
+    enum reach why = REACH_UNKNOWN;
+    enum reached reached = REACHED_UNKNOWN;
 
-    *ret = (struct reached_item){.vip = (uint16_t)vip, .moved = v->moved, .silence = v->silence, .unreached = v->unreached};
-    known->silent_since = reached != REACHED_NO ? 0 : known->silent_since ? known->silent_since : now;
-    if (reached == REACHED_YES) {
+    if (state_held(core, vip, now)) {
+        reached = core_reached(core, vip, &why);
+    }
+    *ret = (struct reached_item){
+        .vip = (uint16_t)vip, .moved = v->moved, .silence = v->silence, .unreached = v->unreached};
+    switch (reached) {
+    case REACHED_UNKNOWN:
+        known->silent_since = 0;
+        break;
+    case REACHED_YES:
+        known->silent_since = 0;
         ret->silence = 0;
         ret->unreached &= ~(1ull << v->owner);
-    } else if (reached == REACHED_NO && now - known->silent_since >= TOLD_AFTER && is_lasting(known)) {
-        ret->silence = v->silence != 0 ? v->silence : (uint8_t)why; /* those that ask may have different reasons, in turn */
+        break;
+    case REACHED_NO:
+        if (known->silent_since == 0) {
+            known->silent_since = now;
+        }
+        /* The first recorded reason stays, because the probers may report different reasons in turn. */
+        if (v->silence == 0 && now - known->silent_since >= RECORD_AFTER_NS && is_failure_confirmed(known)) {
+            ret->silence = (uint8_t)why;
+        }
+        break;
     }
-    *shunned = !v->unreached ? 0 : *shunned ? *shunned : now;
-    if (*shunned && now - *shunned >= backoff_ms(SHUNNED, core->reach.relapses[vip] + 1u) * MS) {
-        ret->unreached = 0;
-        core->reach.offered[vip] = now;
-        core->reach.offered_to[vip] = v->unreached;
+    update_hold_down(core, vip, now, ret);
+
+    if (reached != REACHED_NO || now - known->silent_since < MOVE_AFTER_NS) {
+        return;
     }
-    if (reached == REACHED_NO && now - known->silent_since >= LEAVES_AFTER && words_of(core, vip, &words) &&
-        reach_leaves(&words, able(core, v, now))) {
-        note_relapse(core, vip, now);
+    struct reach_words words;
+    if (!collect_probe_results(core, vip, &words)) {
+        return;
+    }
+    if (reach_leaves(&words, find_alternative_owners(core, v, now))) {
+        count_repeated_failure(core, vip, now);
         ret->unreached |= 1ull << v->owner;
     }
 }
 
+/* Proposes a command for the VIPs whose reachability differs from what the table records. Runs on the
+ * leader. Returns whether it proposed a command. */
 bool reach_lead(struct core *core, time_ns now, struct actions *actions)
 {
     uint32_t n = 0;
 
-    if (core->table->format < 2 || now < core->reach.look_at || (!core->reach.silence && core->reach.seen == core->table->changed)) {
+    if (core->table->format < REACH_FORMAT || now < core->reach.look_at ||
+        (!core->reach.silence && core->reach.seen == core->table->changed)) {
         return false;
     }
-    core->reach.look_at = now + LOOK_EVERY;
+    core->reach.look_at = now + EVALUATION_INTERVAL_NS;
     core->reach.seen = core->table->changed;
     core->reach.silence = false;
     for (int i = 0; i < core->table->vips_end && n < REACHED_MAX; i++) {
         const struct vip *v = &core->table->vips[i];
         const struct reach_known *known = &core->reach.known[i];
-        bool silent = known->moved == v->moved && is_doubted(known);
-        if (!vip_is_there(v) || v->owner == SLOT_NONE || !(silent || known->silent_since || v->silence || v->unreached)) {
+        bool silent = known->moved == v->moved && may_be_unreachable(known);
+        if (!vip_is_there(v) || v->owner == SLOT_NONE ||
+            !(silent || known->silent_since || v->silence || v->unreached)) {
             continue;
         }
         core->reach.silence = true;
         struct reached_item *item = &core->reach.items[n];
-        judge(core, i, now, item);
-        n += item->silence != v->silence || item->unreached != v->unreached;
+        evaluate_vip_reachability(core, i, now, item);
+        if (item->silence != v->silence || item->unreached != v->unreached) {
+            n++;
+        }
     }
     if (!n) {
         return false;

@@ -1,15 +1,18 @@
 /* Announced restarts: a daemon that is about to be restarted reports that in its last heartbeats.
  *
- * The other nodes then wait longer before they count it as silent, so that its VIPs do not move. That only delays a
- * fence. The leader also adds an entry to the log, after which the voters give the node a lease of that length, so that its
- * kernel goes on answering. That entry opens a change of the timing, whose rules make longer promises safe (pace.c). */
+ * The other nodes then wait longer before they count it as silent, so that its VIPs do not move. That only
+ * delays a fence. The leader also adds an entry to the log, after which the voters give the node a lease of
+ * that length, so that its kernel goes on answering. That entry opens a change of the timing, whose rules
+ * make longer promises safe (pace.c). */
 
 #include "ownership/core_private.h"
 
 #include "table/timing.h"
 
-#define RESTART_GRACE (TIMING_RESTART_MS * MS)
-#define ENTRY_SYNC_MAX_MS 400 /* The daemon waits for a second, and the entry may have to wait for one other write. */
+#define RESTART_GRACE_NS (TIMING_RESTART_MS * MS)
+/* With slower syncs no longer lease is proposed for a restart: the daemon waits only a second for it, and the
+ * log entry may have to wait for one other write. */
+#define ENTRY_SYNC_MAX_MS 400
 
 void core_announce_restart(struct core *core, time_ns now)
 {
@@ -28,7 +31,9 @@ bool restart_is_announced(const struct core *core, int node)
     return node == core->slot ? core->restart_announced != 0 : core->hearing[node].last.restarts;
 }
 
-/* The daemon would end before a slow disk has the entry, and the next run could hold nothing until that is committed. */
+/* Returns whether one of `nodes` has a disk that is too slow for the log entry of a restart. The daemon
+ * would exit before the entry is written, and could hold no VIP after its restart until the entry is
+ * committed. */
 static bool has_slow_disk(const struct core *core, uint64_t nodes, time_ns now)
 {
     FOR_BITS(node, nodes) {
@@ -41,7 +46,7 @@ static bool has_slow_disk(const struct core *core, uint64_t nodes, time_ns now)
 
 static bool needs_longer_lease(const struct core *core, int node, time_ns now)
 {
-    if (core->table->format < format_since(COMMAND_RESTART) || core_promise(core) >= RESTART_GRACE) {
+    if (core->table->format < format_since(COMMAND_RESTART) || core_promise(core) >= RESTART_GRACE_NS) {
         return false;
     }
     return in_set(core->owners, node) && !has_slow_disk(core, core->table->voters | 1ull << node, now);
@@ -54,7 +59,8 @@ bool restart_lead(struct core *core, time_ns now, struct actions *actions)
         if (!restart_is_announced(core, node) || hearing->extended_run == core_node_run(core, node)) {
             continue;
         }
-        /* A leader that is restarted hands over first, and its successor adds the entry. */
+        /* A leader that restarts transfers its leadership first, and its successor proposes the longer
+         * lease. */
         bool hands_over = node == core->slot && majority_of(core->table->voters) > 1;
         if (hands_over || core_silent(core, node, now) || !needs_longer_lease(core, node, now)) {
             continue;
@@ -78,7 +84,7 @@ bool core_restart_is_covered(const struct core *core, time_ns now)
 bool core_restart_is_known(const struct core *core, time_ns now)
 {
     if (!core_is_leased(core, now)) {
-        return true; /* No ack is to be expected. */
+        return true; /* A node without a lease cannot expect an ack. */
     }
     int leader = table_node_by_id(core->table, core->lead.leader);
     if (leader != SLOT_NONE && core->agent.acked[leader] < core->restart_announced) {
@@ -92,7 +98,7 @@ void restart_note_heartbeat(struct core *core, int node, const struct heartbeat 
     struct hearing *hearing = &core->hearing[node];
 
     if (heartbeat->restarts) {
-        hearing->restart_until = now + RESTART_GRACE;
+        hearing->restart_until = now + RESTART_GRACE_NS;
     } else if (heartbeat->lease_ms > 0) {
         hearing->restart_until = 0;
     }

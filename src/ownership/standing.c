@@ -1,11 +1,15 @@
+/* Decides whether a node counts as a voter and as a holder of VIPs, and which nodes would be left after a
+ * loss. See standing.h and docs/design/survival.md. */
+
 #include "ownership/standing.h"
 
 #include "ownership/core_private.h"
 
-/* ---------------------------------------------------------------- what this node reports */
+#define STATE_MESSAGE_SIZE 192 /* bytes of the message that core_vip_state() writes */
 
-/* A node that does not vote receives no heartbeats. It knows a voter only by the replies to its own. */
-static uint64_t voters_without_reply(const struct core *core, time_ns now)
+/* Returns the voters whose replies to this node's heartbeats are overdue. A node that does not vote
+ * receives no heartbeats, so these replies are its only sign of a voter. */
+static uint64_t find_voters_without_reply(const struct core *core, time_ns now)
 {
     time_ns timeout = 2 * core_suspect(core) + REST_INTERVALS * core_interval(core);
     uint64_t voters = 0;
@@ -19,24 +23,26 @@ static uint64_t voters_without_reply(const struct core *core, time_ns now)
     return voters;
 }
 
+/* Updates the set of voters that this node's next heartbeat reports as unreachable. `unconnected` is the
+ * set of nodes with which this node has no TCP connection. */
 void standing_update(struct core *core, uint64_t unconnected, time_ns now)
 {
     if (core->standing.voters != core->table->voters) {
         FOR_BITS(voter, core->table->voters) {
-            core->standing.replied_at[voter] = now; /* A new voter has had no heartbeat to reply to. */
+            /* A new voter has not received a heartbeat yet, so its timeout starts now. */
+            core->standing.replied_at[voter] = now;
         }
         core->standing.voters = core->table->voters;
     }
     core->standing.unreachable = unconnected & core->table->voters;
     if (!core->voted) {
-        core->standing.unreachable |= voters_without_reply(core, now);
+        core->standing.unreachable |= find_voters_without_reply(core, now);
     }
 }
 
-/* ---------------------------------------------------------------- one node */
-
-/* Returns the nodes that `node` reports not to receive from, or to have no connection with. */
-static uint64_t unreachable_from(const struct core *core, int node)
+/* Returns the nodes from which `node` reports that it receives nothing, or with which it has no
+ * connection. */
+static uint64_t get_unreachable_nodes(const struct core *core, int node)
 {
     if (node == core->slot) {
         return core->agent.missing | core->standing.unreachable;
@@ -46,11 +52,13 @@ static uint64_t unreachable_from(const struct core *core, int node)
 
 bool standing_can_communicate(const struct core *core, int a, int b)
 {
-    return a == b || (!in_set(unreachable_from(core, a), b) && !in_set(unreachable_from(core, b), a));
+    return a == b ||
+           (!in_set(get_unreachable_nodes(core, a), b) && !in_set(get_unreachable_nodes(core, b), a));
 }
 
-/* Returns those of `voters` that can exchange messages with `node`, which is one of them if it is in the set. */
-static uint64_t voters_in_contact(const struct core *core, int node, uint64_t voters)
+/* Returns the subset of `voters` that can exchange messages with `node`. It includes `node` if that is in
+ * `voters`. */
+static uint64_t find_voters_in_contact(const struct core *core, int node, uint64_t voters)
 {
     uint64_t in_contact = 0;
 
@@ -75,7 +83,7 @@ static enum impairment find_voter_impairment(const struct core *core, int node, 
     if (core_silent(core, node, now) || member->status == NODE_CLEARED || member->leaving) {
         return IMPAIRMENT_ABSENT;
     }
-    if (!is_majority(core, voters_in_contact(core, node, core->table->voters))) {
+    if (!is_majority(core, find_voters_in_contact(core, node, core->table->voters))) {
         return IMPAIRMENT_NO_MAJORITY;
     }
     core_node_slew(core, node, now, &clock);
@@ -95,7 +103,8 @@ struct standing standing_of_node(const struct core *core, int node, time_ns now)
     if (as_voter != IMPAIRMENT_NONE) {
         return (struct standing){.as_voter = as_voter, .as_holder = as_voter};
     }
-    if (core->lead.role == RAFT_ROLE_LEADER && core->slot != SLOT_NONE && !standing_can_communicate(core, node, core->slot)) {
+    if (core->lead.role == RAFT_ROLE_LEADER && core->slot != SLOT_NONE &&
+        !standing_can_communicate(core, node, core->slot)) {
         return (struct standing){.as_holder = IMPAIRMENT_NO_LEADER};
     }
     if (node_faults_have_fence(&core->table->nodes[node].faults)) {
@@ -125,15 +134,14 @@ const char *impairment_text(enum impairment impairment)
     return "is in an unknown state";
 }
 
-/* ---------------------------------------------------------------- after a loss */
-
-/* Returns the voters that may lead once only `voters` are left. A leader that keeps its majority stays. */
+/* Returns the voters that could be the leader if only `voters` were left. If the current leader would keep
+ * its majority, it is the only one. */
 static uint64_t find_possible_leaders(const struct core *core, uint64_t voters)
 {
     uint64_t leaders = 0;
 
     FOR_BITS(voter, voters) {
-        if (is_majority(core, voters_in_contact(core, voter, voters))) {
+        if (is_majority(core, find_voters_in_contact(core, voter, voters))) {
             leaders |= 1ull << voter;
         }
     }
@@ -162,12 +170,13 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
         }
     }
     FOR_BITS(voter, voters) {
-        survivors.n_voters = MAX(survivors.n_voters, __builtin_popcountll(voters_in_contact(core, voter, voters)));
+        survivors.n_voters =
+            MAX(survivors.n_voters, __builtin_popcountll(find_voters_in_contact(core, voter, voters)));
     }
     uint64_t leaders = find_possible_leaders(core, voters);
     survivors.has_quorum = leaders != 0;
     FOR_BITS(slot, holders) {
-        uint64_t in_contact = voters_in_contact(core, slot, voters);
+        uint64_t in_contact = find_voters_in_contact(core, slot, voters);
         if (is_majority(core, in_contact) && (leaders & ~in_contact) == 0) {
             survivors.holders |= 1ull << slot;
         }
@@ -197,12 +206,13 @@ uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now,
         return 0;
     }
     uint32_t n_moves = plan_moves(&input, scratch, moves, VIPS_MAX);
-    (void)plan_stranded(&input, moves, n_moves, ret_vips); /* Its count includes the VIPs that are left out below. */
+    /* The planner's count is not used, because it includes the VIPs that are left out below. */
+    (void)plan_stranded(&input, moves, n_moves, ret_vips);
     for (int slot = 0; slot < core->table->vips_end; slot++) {
         if (!bit_get(ret_vips, (unsigned)slot)) {
             continue;
         }
-        char why[192];
+        char why[STATE_MESSAGE_SIZE];
         if (core->table->vips[slot].owner == node || core_vip_state(core, slot, now, why) == VIP_HELD) {
             n_lost++;
         } else {

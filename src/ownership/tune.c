@@ -1,35 +1,42 @@
-/* `timing: auto`: the leader chooses the fastest timing that these hosts and this network bear (docs/design/auto-timing.md). It is changed
- * through the log, as by hand, with what keeps that safe (pace.c). */
+/* With `timing: auto`, the leader chooses the fastest timing that the hosts and the network can sustain
+ * (docs/design/auto-timing.md). The change goes through the Raft log like a change by an administrator,
+ * and the same rules keep it safe (pace.c). */
 
 #include "ownership/tune.h"
 
 #include "ownership/core_private.h"
 
-#define TUNE_AWAY (2000 * MS) /* who has not looked for so long knows of no calm */
+/* A leader that has not checked the delays for this long starts to measure the time without delays anew. */
+#define CHECK_GAP_MAX_NS (2000 * MS)
 
-static uint32_t needed_calm(const struct tuned *tuned)
+/* Returns how long no excessive delay may occur before the next faster timing is tried. */
+static uint32_t get_required_calm_ms(const struct tuned *tuned)
 {
     return tuned->calm_ms != 0 ? tuned->calm_ms : TUNE_FIRST_MS;
 }
 
-/* How long the next calm has to be, now that a timing proved to be too fast. */
-static uint32_t next_calm(const struct tune_input *input)
+/* Returns the time without delays that a faster timing will require, now that the current timing has
+ * proved too fast. */
+static uint32_t compute_next_calm_ms(const struct tune_input *input)
 {
-    uint32_t calm = needed_calm(&input->tuned);
+    uint32_t calm = get_required_calm_ms(&input->tuned);
 
     if (input->tuned.calm_ms == 0 || input->stood_ms >= (uint64_t)calm * TUNE_STOOD) {
         return TUNE_CALM_MS;
     }
     if (input->slowed) {
-        return calm; /* it was no attempt that failed: delays grow step by step */
+        /* The current timing was no failed attempt to speed up: the delays are growing step by step. */
+        return calm;
     }
     return calm > TUNE_CALM_MAX_MS / 2 ? TUNE_CALM_MAX_MS : 2 * calm;
 }
 
 bool tune_decide(const struct tune_input *input, struct timing *ret_timing, struct tuned *ret_tuned)
 {
-    int first = timing_step_of(input->range.fastest_ms), last = timing_step_of(input->range.slowest_ms);
-    int now = timing_step_of(input->timing.interval_ms), to = now < first ? first : MIN(now, last);
+    int first = timing_step_of(input->range.fastest_ms);
+    int last = timing_step_of(input->range.slowest_ms);
+    int current = timing_step_of(input->timing.interval_ms);
+    int to = current < first ? first : MIN(current, last);
     struct tuned tuned = input->tuned;
 
     if (input->delay.ms > timing_bears_ms(timing_step(to)) && to < last) {
@@ -38,11 +45,13 @@ bool tune_decide(const struct tune_input *input, struct timing *ret_timing, stru
         }
         tuned.delay = input->delay;
         tuned.delay.times = 0;
-        tuned.calm_ms = next_calm(input);
-    } else if (to == now && to > first && input->calm_ms >= needed_calm(&tuned) && input->stood_ms >= TUNE_FIRST_MS &&
-               input->delay.ms <= timing_bears_ms(timing_step(to - 1))) {
+        tuned.calm_ms = compute_next_calm_ms(input);
+    } else if (to == current && to > first && input->calm_ms >= get_required_calm_ms(&tuned) &&
+               input->stood_ms >= TUNE_FIRST_MS && input->delay.ms <= timing_bears_ms(timing_step(to - 1))) {
         to--;
-        tuned.delay = to == first ? (struct delay){0} : tuned.delay;
+        if (to == first) {
+            tuned.delay = (struct delay){0};
+        }
     }
     if (timing_equal(timing_step(to), &input->timing)) {
         return false;
@@ -52,10 +61,13 @@ bool tune_decide(const struct tune_input *input, struct timing *ret_timing, stru
     return true;
 }
 
+/* Proposes another timing if `timing: auto` is set and the reported delays call for it. Runs on the
+ * leader. Returns whether it proposed a command. */
 bool tune_lead(struct core *core, time_ns now, struct actions *actions)
 {
     const struct table *table = core->table;
-    struct tune_input input = {.range = table->settings.range, .timing = table->timing, .tuned = table->tuned};
+    struct tune_input input = {
+        .range = table->settings.range, .timing = table->timing, .tuned = table->tuned};
     struct timing timing;
     struct tuned tuned;
     int step = timing_step_of(table->timing.interval_ms);
@@ -63,11 +75,11 @@ bool tune_lead(struct core *core, time_ns now, struct actions *actions)
     if (!timing_is_auto(&table->settings)) {
         return false;
     }
-    bool was_away = core->tune.looked == 0 || now > core->tune.looked + TUNE_AWAY;
-    if (core->tune.index != table->timing_change.index || was_away) {
+    bool has_gap = core->tune.looked == 0 || now > core->tune.looked + CHECK_GAP_MAX_NS;
+    if (core->tune.index != table->timing_change.index || has_gap) {
         core->tune.index = table->timing_change.index;
         core->tune.since = now;
-        core->tune.slowed = !was_away && step > core->tune.step;
+        core->tune.slowed = !has_gap && step > core->tune.step;
         core->tune.step = step;
     }
     core->tune.looked = now;
@@ -77,7 +89,7 @@ bool tune_lead(struct core *core, time_ns now, struct actions *actions)
         input.delay = pause;
     }
     for (int i = 0; i < TIMING_STEPS_N; i++) {
-        if (was_away || input.delay.ms > timing_bears_ms(timing_step(i))) {
+        if (has_gap || input.delay.ms > timing_bears_ms(timing_step(i))) {
             core->tune.calm[i] = now;
         }
     }

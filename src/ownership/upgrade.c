@@ -1,12 +1,13 @@
-/* The leader takes the cluster to a newer format, once every node reads it.
+/* The leader upgrades the cluster to a newer data format as soon as every node can read that format.
  *
- * What the table says of a node is what its last report said. One that is admitted may run by now in another version than that,
- * so its heartbeat has to say the same. Who is not admitted holds nothing; should it come back in an older version, it is
- * told to be upgraded. */
+ * The table has the formats that each node named in its last report. An admitted node may have been
+ * restarted with another version since then, so its heartbeat has to confirm the format. A node that is
+ * not admitted holds no VIP; if it returns with an older version, it is rejected and needs an upgrade. */
 
 #include "ownership/core_private.h"
 
-static bool all_say(const struct core *core, uint32_t format, time_ns now)
+/* Returns whether every other admitted node is sending heartbeats which report that it reads `format`. */
+static bool heartbeats_confirm_format(const struct core *core, uint32_t format, time_ns now)
 {
     FOR_MEMBERS_OF(i, node, core) {
         if (node->status != NODE_ADMITTED || i == core->slot) {
@@ -19,11 +20,14 @@ static bool all_say(const struct core *core, uint32_t format, time_ns now)
     return true;
 }
 
+/* Proposes the newest format that all nodes read, if the cluster uses an older one. Returns whether it
+ * proposed a command. */
 bool upgrade_step(struct core *core, time_ns now, struct actions *actions)
 {
     int slot;
     uint32_t format = format_common(core->table, &slot);
-    if (format <= core->table->format || format > FORMAT_LAST || !all_say(core, format, now)) {
+    if (format <= core->table->format || format > FORMAT_LAST ||
+        !heartbeats_confirm_format(core, format, now)) {
         return false;
     }
     struct command *command = leader_command(core, COMMAND_FORMAT);
