@@ -1,17 +1,18 @@
-/* The log's commands, type by type. */
+/* The field tables of the commands in the Raft log, one for each type of command. */
 
 #include "wire/command_fields.h"
 
 #include "wire/table_fields.h"
 
-/* Without an array of its own: there may be one for each VIP. */
+/* clang-format off */
+/* Moves are encoded without an array header each, to save space: a command may have a move for every VIP. */
 static FIELDS(MOVE,
     VIP(move, vip),
     NODE_OR_NONE(move, to),
     UINT_UPTO(move, reason, REASONS_N - 1),
     UINT(move, moved));
 
-/* ------------------------------------------------------------------ members */
+/* The following tables describe the commands that change the members of the cluster. */
 
 static FIELDS(FOUNDER,
     UINT(found_node, id),
@@ -31,7 +32,7 @@ static FIELDS(FENCE,
     UINT(command, fence.gen),
     POINTER(command, fence.moves, fence.n_moves, VIPS_MAX, MOVE));
 
-/* Clear, admit and delete. */
+/* The commands that clear, admit and delete a node share this table. */
 static FIELDS(MEMBER_STATE,
     NODE(command, node.node),
     UINT(command, node.fence),
@@ -88,7 +89,7 @@ static FIELDS(VOTERS,
 
 static FIELDS(VOTING, PART(command, voting, VOTING_FIELDS));
 
-/* ------------------------------------------------------------------ VIPs */
+/* The following tables describe the commands that change VIPs and their groups. */
 
 static FIELDS(MOVES, POINTER(command, move.moves, move.n_moves, VIPS_MAX, MOVE));
 
@@ -124,7 +125,8 @@ static FIELDS(REACHED, POINTER(command, reached.items, reached.n_items, REACHED_
 
 static FIELDS(REBALANCE, UINT(command, rebalance.done));
 
-/* ------------------------------------------------------------------ settings, checks, services, notifications */
+/* The following tables describe the commands for settings, timing, outages, health checks, services and
+ * notifications. */
 
 static FIELDS(SETTINGS, STRUCT(command, settings, SETTINGS_FIELDS));
 
@@ -147,7 +149,7 @@ static FIELDS(FORMAT,
     UINT(command, upgrade.was),
     UINT(command, upgrade.format));
 
-/* Set and delete. */
+/* The commands that set and delete a health check share this table. */
 static FIELDS(CHECK,
     UINT(command, check.changed),
     STRUCT(command, check.spec, CHECK_FIELDS));
@@ -178,7 +180,7 @@ static FIELDS(NOTIFY_SET,
     TEXT(command, notify.name),
     STRUCT(command, notify.spec, RECEIVER_FIELDS));
 
-/* Delete and test. */
+/* The commands that delete and test a notification receiver share this table. */
 static FIELDS(NOTIFY_NAME,
     UINT(command, notify.changed),
     TEXT(command, notify.name));
@@ -194,11 +196,11 @@ static FIELDS(DELIVERY_ITEM,
 static FIELDS(DELIVERY,
     UINT(command, delivery.sender),
     LIST(command, delivery.items, delivery.n_items, RECEIVERS_MAX, DELIVERY_ITEM));
+/* clang-format on */
 
-/* ------------------------------------------------------------------ maintenance */
-
-/* The nodes and their ids are two arrays. */
-static void pack_turns(struct packer *packer, const void *from)
+/* Writes the nodes of a maintenance as one array in which each node's slot is followed by its id. The
+ * struct has slots and ids in two separate arrays. */
+static void pack_maintenance_nodes(struct packer *packer, const void *from)
 {
     const struct maintenance_command *m = from;
 
@@ -212,12 +214,14 @@ static void pack_turns(struct packer *packer, const void *from)
     }
 }
 
-static void unpack_turns(struct unpacker *unpacker, void *ret)
+static void unpack_maintenance_nodes(struct unpacker *unpacker, void *ret)
 {
     uint32_t values = unpack_array(unpacker, 0, NODES_MAX * 2);
     struct maintenance_command *m = ret;
 
-    unpacker->failed |= values % 2 != 0;
+    if (values % 2 != 0) {
+        unpacker->failed = true;
+    }
     m->n_nodes = (uint8_t)(values / 2);
     for (int i = 0; i < m->n_nodes; i++) {
         m->nodes[i] = (int8_t)unpack_int(unpacker, 0, NODES_MAX - 1);
@@ -225,6 +229,7 @@ static void unpack_turns(struct unpacker *unpacker, void *ret)
     }
 }
 
+/* clang-format off */
 static FIELDS(MAINTENANCE_FIELDS,
     UINT_UPTO(maintenance_command, op, MAINTENANCE_OPS_N - 1),
     UINT(maintenance_command, run),
@@ -243,11 +248,11 @@ static FIELDS(MAINTENANCE_FIELDS,
     UINT(maintenance_command, drain_ms),
     UINT(maintenance_command, return_ms),
     BYTES(maintenance_command, words, words_size),
-    ITEM_OTHER(turns));
+    ITEM_OTHER(maintenance_nodes));
 
 static FIELDS(MAINTENANCE, PART(command, maintenance, MAINTENANCE_FIELDS));
 
-/* ------------------------------------------------------------------ a cluster document */
+/* The following tables describe COMMAND_APPLY, which applies a cluster document. */
 
 static FIELDS(APPLY_SETTINGS, ITEM_STRUCT(SETTINGS_FIELDS));
 
@@ -273,8 +278,9 @@ static FIELDS(APPLY_SERVICE,
 static FIELDS(APPLY_RECEIVER,
     BOOL(receiver_item, gone),
     STRUCT(receiver_item, spec, RECEIVER_FIELDS));
+/* clang-format on */
 
-static void pack_kept(struct packer *packer, const void *from)
+static void pack_kept_document(struct packer *packer, const void *from)
 {
     const struct apply_command *apply = from;
 
@@ -283,14 +289,16 @@ static void pack_kept(struct packer *packer, const void *from)
     }
 }
 
-/* They stay where they are. */
-static void unpack_kept(struct unpacker *unpacker, void *ret)
+/* Reads the document that COMMAND_APPLY keeps. The bytes are not copied: the command points into the
+ * input. */
+static void unpack_kept_document(struct unpacker *unpacker, void *ret)
 {
     struct apply_command *apply = ret;
 
     apply->kept = unpack_bytes(unpacker, KEPT_BYTES_MAX, &apply->kept_size);
 }
 
+/* clang-format off */
 static FIELDS(APPLY_FIELDS,
     UINT(apply_command, revision),
     TEXT(apply_command, source),
@@ -301,21 +309,20 @@ static FIELDS(APPLY_FIELDS,
     POINTER(apply_command, deletes, n_deletes, VIPS_MAX, MOVE),
     POINTER(apply_command, groups, n_groups, GROUPS_MAX, GROUP_FIELDS),
     POINTER(apply_command, nodes, n_nodes, NODES_MAX, APPLY_NODE),
-    ITEM_OTHER(kept),
+    ITEM_OTHER(kept_document),
     POINTER(apply_command, services, n_services, 2 * SERVICES_MAX, APPLY_SERVICE, .since = 2),
     POINTER(apply_command, receivers, n_receivers, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2));
 
 static FIELDS(APPLY, PART(command, apply, APPLY_FIELDS));
+/* clang-format on */
 
 #if VIPD_PRETEND_FORMAT
 static FIELDS(MARK, TEXT(command, mark));
 #endif
 
-/* ------------------------------------------------------------------ types */
-
 const struct field *command_fields(uint64_t type)
 {
-    static const struct field *const OF_TYPE[] = {
+    static const struct field *const FIELDS_BY_TYPE[] = {
         [COMMAND_FOUND] = FOUND,
         [COMMAND_FENCE] = FENCE,
         [COMMAND_CLEAR] = MEMBER_STATE,
@@ -360,6 +367,12 @@ const struct field *command_fields(uint64_t type)
         [COMMAND_MARK] = MARK,
 #endif
     };
+#if !VIPD_PRETEND_FORMAT
+    _Static_assert(LENGTH(FIELDS_BY_TYPE) == COMMAND_LAST + 1, "each type of command has a field table");
+#endif
 
-    return type < LENGTH(OF_TYPE) ? OF_TYPE[type] : NULL;
+    if (type >= LENGTH(FIELDS_BY_TYPE)) {
+        return NULL;
+    }
+    return FIELDS_BY_TYPE[type];
 }

@@ -1,13 +1,16 @@
 #ifndef VIPD_WIRE_COMMAND_FIELDS_H
 #define VIPD_WIRE_COMMAND_FIELDS_H
 
+/* The field tables of the commands in the Raft log. wire/command.c encodes and decodes commands with them. */
+
 #include "table/command.h"
 #include "wire/fields.h"
 
-/* The part of a log command that depends on its type, as rows of struct command; NULL: there is no such type. */
+/* Returns the field table for the members of struct command that belong to a command type, or NULL if the
+ * type is unknown. */
 const struct field *command_fields(uint64_t type);
 
-/* The largest item of a command's lists. */
+/* This union is large enough for one item of any list in a command. */
 union command_item
 {
     struct move move;

@@ -1,3 +1,5 @@
+/* Encodes and decodes structs as MessagePack, driven by the field tables of fields.h. */
+
 #include "wire/fields.h"
 
 #define ALIGNMENT _Alignof(max_align_t)
@@ -10,14 +12,30 @@ uint32_t fields_n(const struct field *fields, uint32_t format)
         if (field->since > format) {
             continue;
         }
-        if (field->type == FIELD_PREFIX || field->type == FIELD_ENDPOINT) {
+        switch (field->type) {
+        case FIELD_PREFIX:
+        case FIELD_ENDPOINT:
             n += 2;
-        } else if (field->type == FIELD_PART) {
+            break;
+        case FIELD_PART:
             n += fields_n(field->fields, format);
-        } else if (field->type == FIELD_ARRAY) {
+            break;
+        case FIELD_ARRAY:
             n += (uint32_t)field->max * fields_n(field->fields, format);
-        } else {
+            break;
+        case FIELD_UINT:
+        case FIELD_INT:
+        case FIELD_BOOL:
+        case FIELD_TEXT:
+        case FIELD_BYTES:
+        case FIELD_OTHER:
+        case FIELD_STRUCT:
+        case FIELD_LIST:
+        case FIELD_POINTER:
             n++;
+            break;
+        case FIELD_END:
+            break;
         }
     }
     return n;
@@ -27,8 +45,6 @@ static uint64_t get_list_limit(const struct field *field, uint32_t format)
 {
     return format < field->max_since ? field->earlier_max : field->max;
 }
-
-/* ------------------------------------------------------------------ writing */
 
 uint64_t field_load(const void *at, size_t size)
 {
@@ -44,20 +60,22 @@ uint64_t field_load(const void *at, size_t size)
     }
 }
 
-static int64_t load_int(const void *at, size_t size)
+static int64_t load_signed_integer(const void *at, size_t size)
 {
     const uint64_t sign = 1ull << (8 * size - 1);
     return (int64_t)((field_load(at, size) ^ sign) - sign);
 }
 
-static void pack_items(struct packer *packer, const struct field *field, const char *items, uint64_t n)
+static void pack_list_items(struct packer *packer, const struct field *field, const char *items, uint64_t n)
 {
     for (uint64_t i = 0; i < n; i++) {
         pack_fields(packer, field->fields, items + i * field->size);
     }
 }
 
-static void pack_counted(struct packer *packer, const struct field *field, const void *from, const char *at)
+/* Writes a byte array or a list at `at`, whose length is in another member of the struct `from`. */
+static void pack_counted_field(struct packer *packer, const struct field *field, const void *from,
+                               const char *at)
 {
     uint64_t n = field_load((const char *)from + field->n_offset, field->n_size);
     const char *items = at;
@@ -73,7 +91,7 @@ static void pack_counted(struct packer *packer, const struct field *field, const
         memcpy(&items, at, sizeof items);
     }
     pack_array(packer, n * fields_n(field->fields, packer->format));
-    pack_items(packer, field, items, n);
+    pack_list_items(packer, field, items, n);
 }
 
 void pack_fields(struct packer *packer, const struct field *fields, const void *from)
@@ -89,7 +107,7 @@ void pack_fields(struct packer *packer, const struct field *fields, const void *
             pack_uint(packer, field_load(at, field->size));
             break;
         case FIELD_INT:
-            pack_int(packer, load_int(at, field->size));
+            pack_int(packer, load_signed_integer(at, field->size));
             break;
         case FIELD_BOOL:
             pack_bool(packer, *(const bool *)at);
@@ -113,12 +131,12 @@ void pack_fields(struct packer *packer, const struct field *fields, const void *
             pack_fields(packer, field->fields, at);
             break;
         case FIELD_ARRAY:
-            pack_items(packer, field, at, field->max);
+            pack_list_items(packer, field, at, field->max);
             break;
         case FIELD_BYTES:
         case FIELD_LIST:
         case FIELD_POINTER:
-            pack_counted(packer, field, from, at);
+            pack_counted_field(packer, field, from, at);
             break;
         case FIELD_END:
             break;
@@ -131,8 +149,6 @@ void pack_struct(struct packer *packer, const struct field *fields, const void *
     pack_array(packer, fields_n(fields, packer->format));
     pack_fields(packer, fields, from);
 }
-
-/* ------------------------------------------------------------------ reading */
 
 void field_store(void *at, size_t size, uint64_t value)
 {
@@ -152,13 +168,18 @@ void field_store(void *at, size_t size, uint64_t value)
     }
 }
 
-/* Zeroed memory for n items; NULL: there is too little. */
-static void *take_memory(struct scratch *scratch, size_t n, size_t size)
+/* Returns zeroed scratch memory for `n` items of `size` bytes, or NULL if too little is left. If the items
+ * are only validated, the memory is for one item. */
+static void *allocate_scratch_items(struct scratch *scratch, size_t n, size_t size)
 {
     size_t start = scratch->only_check ? 0 : (scratch->used + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
     size_t bytes = scratch->only_check ? size : n * size;
 
-    if (start > scratch->size || bytes > scratch->size - start) {
+    if (start > scratch->size) {
+        scratch->full = true;
+        return NULL;
+    }
+    if (bytes > scratch->size - start) {
         scratch->full = true;
         return NULL;
     }
@@ -169,14 +190,15 @@ static void *take_memory(struct scratch *scratch, size_t n, size_t size)
     return (char *)scratch->bytes + start;
 }
 
-static void unpack_items(struct unpacker *unpacker, const struct field *field, char *items, uint64_t n, size_t step)
+static void unpack_list_items(struct unpacker *unpacker, const struct field *field, char *items, uint64_t n,
+                              size_t stride)
 {
     for (uint64_t i = 0; i < n && !unpacker->failed; i++) {
-        unpack_fields(unpacker, field->fields, items + i * step);
+        unpack_fields(unpacker, field->fields, items + i * stride);
     }
 }
 
-static void unpack_byte_array(struct unpacker *unpacker, const struct field *field, void *from, char *at)
+static void unpack_byte_array(struct unpacker *unpacker, const struct field *field, void *parent, char *at)
 {
     uint32_t len;
     const void *bytes = unpack_bytes(unpacker, field->max, &len);
@@ -184,25 +206,34 @@ static void unpack_byte_array(struct unpacker *unpacker, const struct field *fie
     if (bytes != NULL) {
         memcpy(at, bytes, len);
     }
-    field_store((char *)from + field->n_offset, field->n_size, len);
+    field_store((char *)parent + field->n_offset, field->n_size, len);
 }
 
-static void unpack_list(struct unpacker *unpacker, const struct field *field, void *from, char *at)
+/* Reads a list into the member at `at`, and stores the number of its items in the struct `parent`. */
+static void unpack_list(struct unpacker *unpacker, const struct field *field, void *parent, char *at)
 {
-    uint32_t values = fields_n(field->fields, unpacker->format);
-    uint32_t all = unpack_array(unpacker, 0, (uint32_t)get_list_limit(field, unpacker->format) * values);
-    uint32_t n = values > 0 ? all / values : 0;
+    uint32_t values_per_item = fields_n(field->fields, unpacker->format);
+    uint32_t n_values =
+        unpack_array(unpacker, 0, (uint32_t)get_list_limit(field, unpacker->format) * values_per_item);
+    uint32_t n_items = values_per_item > 0 ? n_values / values_per_item : 0;
     char *items = at;
-    size_t step = field->size;
+    size_t stride = field->size;
 
     if (field->type == FIELD_POINTER) {
-        items = take_memory(unpacker->scratch, n, field->size);
-        step = unpacker->scratch->only_check ? 0 : step;
+        items = allocate_scratch_items(unpacker->scratch, n_items, field->size);
+        if (unpacker->scratch->only_check) {
+            stride = 0;
+        }
         memcpy(at, &items, sizeof items);
     }
-    unpacker->failed |= n * values != all || items == NULL;
-    field_store((char *)from + field->n_offset, field->n_size, n);
-    unpack_items(unpacker, field, items, n, step);
+    if (n_items * values_per_item != n_values) {
+        unpacker->failed = true;
+    }
+    if (items == NULL) {
+        unpacker->failed = true;
+    }
+    field_store((char *)parent + field->n_offset, field->n_size, n_items);
+    unpack_list_items(unpacker, field, items, n_items, stride);
 }
 
 void unpack_fields(struct unpacker *unpacker, const struct field *fields, void *ret)
@@ -242,7 +273,7 @@ void unpack_fields(struct unpacker *unpacker, const struct field *fields, void *
             unpack_fields(unpacker, field->fields, at);
             break;
         case FIELD_ARRAY:
-            unpack_items(unpacker, field, at, field->max, field->size);
+            unpack_list_items(unpacker, field, at, field->max, field->size);
             break;
         case FIELD_BYTES:
             unpack_byte_array(unpacker, field, ret, at);
@@ -261,6 +292,6 @@ void unpack_struct(struct unpacker *unpacker, const struct field *fields, void *
 {
     uint32_t n = fields_n(fields, unpacker->format);
 
-    (void)unpack_array(unpacker, n, n);
+    (void)unpack_array(unpacker, n, n); /* Any other length fails the unpacker. */
     unpack_fields(unpacker, fields, ret);
 }

@@ -1,154 +1,249 @@
+/* Encodes and decodes the datagrams that synchronise flows between nodes. flows.h describes their layout. */
+
 #include "wire/flows.h"
 
 #include "base/big_endian.h"
 
-#define HEAD 16
-#define FORMAT 2
-#define FIXED 15 /* bytes of a flow beside its addresses */
+#define FLOWS_FORMAT 2
+
+#define FORMAT_OFFSET 4
+#define TYPE_OFFSET 5
+#define COUNT_OFFSET 6
+#define CLUSTER_OFFSET 8
+#define HEADER_BYTES 16
+
+#define IPV4_BYTES 4
+#define IPV6_BYTES 16
+#define FLOW_FIXED_BYTES 15 /* the size of an encoded flow without its two addresses */
+#define IPV4_FLOW_BYTES (FLOW_FIXED_BYTES + 2 * IPV4_BYTES)
+#define IPV6_FLOW_BYTES (FLOW_FIXED_BYTES + 2 * IPV6_BYTES)
 
 static const uint8_t MAGIC[4] = {'V', 'I', 'P', 'F'};
 
-enum bit
+enum flows_datagram_type
 {
-    BIT_IPV6 = 1,
-    BIT_UDP = 2,
-    BIT_SEEN = 4,
-    BIT_ENDED = 8,
-    BITS = 15,
+    TYPE_FLOWS = 0,
+    TYPE_MARK_REQUEST = 1,
+    TYPE_MARK_REPLY = 2,
 };
 
-_Static_assert(HEAD + FLOWS_MAX * (FIXED + 8) <= DATAGRAM_SENT_MAX && HEAD + (FLOWS_MAX + 1) * (FIXED + 8) > DATAGRAM_SENT_MAX, "FLOWS_MAX");
-
-static size_t flow_size(bool ipv6)
+enum flow_flag
 {
-    return FIXED + (ipv6 ? 32u : 8u);
+    FLAG_IPV6 = 1,
+    FLAG_UDP = 2,
+    FLAG_SEEN = 4,
+    FLAG_ENDED = 8,
+};
+#define KNOWN_FLAGS (FLAG_IPV6 | FLAG_UDP | FLAG_SEEN | FLAG_ENDED)
+
+_Static_assert(FLOWS_MAX == (DATAGRAM_SENT_MAX - HEADER_BYTES) / IPV4_FLOW_BYTES,
+               "FLOWS_MAX IPv4 flows fill a datagram");
+
+static bool is_same_connection(const struct flow_copy *a, const struct flow_copy *b)
+{
+    return a->client.port == b->client.port && a->vip.port == b->vip.port && a->udp == b->udp &&
+           addr_equal(&a->client.addr, &b->client.addr) && addr_equal(&a->vip.addr, &b->vip.addr);
 }
 
-static uint8_t *put_flow(uint8_t *at, const struct flow_copy *flow)
+/* Returns the index of the newest entry for the same connection as `flow`, or `n` if there is none. */
+static size_t find_newest_entry(const struct flow_copy *flows, size_t n, const struct flow_copy *flow)
 {
-    bool ipv6 = flow->client.addr.family == 6;
-    size_t size = ipv6 ? 16 : 4;
-    *at++ = (uint8_t)((ipv6 ? BIT_IPV6 : 0) | (flow->udp ? BIT_UDP : 0) | (flow->seen ? BIT_SEEN : 0) | (flow->ended ? BIT_ENDED : 0));
-    memcpy(at, flow->client.addr.bytes, size);
-    memcpy(at + size, flow->vip.addr.bytes, size);
-    at = big_endian_put(at + 2 * size, flow->client.port, 2);
+    for (size_t i = n; i > 0; i--) {
+        if (is_same_connection(&flows[i - 1], flow)) {
+            return i - 1;
+        }
+    }
+    return n;
+}
+
+size_t flows_add(struct flow_copy *flows, size_t n, const struct flow_copy *flow)
+{
+    size_t i = n;
+    if (!flow->begins) {
+        i = find_newest_entry(flows, n, flow);
+    }
+    if (i == n) {
+        flows[n] = *flow;
+        return n + 1;
+    }
+    bool is_unsent = flows[i].begins;
+    if (is_unsent && flow->ended) {
+        /* The other entries keep their order, because a connection may end and then begin again. */
+        memmove(&flows[i], &flows[i + 1], (n - i - 1) * sizeof *flows);
+        return n - 1;
+    }
+    flows[i] = *flow;
+    flows[i].begins = is_unsent;
+    return n;
+}
+
+static size_t get_encoded_flow_size(bool is_ipv6)
+{
+    return is_ipv6 ? IPV6_FLOW_BYTES : IPV4_FLOW_BYTES;
+}
+
+static void encode_header(uint8_t *datagram, enum flows_datagram_type type, size_t n_flows, uint64_t cluster)
+{
+    memcpy(datagram, MAGIC, sizeof MAGIC);
+    datagram[FORMAT_OFFSET] = FLOWS_FORMAT;
+    datagram[TYPE_OFFSET] = (uint8_t)type;
+    big_endian_put(datagram + COUNT_OFFSET, n_flows, 2);
+    big_endian_put(datagram + CLUSTER_OFFSET, cluster, 8);
+}
+
+/* Writes one flow at `at`. Returns the position after the flow. */
+static uint8_t *encode_flow(uint8_t *at, const struct flow_copy *flow)
+{
+    bool is_ipv6 = flow->client.addr.family == 6;
+    size_t addr_bytes = is_ipv6 ? IPV6_BYTES : IPV4_BYTES;
+
+    *at = (uint8_t)((is_ipv6 ? FLAG_IPV6 : 0) | (flow->udp ? FLAG_UDP : 0) | (flow->seen ? FLAG_SEEN : 0) |
+                    (flow->ended ? FLAG_ENDED : 0));
+    at++;
+    memcpy(at, flow->client.addr.bytes, addr_bytes);
+    at += addr_bytes;
+    memcpy(at, flow->vip.addr.bytes, addr_bytes);
+    at += addr_bytes;
+    at = big_endian_put(at, flow->client.port, 2);
     at = big_endian_put(at, flow->vip.port, 2);
     at = big_endian_put(at, flow->port, 2);
     return big_endian_put(at, flow->backend, 8);
 }
 
-static bool is_same(const struct flow_copy *a, const struct flow_copy *b)
+size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX],
+                    size_t *ret_taken)
 {
-    return a->client.port == b->client.port && a->vip.port == b->vip.port && a->udp == b->udp && addr_equal(&a->client.addr, &b->client.addr) &&
-           addr_equal(&a->vip.addr, &b->vip.addr);
-}
+    uint8_t *at = ret + HEADER_BYTES;
+    size_t n_encoded = 0;
 
-size_t flows_add(struct flow_copy *flows, size_t n, const struct flow_copy *flow)
-{
-    size_t at = flow->begins ? 0 : n; /* the latest ones are looked at first */
-    while (at > 0 && !is_same(&flows[at - 1], flow)) {
-        at--;
+    while (n_encoded < n && n_encoded < FLOWS_MAX) {
+        const struct flow_copy *flow = &flows[n_encoded];
+        if (at + get_encoded_flow_size(flow->client.addr.family == 6) > ret + DATAGRAM_SENT_MAX) {
+            break;
+        }
+        at = encode_flow(at, flow);
+        n_encoded++;
     }
-    if (at == 0) {
-        flows[n] = *flow;
-        return n + 1;
-    }
-    bool begins = flows[at - 1].begins;
-    if (begins && flow->ended) {
-        memmove(&flows[at - 1], &flows[at], (n - at) * sizeof *flows); /* in their order: one may end and begin anew */
-        return n - 1;
-    }
-    flows[at - 1] = *flow;
-    flows[at - 1].begins = begins;
-    return n;
-}
-
-size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX], size_t *ret_taken)
-{
-    uint8_t *at = ret + HEAD;
-    size_t taken = 0;
-    while (taken < n && taken < FLOWS_MAX && at + flow_size(flows[taken].client.addr.family == 6) <= ret + DATAGRAM_SENT_MAX) {
-        at = put_flow(at, &flows[taken++]);
-    }
-    memcpy(ret, MAGIC, sizeof MAGIC);
-    ret[4] = FORMAT;
-    ret[5] = 0;
-    big_endian_put(big_endian_put(ret + 6, taken, 2), cluster, 8);
-    *ret_taken = taken;
+    encode_header(ret, TYPE_FLOWS, n_encoded, cluster);
+    *ret_taken = n_encoded;
     return (size_t)(at - ret);
 }
 
 size_t flows_encode_mark(const struct flows_mark *mark, uint64_t cluster, uint8_t ret[FLOWS_MARK_SIZE])
 {
-    memcpy(ret, MAGIC, sizeof MAGIC);
-    ret[4] = FORMAT;
-    ret[5] = mark->answer ? 2 : 1;
-    uint8_t *at = big_endian_put(big_endian_put(ret + 6, 0, 2), cluster, 8);
-    big_endian_put(big_endian_put(big_endian_put(at, mark->copy, 4), mark->sent, 4), mark->got, 4);
+    uint8_t *at = ret + HEADER_BYTES;
+
+    encode_header(ret, mark->answer ? TYPE_MARK_REPLY : TYPE_MARK_REQUEST, 0, cluster);
+    at = big_endian_put(at, mark->copy, 4);
+    at = big_endian_put(at, mark->sent, 4);
+    big_endian_put(at, mark->got, 4);
     return FLOWS_MARK_SIZE;
+}
+
+bool flows_are(const void *bytes, size_t len)
+{
+    if (len < HEADER_BYTES) {
+        return false;
+    }
+    return memcmp(bytes, MAGIC, sizeof MAGIC) == 0;
+}
+
+/* Returns whether the datagram has a complete header with this version's format and the given cluster id. */
+static bool has_valid_header(const uint8_t *datagram, size_t len, uint64_t cluster)
+{
+    if (!flows_are(datagram, len)) {
+        return false;
+    }
+    if (datagram[FORMAT_OFFSET] != FLOWS_FORMAT) {
+        return false;
+    }
+    return big_endian_get(datagram + CLUSTER_OFFSET, 8) == cluster;
 }
 
 int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct flows_mark *ret)
 {
-    const uint8_t *at = bytes;
-    if (len != FLOWS_MARK_SIZE || !flows_are(bytes, len) || at[4] != FORMAT || at[5] < 1 || at[5] > 2) {
+    const uint8_t *datagram = bytes;
+
+    if (len != FLOWS_MARK_SIZE) {
         return -EBADMSG;
     }
-    bool answer = at[5] == 2;
-    at += 6;
-    if (big_endian_take(&at, 2) != 0 || big_endian_take(&at, 8) != cluster) {
+    if (!has_valid_header(datagram, len, cluster)) {
         return -EBADMSG;
     }
-    ret->answer = answer;
+    uint8_t type = datagram[TYPE_OFFSET];
+    if (type != TYPE_MARK_REQUEST && type != TYPE_MARK_REPLY) {
+        return -EBADMSG;
+    }
+    if (big_endian_get(datagram + COUNT_OFFSET, 2) != 0) {
+        return -EBADMSG;
+    }
+    const uint8_t *at = datagram + HEADER_BYTES;
+    ret->answer = type == TYPE_MARK_REPLY;
     ret->copy = (uint32_t)big_endian_take(&at, 4);
     ret->sent = (uint32_t)big_endian_take(&at, 4);
     ret->got = (uint32_t)big_endian_take(&at, 4);
     return 0;
 }
 
-bool flows_are(const void *bytes, size_t len)
+/* Reads one flow and advances *at. Returns false if the flow is truncated or has an unknown flag. */
+static bool decode_flow(const uint8_t **at, const uint8_t *end, struct flow_copy *ret)
 {
-    return len >= HEAD && memcmp(bytes, MAGIC, sizeof MAGIC) == 0;
-}
-
-static bool get_flow(const uint8_t **at, const uint8_t *end, struct flow_copy *ret)
-{
-    if (*at == end || **at & ~BITS || (size_t)(end - *at) < flow_size(**at & BIT_IPV6)) {
+    if (*at == end) {
         return false;
     }
-    uint8_t bits = *(*at)++;
-    size_t size = bits & BIT_IPV6 ? 16 : 4;
+    uint8_t flags = **at;
+    if ((flags & ~KNOWN_FLAGS) != 0) {
+        return false;
+    }
+    bool is_ipv6 = (flags & FLAG_IPV6) != 0;
+    if ((size_t)(end - *at) < get_encoded_flow_size(is_ipv6)) {
+        return false;
+    }
+    *at += sizeof flags;
+
+    size_t addr_bytes = is_ipv6 ? IPV6_BYTES : IPV4_BYTES;
     memset(ret, 0, sizeof *ret);
-    ret->client.addr.family = ret->vip.addr.family = bits & BIT_IPV6 ? 6 : 4;
-    memcpy(ret->client.addr.bytes, *at, size);
-    memcpy(ret->vip.addr.bytes, *at + size, size);
-    *at += 2 * size;
+    ret->client.addr.family = is_ipv6 ? 6 : 4;
+    ret->vip.addr.family = ret->client.addr.family;
+    memcpy(ret->client.addr.bytes, *at, addr_bytes);
+    *at += addr_bytes;
+    memcpy(ret->vip.addr.bytes, *at, addr_bytes);
+    *at += addr_bytes;
     ret->client.port = (uint16_t)big_endian_take(at, 2);
     ret->vip.port = (uint16_t)big_endian_take(at, 2);
     ret->port = (uint16_t)big_endian_take(at, 2);
     ret->backend = big_endian_take(at, 8);
-    ret->udp = (bits & BIT_UDP) != 0;
-    ret->seen = (bits & BIT_SEEN) != 0;
-    ret->ended = (bits & BIT_ENDED) != 0;
+    ret->udp = (flags & FLAG_UDP) != 0;
+    ret->seen = (flags & FLAG_SEEN) != 0;
+    ret->ended = (flags & FLAG_ENDED) != 0;
     return true;
 }
 
-int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_copy ret[FLOWS_MAX], size_t *ret_n)
+int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_copy ret[FLOWS_MAX],
+                 size_t *ret_n)
 {
-    const uint8_t *at = bytes, *end = at + len;
-    if (!flows_are(bytes, len) || at[4] != FORMAT || at[5] != 0) {
+    const uint8_t *datagram = bytes;
+
+    if (!has_valid_header(datagram, len, cluster)) {
         return -EBADMSG;
     }
-    at += 6;
-    size_t n = (size_t)big_endian_take(&at, 2);
-    if (n > FLOWS_MAX || big_endian_take(&at, 8) != cluster) {
+    if (datagram[TYPE_OFFSET] != TYPE_FLOWS) {
         return -EBADMSG;
     }
+    size_t n = (size_t)big_endian_get(datagram + COUNT_OFFSET, 2);
+    if (n > FLOWS_MAX) {
+        return -EBADMSG;
+    }
+    const uint8_t *at = datagram + HEADER_BYTES;
+    const uint8_t *end = datagram + len;
     for (size_t i = 0; i < n; i++) {
-        if (!get_flow(&at, end, &ret[i])) {
+        if (!decode_flow(&at, end, &ret[i])) {
             return -EBADMSG;
         }
     }
     *ret_n = n;
-    return at == end ? 0 : -EBADMSG;
+    if (at != end) {
+        return -EBADMSG;
+    }
+    return 0;
 }

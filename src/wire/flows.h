@@ -1,55 +1,71 @@
 #ifndef VIPD_WIRE_FLOWS_H
 #define VIPD_WIRE_FLOWS_H
 
-/* Flows of services, from the node that holds the VIP to those that may hold it next: which backend a connection has, and by which port the
- * backend knows its client. Any of these datagrams may be lost.
+/* Datagrams that synchronise the flows of services, from the node that holds a VIP to the nodes that may
+ * hold it next. Each flow names the backend of a connection, and the source port that the backend sees.
  *
  *     u32 "VIPF" | u8 format | u8 0 | u16 number of flows | u64 cluster | flows
- *     a flow: u8 bits | client | VIP | u16 the client's port | u16 the VIP's | u16 the one that the backend sees | u64 backend
+ *     a flow: u8 flags | client | VIP | u16 client port | u16 VIP port | u16 source port | u64 backend
  *
- * So the sender asks from time to time how many of them came:
+ * Any datagram may be lost, so from time to time the sender uses a mark to query how many have arrived:
  *
- *     u32 "VIPF" | u8 format | u8 1 asks, 2 answers | u16 0 | u64 cluster | u32 copy | u32 sent | u32 got
+ *     u32 "VIPF" | u8 format | u8 1 = request, 2 = reply | u16 0 | u64 cluster | u32 copy | u32 sent | u32
+ * got
  *
- * All big endian; addresses have 4 or 16 bytes. */
+ * All numbers are big endian. Addresses have 4 or 16 bytes. */
 
-#include "wire/heartbeat.h" /* DATAGRAM_MAX */
+#include "wire/heartbeat.h" /* for DATAGRAM_MAX */
 
+/* One connection of a client to a service, as it is sent to other nodes. */
 struct flow_copy
 {
-    struct endpoint client, vip; /* of one address family */
-    uint16_t port;               /* the client's, as the backend sees it */
+    struct endpoint client;
+    struct endpoint vip; /* in the same address family as the client */
+    uint16_t port;       /* the client's source port as the backend sees it */
     bool udp;
-    bool seen;  /* the backend sees the client's address, too */
-    bool ended; /* it is closed */
-    bool begins; /* nobody was told of it before; not in a datagram */
-    uint64_t backend; /* slots_backend_id() */
+    bool seen;        /* whether the backend sees the client's own address */
+    bool ended;       /* whether the connection is closed */
+    bool begins;      /* whether no node has been sent this flow yet; not encoded */
+    uint64_t backend; /* the backend's id from slots_backend_id() */
 };
 
-#define FLOWS_MAX 51 /* of IPv4, in one datagram */
+#define FLOWS_MAX 51 /* the number of IPv4 flows that fit into one datagram */
 
-/* Adds to n flows of which there are at most FLOWS_MAX - 1 what is new of one; returns how many there are then. What was to be said of the same
- * flow is replaced, and of one that began and ended since nothing is said. */
+/* Adds an update of one flow to the `n` flows that wait to be sent; `n` must be less than FLOWS_MAX. The
+ * update replaces a waiting entry of the same flow. A flow that ends before it was ever sent is removed.
+ * Returns the new number of flows. */
 size_t flows_add(struct flow_copy *flows, size_t n, const struct flow_copy *flow);
 
-/* Takes as many of n flows as there is room for, one at least; returns the datagram's length. */
-size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX], size_t *ret_taken);
+/* Encodes as many of the `n` flows as fit into one datagram, and stores their number in *ret_taken. At
+ * least one flow always fits. Returns the length of the datagram. */
+size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX],
+                    size_t *ret_taken);
 
-/* About the datagrams of one copy, which begins with the first question about it. */
+/* A request or reply that counts the datagrams of one flow synchronisation, to detect losses. The first
+ * request with a new id starts a synchronisation. */
 struct flows_mark
 {
-    bool answer;
-    uint32_t copy, sent, got; /* got: 0 in a question */
+    bool answer;   /* true in a reply, false in a request */
+    uint32_t copy; /* the id of the synchronisation */
+    uint32_t sent; /* the number of datagrams sent */
+    uint32_t got;  /* the number of datagrams received; 0 in a request */
 };
 
 #define FLOWS_MARK_SIZE 28
+
+/* Encodes a mark as a datagram. Returns its length, FLOWS_MARK_SIZE. */
 size_t flows_encode_mark(const struct flows_mark *mark, uint64_t cluster, uint8_t ret[FLOWS_MARK_SIZE]);
-/* -EBADMSG: it is none of this cluster and format. */
+
+/* Decodes a mark. Returns 0, or -EBADMSG if the datagram is no mark of this cluster and format. */
 NODISCARD int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct flows_mark *ret);
 
-/* Whether it is to be one of these, and not a heartbeat. */
+/* Returns whether a datagram has the header of the flow synchronisation, as opposed to that of a heartbeat.
+ */
 bool flows_are(const void *bytes, size_t len);
-/* 0; or -EBADMSG: of another cluster or format, cut short, bytes behind its end. */
-NODISCARD int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_copy ret[FLOWS_MAX], size_t *ret_n);
+
+/* Decodes a datagram with flows, and stores their number in *ret_n. Returns 0, or -EBADMSG if the datagram
+ * is from another cluster, has another format, is truncated, or has trailing bytes. */
+NODISCARD int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_copy ret[FLOWS_MAX],
+                           size_t *ret_n);
 
 #endif

@@ -1,21 +1,25 @@
+/* Encodes and decodes the messages for Raft's read index. read_round.h describes their layout. */
+
 #include "wire/read_round.h"
 
-#define FORMAT 2
+/* The first byte is 1 in the messages of the Raft library, and this value in a read round message. */
+#define READ_ROUND_FORMAT 2
 
-enum
-{
-    QUESTION = 1,
-    ANSWER = 2,
-};
+/* A message begins with one of these little-endian numbers: the format, the type, and six zero bytes. */
+#define REQUEST_HEADER (READ_ROUND_FORMAT | 1 << 8)
+#define REPLY_HEADER (READ_ROUND_FORMAT | 2 << 8)
 
-static void put(uint8_t *to, uint64_t value)
+#define TERM_OFFSET 8
+#define ROUND_OFFSET 16
+
+static void write_little_endian_64(uint8_t *to, uint64_t value)
 {
     for (int i = 0; i < 8; i++) {
         to[i] = (uint8_t)(value >> (8 * i));
     }
 }
 
-static uint64_t get(const uint8_t *from)
+static uint64_t read_little_endian_64(const uint8_t *from)
 {
     uint64_t value = 0;
 
@@ -27,14 +31,14 @@ static uint64_t get(const uint8_t *from)
 
 bool read_round_is(const void *frame, size_t len)
 {
-    return len > 0 && *(const uint8_t *)frame == FORMAT;
+    return len > 0 && *(const uint8_t *)frame == READ_ROUND_FORMAT;
 }
 
 void read_round_encode(const struct read_round *round, uint8_t ret[READ_ROUND_SIZE])
 {
-    put(ret, FORMAT | (uint64_t)(round->answer ? ANSWER : QUESTION) << 8);
-    put(ret + 8, round->term);
-    put(ret + 16, round->round);
+    write_little_endian_64(ret, round->answer ? REPLY_HEADER : REQUEST_HEADER);
+    write_little_endian_64(ret + TERM_OFFSET, round->term);
+    write_little_endian_64(ret + ROUND_OFFSET, round->round);
 }
 
 int read_round_decode(const void *frame, size_t len, struct read_round *ret)
@@ -44,10 +48,18 @@ int read_round_decode(const void *frame, size_t len, struct read_round *ret)
     if (len != READ_ROUND_SIZE) {
         return -EBADMSG;
     }
-    uint64_t head = get(bytes), term = get(bytes + 8), round = get(bytes + 16);
-    if ((head != (FORMAT | QUESTION << 8) && head != (FORMAT | ANSWER << 8)) || term == 0 || round == 0) {
+    uint64_t header = read_little_endian_64(bytes);
+    uint64_t term = read_little_endian_64(bytes + TERM_OFFSET);
+    uint64_t round = read_little_endian_64(bytes + ROUND_OFFSET);
+    if (header != REQUEST_HEADER && header != REPLY_HEADER) {
         return -EBADMSG;
     }
-    *ret = (struct read_round){.answer = head >> 8 == ANSWER, .term = term, .round = round};
+    if (term == 0) {
+        return -EBADMSG;
+    }
+    if (round == 0) {
+        return -EBADMSG;
+    }
+    *ret = (struct read_round){.answer = header == REPLY_HEADER, .term = term, .round = round};
     return 0;
 }

@@ -1,10 +1,11 @@
 #ifndef VIPD_WIRE_READ_ROUND_H
 #define VIPD_WIRE_READ_ROUND_H
 
-/* Messages for Raft's read index, on the channel of the library's own messages (wire/raft_message.h): a leader asks the voters whether they are
- * still in its term, and they confirm that. Since format 2; little endian:
+/* Messages for Raft's read index. The leader sends a request to the voters, and their replies confirm that
+ * they are still in its term. The messages share a channel with those of the Raft library
+ * (wire/raft_message.h), and exist since format 2. The layout is little endian:
  *
- *     u8 2 | u8 1 = question, 2 = answer | 6 zeros | u64 term | u64 round */
+ *     u8 2 | u8 1 = request, 2 = reply | 6 zeros | u64 term | u64 round */
 
 #include "base/base.h"
 
@@ -12,15 +13,19 @@
 
 struct read_round
 {
-    bool answer;
-    uint64_t term;  /* the leader's; of an answer the voter's own, which is the same */
-    uint64_t round; /* of that leader, counted from 1 */
+    bool answer;    /* true in a reply, false in a request */
+    uint64_t term;  /* the sender's Raft term, which in a reply is also the leader's */
+    uint64_t round; /* the number of the leader's request, counted from 1 */
 };
 
-/* Whether the frame is one of these; what else comes is the library's. */
+/* Returns whether a frame is a read round message. All other frames belong to the Raft library. */
 bool read_round_is(const void *frame, size_t len);
+
+/* Writes the READ_ROUND_SIZE bytes of a request or reply. */
 void read_round_encode(const struct read_round *round, uint8_t ret[READ_ROUND_SIZE]);
-/* 0; -EBADMSG: another length, reserved bytes in use, a term or round of 0. */
+
+/* Parses a request or reply. Returns 0, or -EBADMSG if the length or the header is wrong, or if the term
+ * or the round is 0. */
 NODISCARD int read_round_decode(const void *frame, size_t len, struct read_round *ret);
 
 #endif

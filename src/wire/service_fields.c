@@ -1,23 +1,25 @@
-/* Services as bytes. */
+/* The field table of a service, which the commands of the Raft log and snapshots share. */
 
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "wire/table_fields.h"
 
-/* How many attributes are one number. */
-static uint32_t numbers(void)
+/* Returns how many of a service's attributes consist of a single number. */
+static uint32_t count_numeric_attributes(void)
 {
     uint32_t n = 0;
 
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
-        n += attribute->size > 0;
+        if (attribute->size > 0) {
+            n++;
+        }
     }
     return n;
 }
 
-static void pack_numbers(struct packer *packer, const void *from)
+static void pack_numeric_attributes(struct packer *packer, const void *from)
 {
-    pack_array(packer, numbers());
+    pack_array(packer, count_numeric_attributes());
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
         if (attribute->size > 0) {
             pack_uint(packer, attribute_number(attribute, from));
@@ -25,19 +27,24 @@ static void pack_numbers(struct packer *packer, const void *from)
     }
 }
 
-static void unpack_numbers(struct unpacker *unpacker, void *ret)
+static void unpack_numeric_attributes(struct unpacker *unpacker, void *ret)
 {
-    (void)unpack_array(unpacker, numbers(), numbers());
+    uint32_t n = count_numeric_attributes();
+
+    (void)unpack_array(unpacker, n, n); /* Any other length fails the unpacker. */
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
         if (attribute->size > 0) {
             uint32_t value = (uint32_t)unpack_uint(unpacker, attribute->max);
 
-            unpacker->failed |= value < attribute->min;
+            if (value < attribute->min) {
+                unpacker->failed = true;
+            }
             attribute_put(attribute, ret, value);
         }
     }
 }
 
+/* clang-format off */
 static FIELDS(BACKEND_FIELDS,
     ENDPOINT(backend, at),
     UINT_UPTO(backend, weight, BACKEND_WEIGHT_MAX),
@@ -46,8 +53,10 @@ static FIELDS(BACKEND_FIELDS,
     UINT(backend, added));
 
 static FIELDS(BACKENDS_FIELDS, LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS));
+/* clang-format on */
 
-/* Those that were taken out, too, as far as they are known: they stand behind the others, and have no weight. */
+/* Writes a service's backends, followed by the removed backends that the service still remembers. A
+ * removed backend has the weight 0. */
 static void pack_backends(struct packer *packer, const void *from)
 {
     const struct service *service = from;
@@ -62,6 +71,8 @@ static void pack_backends(struct packer *packer, const void *from)
     }
 }
 
+/* Reads a service's backends. The removed backends at the end stay in the array, but do not count in
+ * n_backends. */
 static void unpack_backends(struct unpacker *unpacker, void *ret)
 {
     struct service *service = ret;
@@ -72,13 +83,13 @@ static void unpack_backends(struct unpacker *unpacker, void *ret)
     }
 }
 
+/* clang-format off */
 static FIELDS(PORT_FIELDS, ITEM_UINT(uint16_t, UINT16_MAX));
-
 
 FIELDS(SERVICE_FIELDS,
     TEXT(service, name),
     UINT_UPTO(service, protocol, SERVICE_PROTOCOLS_N - 1),
-    ITEM_OTHER(numbers),
+    ITEM_OTHER(numeric_attributes),
     UINT_UPTO(service, check.kind, SERVICE_CHECK_KINDS_N - 1),
     TEXT(service, check.target),
     LIST(service, vips, n_vips, SERVICE_VIPS_MAX, VIP_SLOT_FIELDS),
@@ -88,3 +99,4 @@ FIELDS(SERVICE_FIELDS,
     UINT(service, seed),
     UINT(service, created),
     UINT(service, changed));
+/* clang-format on */

@@ -1,9 +1,10 @@
+/* The field tables of the structs that are encoded only in snapshots. */
+
 #include "wire/snapshot_parts.h"
 
 #include "wire/table_fields.h"
 
-/* ------------------------------------------------------------------ the cluster */
-
+/* clang-format off */
 static FIELDS(NUMBER, ITEM_UINT(uint64_t, UINT64_MAX));
 
 static FIELDS(FORMER,
@@ -75,8 +76,6 @@ FIELDS(SNAPSHOT_CHECK,
     UINT(check, passing),
     UINT(check, failing));
 
-/* ------------------------------------------------------------------ VIPs */
-
 FIELDS(SNAPSHOT_VIP,
     BOOL(vip, deleted),
     BOOL(vip, settings.enabled),
@@ -111,8 +110,6 @@ FIELDS(SNAPSHOT_VIP_STATE,
     UINT_UPTO(vip, silence, SILENCE_LAST, .since = 2),
     INT64(vip, held_ms, .since = 3));
 
-/* ------------------------------------------------------------------ what has happened */
-
 FIELDS(SNAPSHOT_HISTORY,
     UINT(history, index),
     INT64(history, at_ms),
@@ -143,8 +140,6 @@ FIELDS(SNAPSHOT_KEPT,
     UINT(kept_document, revision),
     INT64(kept_document, until_ms),
     BYTES(kept_document, text, size));
-
-/* ------------------------------------------------------------------ maintenance */
 
 static FIELDS(TIME, ITEM_INT64);
 
@@ -185,3 +180,4 @@ FIELDS(SNAPSHOT_MAINTENANCE,
     TEXT(maintenance, tail),
     BOOL(maintenance, before.had_fence_fault, .since = 6),
     BOOL(maintenance, before.had_services_fault, .since = 6));
+/* clang-format on */

@@ -1,3 +1,9 @@
+/* Field tables for the structs of the replicated table that commands, snapshots and reports have in
+ * common.
+ *
+ * The VIP attributes of the first format have rows in field tables, here and in snapshot_fields.c. Later
+ * attributes follow those rows, in the order of VIP_ATTRIBUTES. */
+
 #include "wire/table_fields.h"
 
 #include "base/big_endian.h"
@@ -6,6 +12,7 @@
 
 #define MAC_NUMBER_MAX 0xffffffffffffull
 
+/* clang-format off */
 FIELDS(TIMING_FIELDS,
     UINT(timing, interval_ms),
     UINT(timing, suspect_ms),
@@ -48,21 +55,25 @@ FIELDS(PREFER_FIELDS,
 FIELDS(VIP_SLOT_FIELDS, ITEM_UINT(uint16_t, VIPS_MAX - 1));
 
 FIELDS(PREFIX_FIELDS, {.type = FIELD_PREFIX});
+/* clang-format on */
 
-static void pack_hop(struct packer *packer, const void *from)
+static void pack_required_address(struct packer *packer, const void *from)
 {
     pack_addr(packer, from);
 }
 
-static void unpack_hop(struct unpacker *unpacker, void *ret)
+static void unpack_required_address(struct unpacker *unpacker, void *ret)
 {
-    struct addr *hop = ret;
+    struct addr *addr = ret;
 
-    *hop = unpack_addr(unpacker);
-    unpacker->failed |= hop->family == 0;
+    *addr = unpack_addr(unpacker);
+    if (addr->family == 0) {
+        unpacker->failed = true;
+    }
 }
 
-FIELDS(HOP_FIELDS, ITEM_OTHER(hop, .size = sizeof(struct addr)));
+/* clang-format off */
+FIELDS(HOP_FIELDS, ITEM_OTHER(required_address, .size = sizeof(struct addr)));
 
 static FIELDS(LINK_FIELDS,
     TEXT(link, name),
@@ -90,7 +101,7 @@ FIELDS(NEIGHBOR_FIELDS,
     TEXT(neighbor, why));
 
 FIELDS(KERNEL_ERROR_FIELDS,
-    OTHER(kernel_error, vip, hop),
+    OTHER(kernel_error, vip, required_address),
     BOOL(kernel_error, is_about_address),
     TEXT(kernel_error, text));
 
@@ -101,6 +112,7 @@ FIELDS(GROUP_FIELDS,
     LIST(group, prefers, n_prefers, PREFERS_MAX, PREFER_FIELDS),
     OTHER(group, hooks, hooks));
 
+/* Makes a row of CHECK_FIELDS from a row of CHECK_ROWS (table/vip.h). */
 #define CHECK_FIELD(from, kind_of_value, member, ...)                                                                          \
     {.since = (from), .type = _Generic((kind_of_value)0, bool: FIELD_BOOL, default: FIELD_UINT), MEMBER(check_spec, member), \
      .max = UINT64_MAX >> (64 - 8 * sizeof(kind_of_value))},
@@ -140,8 +152,7 @@ FIELDS(RECEIVER_FIELDS,
     INT64(receiver, sent_ms),
     INT64(receiver, lost_ms),
     TEXT(receiver, why));
-
-/* ------------------------------------------------------------------ values with functions of their own */
+/* clang-format on */
 
 void pack_mac(struct packer *packer, const void *from)
 {
@@ -167,18 +178,25 @@ void unpack_credential(struct unpacker *unpacker, void *ret)
     if (unpacker->failed || len == 0) {
         return;
     }
-    if (len != CREDENTIAL_SIZE || (bytes[0] != 2 && bytes[0] != 3)) {
+    if (len != CREDENTIAL_SIZE) {
+        unpacker->failed = true;
+        return;
+    }
+    /* A compressed elliptic curve point begins with the byte 2 or 3 (SEC 1, 2.3.3). */
+    if (bytes[0] != 2 && bytes[0] != 3) {
         unpacker->failed = true;
         return;
     }
     memcpy(ret, bytes, CREDENTIAL_SIZE);
 }
 
-/* Of a hook that there is: its point stands before these. */
+/* clang-format off */
+/* A user hook is encoded as HOOK_VALUES values: its hook point, and then these fields. */
 static FIELDS(HOOK_FIELDS,
     TEXT(hook, program),
     UINT(hook, timeout_ms));
 #define HOOK_VALUES 3
+/* clang-format on */
 
 void pack_hooks(struct packer *packer, const void *from)
 {
@@ -186,7 +204,9 @@ void pack_hooks(struct packer *packer, const void *from)
     size_t n = 0;
 
     for (int i = 0; i < HOOK_POINTS_N; i++) {
-        n += hooks[i].program[0] != '\0';
+        if (hooks[i].program[0] != '\0') {
+            n++;
+        }
     }
     pack_array(packer, n * HOOK_VALUES);
     for (unsigned i = 0; i < HOOK_POINTS_N; i++) {
@@ -202,20 +222,23 @@ void unpack_hooks(struct unpacker *unpacker, void *ret)
     uint32_t values = unpack_array(unpacker, 0, HOOK_POINTS_N * HOOK_VALUES);
     struct hook *hooks = ret;
 
-    unpacker->failed |= values % HOOK_VALUES != 0;
+    if (values % HOOK_VALUES != 0) {
+        unpacker->failed = true;
+    }
     memset(hooks, 0, HOOK_POINTS_N * sizeof *hooks);
     for (uint32_t i = 0; i < values / HOOK_VALUES && !unpacker->failed; i++) {
-        struct hook *hook = &hooks[unpack_uint(unpacker, HOOK_POINTS_N - 1)];
+        uint64_t point = unpack_uint(unpacker, HOOK_POINTS_N - 1);
+        struct hook *hook = &hooks[point];
 
-        unpacker->failed |= hook->program[0] != '\0';
+        if (hook->program[0] != '\0') {
+            unpacker->failed = true;
+        }
         unpack_fields(unpacker, HOOK_FIELDS, hook);
-        unpacker->failed |= hook->program[0] == '\0';
+        if (hook->program[0] == '\0') {
+            unpacker->failed = true;
+        }
     }
 }
-
-/* ------------------------------------------------------------------ attributes of VIPs
- *
- * Those of the first format have rows, here and in snapshots. What came later follows in the order of VIP_ATTRIBUTES. */
 
 void pack_attributes(struct packer *packer, const void *from)
 {
@@ -226,11 +249,14 @@ void unpack_attributes(struct unpacker *unpacker, void *ret)
 {
     uint32_t set = (uint32_t)unpack_uint(unpacker, UINT32_MAX);
 
-    unpacker->failed |= (set & ~attributes_of_format(unpacker->format)) != 0;
+    if ((set & ~attributes_of_format(unpacker->format)) != 0) {
+        unpacker->failed = true;
+    }
     *(uint32_t *)ret = set;
 }
 
-static bool is_later(const struct attribute *attribute, uint32_t format)
+/* Returns whether the VIP attribute was introduced after the first format, and exists in `format`. */
+static bool is_later_attribute(const struct attribute *attribute, uint32_t format)
 {
     return attribute->since > 1 && attribute->since <= format;
 }
@@ -240,25 +266,34 @@ uint32_t attributes_later(uint32_t format)
     uint32_t n = 0;
 
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        n += is_later(attribute, format);
+        if (is_later_attribute(attribute, format)) {
+            n++;
+        }
     }
     return n;
 }
 
-void pack_later_attributes(struct packer *packer, const struct vip_settings *settings, const struct vip_texts *texts)
+/* Returns whether the attribute is stored as a bool. The boolean types come first in enum attribute_type. */
+static bool is_boolean_attribute(const struct attribute *attribute)
+{
+    return attribute->type <= ATTRIBUTE_WORD;
+}
+
+void pack_later_attributes(struct packer *packer, const struct vip_settings *settings,
+                           const struct vip_texts *texts)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        const void *of = attribute_is_text(attribute) ? (const void *)texts : settings;
+        const void *container = attribute_is_text(attribute) ? (const void *)texts : settings;
 
-        if (!is_later(attribute, packer->format)) {
+        if (!is_later_attribute(attribute, packer->format)) {
             continue;
         }
-        if (attribute_text(attribute, of) != NULL) {
-            pack_text(packer, attribute_text(attribute, of));
-        } else if (attribute->type <= ATTRIBUTE_WORD) {
-            pack_bool(packer, attribute_number(attribute, of) != 0);
+        if (attribute_text(attribute, container) != NULL) {
+            pack_text(packer, attribute_text(attribute, container));
+        } else if (is_boolean_attribute(attribute)) {
+            pack_bool(packer, attribute_number(attribute, container) != 0);
         } else {
-            pack_uint(packer, attribute_number(attribute, of));
+            pack_uint(packer, attribute_number(attribute, container));
         }
     }
 }
@@ -266,21 +301,22 @@ void pack_later_attributes(struct packer *packer, const struct vip_settings *set
 void unpack_later_attributes(struct unpacker *unpacker, struct vip_settings *ret, struct vip_texts *ret_texts)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        void *of = attribute_is_text(attribute) ? (void *)ret_texts : ret;
+        void *container = attribute_is_text(attribute) ? (void *)ret_texts : ret;
 
-        if (!is_later(attribute, unpacker->format)) {
+        if (!is_later_attribute(attribute, unpacker->format)) {
             continue;
         }
-        if (attribute_text(attribute, of) != NULL) {
-            unpack_text(unpacker, (char *)of + attribute->offset, attribute->size);
-        } else if (attribute->type <= ATTRIBUTE_WORD) {
-            attribute_put(attribute, of, unpack_bool(unpacker));
+        if (attribute_text(attribute, container) != NULL) {
+            unpack_text(unpacker, (char *)container + attribute->offset, attribute->size);
+        } else if (is_boolean_attribute(attribute)) {
+            attribute_put(attribute, container, unpack_bool(unpacker));
         } else {
-            attribute_put(attribute, of, unpack_uint(unpacker, attribute->max));
+            attribute_put(attribute, container, unpack_uint(unpacker, attribute->max));
         }
     }
 }
 
+/* clang-format off */
 static FIELDS(SPEC_FIELDS,
     TEXT(vip_spec, name),
     PREFIX(vip_spec, address),
@@ -297,6 +333,7 @@ static FIELDS(SPEC_FIELDS,
     UINT_UPTO(vip_spec, settings.failback, OWN_FAILBACK_MAX),
     LIST(vip_spec, settings.prefers, settings.n_prefers, PREFERS_MAX, PREFER_FIELDS),
     LIST(vip_spec, settings.apart, settings.n_apart, APART_MAX, VIP_SLOT_FIELDS));
+/* clang-format on */
 
 void pack_spec(struct packer *packer, const void *from)
 {
@@ -312,7 +349,7 @@ void unpack_spec(struct unpacker *unpacker, void *ret)
     uint32_t values = fields_n(SPEC_FIELDS, unpacker->format) + attributes_later(unpacker->format);
     struct vip_spec *spec = ret;
 
-    (void)unpack_array(unpacker, values, values);
+    (void)unpack_array(unpacker, values, values); /* Any other length fails the unpacker. */
     unpack_fields(unpacker, SPEC_FIELDS, spec);
     unpack_later_attributes(unpacker, &spec->settings, &spec->texts);
 }

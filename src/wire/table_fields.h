@@ -1,7 +1,8 @@
 #ifndef VIPD_WIRE_TABLE_FIELDS_H
 #define VIPD_WIRE_TABLE_FIELDS_H
 
-/* The structs of the table that several of the log's commands, snapshots and reports have: their rows for wire/fields.h. */
+/* Field tables (wire/fields.h) for the structs of the replicated table that commands, snapshots and
+ * reports have in common. */
 
 #include "table/command.h"
 #include "wire/fields.h"
@@ -11,41 +12,57 @@ extern const struct field TUNED_FIELDS[];
 extern const struct field SETTINGS_FIELDS[];
 extern const struct field VOTING_FIELDS[];
 extern const struct field GROUP_FIELDS[];
-extern const struct field CHECK_FIELDS[]; /* struct check_spec */
+extern const struct field CHECK_FIELDS[]; /* the field table of struct check_spec */
 extern const struct field SERVICE_FIELDS[];
 extern const struct field RECEIVER_FIELDS[];
-extern const struct field CONFLICT_FIELDS[]; /* struct conflict_item */
+extern const struct field CONFLICT_FIELDS[]; /* the field table of struct conflict_item */
 
-/* Items of lists. */
+/* Each of these field tables describes one item of a list. */
 extern const struct field PREFER_FIELDS[];
-extern const struct field VIP_SLOT_FIELDS[]; /* uint16_t: the slot of a VIP */
-extern const struct field HOP_FIELDS[], PREFIX_FIELDS[];
+extern const struct field VIP_SLOT_FIELDS[]; /* a VIP's slot as a uint16_t */
+extern const struct field HOP_FIELDS[];
+extern const struct field PREFIX_FIELDS[];
 extern const struct field LINK_ITEM_FIELDS[];
 extern const struct field NEIGHBOR_FIELDS[];
 extern const struct field KERNEL_ERROR_FIELDS[];
 extern const struct field TRACKED_FIELDS[];
 
-/* For FIELD_OTHER: */
+/* The following pairs of functions are the callbacks of FIELD_OTHER rows, so they take untyped pointers. */
 
-/* uint8_t[MAC_SIZE] as one number, the first byte highest. */
+/* These functions write and read a MAC address, uint8_t[MAC_SIZE], as one number whose highest byte is the
+ * first byte of the address. */
 void pack_mac(struct packer *packer, const void *from);
 void unpack_mac(struct unpacker *unpacker, void *ret);
-/* uint8_t[CREDENTIAL_SIZE], the public half of a node's credential, or all zero: none. */
+
+/* These functions write and read the public key of a node's credential, uint8_t[CREDENTIAL_SIZE]. All
+ * zeros stand for no credential, which is encoded as an empty byte string. */
 void pack_credential(struct packer *packer, const void *from);
 void unpack_credential(struct unpacker *unpacker, void *ret);
-/* struct hook[HOOK_POINTS_N]: those that there are. */
+
+/* These functions write and read the user hooks of a VIP or group, struct hook[HOOK_POINTS_N]. Only hooks
+ * that have a program are encoded. */
 void pack_hooks(struct packer *packer, const void *from);
 void unpack_hooks(struct unpacker *unpacker, void *ret);
-/* uint32_t, a set of attributes (enum vip_set): reading refuses those that the format does not have. */
+
+/* These functions write and read a set of VIP attributes, a uint32_t with bits of enum vip_set. Reading
+ * rejects attributes that the format does not have. */
 void pack_attributes(struct packer *packer, const void *from);
 void unpack_attributes(struct unpacker *unpacker, void *ret);
-/* struct vip_spec */
+
+/* These functions write and read a struct vip_spec as one array. */
 void pack_spec(struct packer *packer, const void *from);
 void unpack_spec(struct unpacker *unpacker, void *ret);
 
-/* The attributes of a VIP that came after the first format, by the rows of VIP_ATTRIBUTES: how many values they are, and these. */
+/* Returns the number of VIP attributes that were introduced after the first format, up to `format`. Each
+ * of them is encoded as one value. */
 uint32_t attributes_later(uint32_t format);
-void pack_later_attributes(struct packer *packer, const struct vip_settings *settings, const struct vip_texts *texts);
-void unpack_later_attributes(struct unpacker *unpacker, struct vip_settings *ret, struct vip_texts *ret_texts);
+
+/* Writes the VIP attributes that were introduced after the first format, in the order of VIP_ATTRIBUTES. */
+void pack_later_attributes(struct packer *packer, const struct vip_settings *settings,
+                           const struct vip_texts *texts);
+
+/* Reads the VIP attributes that pack_later_attributes() writes. */
+void unpack_later_attributes(struct unpacker *unpacker, struct vip_settings *ret,
+                             struct vip_texts *ret_texts);
 
 #endif
