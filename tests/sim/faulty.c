@@ -1,8 +1,11 @@
-/* A faulty member: what it sends over the ownership protocol, and in reports of itself, is valid and untrue. It speaks for nobody else, which
- * the connections see to in the product (docs/design/identities.md), and its consensus is sound, but for its vote in some seeds. What may come of it is in docs/security.md:
+/* The mode --faulty: one member sends heartbeats, acks and reports that are well-formed but false.
  *
- * - one that does not vote: nothing, whatever else fails;
- * - a voter: nothing, as long as nothing else fails. Where others fail, too, it can give its vote to two sides, so then it is the only fault. */
+ * The member never poses as another node, which the real connections prevent (docs/design/identities.md).
+ * Its Raft is correct, except that in some seeds it votes for every candidate. docs/security.md has the
+ * guarantees that this mode tests:
+ * - A faulty member that does not vote causes no harm, whatever else fails.
+ * - A faulty voter causes no harm as long as nothing else fails. With other failures it could support both
+ *   sides of a partition, so it is the only fault of its seed. */
 
 #include <string.h>
 
@@ -11,15 +14,22 @@
 #include "wire/raft_message.h"
 #include "wire/report.h"
 
-#define OLD 8 /* datagrams that are sent again */
+#define REPLAY_SLOTS 8 /* the number of earlier datagrams that are kept to be sent again */
+#define LIE_PERMILLE 300
+#define REPLAY_PERMILLE 100
+
+/* These offsets and this flag are from the header of a Raft message (wire/raft_message.h). */
+#define RAFT_TYPE_OFFSET 1
+#define RAFT_FLAGS_OFFSET 3
+#define RAFT_FLAG_VOTE_GRANTED 1
 
 static struct
 {
     size_t len;
     uint8_t bytes[DATAGRAM_MAX];
-} olds[OLD];
+} replays[REPLAY_SLOTS];
 
-/* The last host: it is the one that does not vote, where there is one. */
+/* Makes the last member the faulty one. If the cluster has members that do not vote, it is one of them. */
 void faulty_open(void)
 {
     int members = 0;
@@ -30,13 +40,17 @@ void faulty_open(void)
     world.faulty = members - 1;
     world.faulty_votes = world.nodes[members - 1].role == ROLE_VOTER;
     world.faulty_elects = world.faulty_votes && world.seed % 4 == 1;
-    memset(olds, 0, sizeof olds);
+    memset(replays, 0, sizeof replays);
 }
 
-/* Whether this run says no more: the member has been made a voter, amid faults. */
+/* Returns whether the seed must end because the faulty member has been promoted to a voter while other
+ * faults are active, which no guarantee covers. */
 bool faulty_over(void)
 {
-    for (int i = 0; i < world.n && world.faulty >= 0 && !world.faulty_votes; i++) {
+    if (world.faulty < 0 || world.faulty_votes) {
+        return false;
+    }
+    for (int i = 0; i < world.n; i++) {
         const struct table *table = world.nodes[i].alive ? world.nodes[i].table : NULL;
         int slot = table == NULL ? SLOT_NONE : members_slot(table, world.faulty);
         if (slot != SLOT_NONE && (table->voters >> slot & 1)) {
@@ -46,19 +60,19 @@ bool faulty_over(void)
     return false;
 }
 
-static bool lies(void)
+static bool decide_to_lie(void)
 {
-    return chance_permille(&world.liar, 300);
+    return chance_permille(&world.liar, LIE_PERMILLE);
 }
 
-/* A number that is wrong by a little, by much, or nothing at all. */
-static uint64_t wrong(uint64_t right)
+/* Returns a false value for a number: one that is slightly off, a random one, the maximum, or zero. */
+static uint64_t falsify_number(uint64_t truth)
 {
     switch (chance_below(&world.liar, 5)) {
     case 0:
-        return right + chance_span(&world.liar, 1, 20);
+        return truth + chance_span(&world.liar, 1, 20);
     case 1:
-        return right - chance_below(&world.liar, right < 20 ? right + 1 : 20);
+        return truth - chance_below(&world.liar, truth < 20 ? truth + 1 : 20);
     case 2:
         return chance_next(&world.liar);
     case 3:
@@ -68,81 +82,105 @@ static uint64_t wrong(uint64_t right)
     }
 }
 
-#define LIE(field) ((field) = lies() ? (__typeof__(field))wrong((uint64_t)(field)) : (field))
+#define MAYBE_FALSIFY(field)                                                                                 \
+    do {                                                                                                     \
+        if (decide_to_lie()) {                                                                               \
+            (field) = (__typeof__(field))falsify_number((uint64_t)(field));                                  \
+        }                                                                                                    \
+    } while (0)
 
-static void lie_of_itself(struct heartbeat *beat)
+static void falsify_heartbeat(struct heartbeat *beat)
 {
-    LIE(beat->run);
-    beat->run |= beat->run == 0;
-    LIE(beat->gen);
-    LIE(beat->seq);
-    LIE(beat->applied);
-    LIE(beat->released);
-    LIE(beat->held);
-    LIE(beat->n_held);
-    LIE(beat->lease_ms);
-    beat->returns ^= lies();
-    LIE(beat->leader);
-    LIE(beat->missing);
-    LIE(beat->checks);
-    LIE(beat->passing);
-    LIE(beat->failing);
-    LIE(beat->writing_ms);
-    LIE(beat->last_term);
-    LIE(beat->last_index);
-    LIE(beat->ack.seq);
-    beat->ack.lease_us = (uint32_t)(lies() ? chance_span(&world.liar, 0, TIMING_MAX_MS * 1000u) : beat->ack.lease_us);
-    for (; lies() && beat->n_reaches < REACHES_MAX; beat->n_reaches++) {
-        beat->reaches[beat->n_reaches] = (struct reach_item){.vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
-                                                             .reach = (uint8_t)chance_below(&world.liar, REACH_LAST + 1)};
+    MAYBE_FALSIFY(beat->run);
+    if (beat->run == 0) {
+        beat->run = 1;
+    }
+    MAYBE_FALSIFY(beat->gen);
+    MAYBE_FALSIFY(beat->seq);
+    MAYBE_FALSIFY(beat->applied);
+    MAYBE_FALSIFY(beat->released);
+    MAYBE_FALSIFY(beat->held);
+    MAYBE_FALSIFY(beat->n_held);
+    MAYBE_FALSIFY(beat->lease_ms);
+    if (decide_to_lie()) {
+        beat->returns = !beat->returns;
+    }
+    MAYBE_FALSIFY(beat->leader);
+    MAYBE_FALSIFY(beat->missing);
+    MAYBE_FALSIFY(beat->checks);
+    MAYBE_FALSIFY(beat->passing);
+    MAYBE_FALSIFY(beat->failing);
+    MAYBE_FALSIFY(beat->writing_ms);
+    MAYBE_FALSIFY(beat->last_term);
+    MAYBE_FALSIFY(beat->last_index);
+    MAYBE_FALSIFY(beat->ack.seq);
+    if (decide_to_lie()) {
+        beat->ack.lease_us = (uint32_t)chance_span(&world.liar, 0, TIMING_MAX_MS * 1000u);
+    }
+    for (; decide_to_lie() && beat->n_reaches < REACHES_MAX; beat->n_reaches++) {
+        beat->reaches[beat->n_reaches] =
+            (struct reach_item){.vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
+                                .reach = (uint8_t)chance_below(&world.liar, REACH_LAST + 1)};
     }
 }
 
-/* Times, fences and releases of everybody. */
-static void lie_as_voter(const struct table *table, struct answer *answer)
+/* Falsifies a voter's ack: the length of the lease, and what the ack reports about promises to other nodes
+ * and their releases. */
+static void falsify_ack(const struct table *table, struct answer *answer)
 {
-    answer->acked |= lies();
-    answer->lease_us = (uint32_t)(lies() ? chance_span(&world.liar, 0, TIMING_MAX_MS * 1000u) : answer->lease_us);
-    LIE(answer->applied);
-    LIE(answer->seq);
+    if (decide_to_lie()) {
+        answer->acked = true;
+    }
+    if (decide_to_lie()) {
+        answer->lease_us = (uint32_t)chance_span(&world.liar, 0, TIMING_MAX_MS * 1000u);
+    }
+    MAYBE_FALSIFY(answer->applied);
+    MAYBE_FALSIFY(answer->seq);
     for (int i = 0; i < NODES_MAX; i++) {
         const struct node *node = &table->nodes[i];
-        if (node->used && lies() && answer->n_promises < ANSWER_REPORTS_MAX) {
-            answer->promises[answer->n_promises++] =
-                (struct promise_report){.node = node->id, .fence = lies() ? wrong(node->fence) : node->fence, .left_us = 0};
+        if (node->used && decide_to_lie() && answer->n_promises < ANSWER_REPORTS_MAX) {
+            struct promise_report promise = {.node = node->id, .fence = node->fence, .left_us = 0};
+            MAYBE_FALSIFY(promise.fence);
+            answer->promises[answer->n_promises++] = promise;
         }
-        if (node->used && lies() && answer->n_released < ANSWER_REPORTS_MAX) {
-            answer->released[answer->n_released++] = (struct released_report){.node = node->id, .released = wrong(table->applied)};
+        if (node->used && decide_to_lie() && answer->n_released < ANSWER_REPORTS_MAX) {
+            answer->released[answer->n_released++] =
+                (struct released_report){.node = node->id, .released = falsify_number(table->applied)};
         }
     }
 }
 
-static size_t lie_in_datagram(const struct sim_node *node, const void *data, size_t len, uint8_t ret[DATAGRAM_MAX])
+static size_t falsify_datagram(const struct sim_node *node, const void *data, size_t len,
+                               uint8_t ret[DATAGRAM_MAX])
 {
     static struct datagram_message message;
-    unsigned old = (unsigned)chance_below(&world.liar, OLD);
+    unsigned slot = (unsigned)chance_below(&world.liar, REPLAY_SLOTS);
 
-    if (olds[old].len > 0 && chance_permille(&world.liar, 100)) {
-        memcpy(ret, olds[old].bytes, olds[old].len);
-        return olds[old].len;
+    if (replays[slot].len > 0 && chance_permille(&world.liar, REPLAY_PERMILLE)) {
+        memcpy(ret, replays[slot].bytes, replays[slot].len);
+        return replays[slot].len;
     }
-    olds[old].len = len;
-    memcpy(olds[old].bytes, data, len);
+    replays[slot].len = len;
+    memcpy(replays[slot].bytes, data, len);
     if (heartbeat_decode(data, len, node->table->cluster_id, &message) != 0) {
         memcpy(ret, data, len);
         return len;
     }
-    if (message.type == DATAGRAM_HEARTBEAT) {
-        lie_of_itself(&message.heartbeat);
+    switch (message.type) {
+    case DATAGRAM_HEARTBEAT:
+        falsify_heartbeat(&message.heartbeat);
         return heartbeat_encode(&message.heartbeat, FORMAT_LAST, node->table->cluster_id, ret);
+    case DATAGRAM_ANSWER:
+        falsify_ack(node->table, &message.answer);
+        return answer_encode(&message.answer, FORMAT_LAST, node->table->cluster_id, ret);
     }
-    lie_as_voter(node->table, &message.answer);
-    return answer_encode(&message.answer, FORMAT_LAST, node->table->cluster_id, ret);
+    __builtin_trap(); /* heartbeat_decode() returns no other type. */
 }
 
-_Static_assert(FAULTY_BYTES >= REPORT_BYTES_MAX && FAULTY_BYTES >= DATAGRAM_MAX, "room");
+_Static_assert(FAULTY_BYTES >= REPORT_BYTES_MAX && FAULTY_BYTES >= DATAGRAM_MAX,
+               "the buffer fits every falsified message");
 
-static size_t lie_in_report(const void *data, size_t len, uint8_t ret[FAULTY_BYTES])
+static size_t falsify_report(const void *data, size_t len, uint8_t ret[FAULTY_BYTES])
 {
     static struct report report;
     size_t n = len;
@@ -151,33 +189,47 @@ static size_t lie_in_report(const void *data, size_t len, uint8_t ret[FAULTY_BYT
     if (report_decode(data, len, &report) != 0) {
         return len;
     }
-    report.witness ^= lies();
-    report.links[0].up ^= lies();
-    report.links[0].prefixes[0].len = (uint8_t)(lies() ? chance_below(&world.liar, 33) : report.links[0].prefixes[0].len);
-    for (; lies() && report.n_conflicts < CONFLICTS_MAX; report.n_conflicts++) {
-        report.conflicts[report.n_conflicts] = (struct conflict_item){.vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
-            .moved = chance_below(&world.liar, world.newest + 1), .kind = (enum conflict_kind)chance_below(&world.liar, CONFLICT_KINDS_N)};
+    if (decide_to_lie()) {
+        report.witness = !report.witness;
     }
-    return report_encode(&report, FORMAT_LAST, ret, FAULTY_BYTES, &n) == 0 ? n : len;
+    if (decide_to_lie()) {
+        report.links[0].up = !report.links[0].up;
+    }
+    if (decide_to_lie()) {
+        report.links[0].prefixes[0].len = (uint8_t)chance_below(&world.liar, 33);
+    }
+    for (; decide_to_lie() && report.n_conflicts < CONFLICTS_MAX; report.n_conflicts++) {
+        report.conflicts[report.n_conflicts] =
+            (struct conflict_item){.vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
+                                   .moved = chance_below(&world.liar, world.newest + 1),
+                                   .kind = (enum conflict_kind)chance_below(&world.liar, CONFLICT_KINDS_N)};
+    }
+    if (report_encode(&report, FORMAT_LAST, ret, FAULTY_BYTES, &n) != 0) {
+        return len;
+    }
+    return n;
 }
 
-/* wire/raft_message.h */
+/* Returns whether the Raft message is a reply to a candidate, in a seed in which the faulty member grants
+ * every vote. */
 bool faulty_votes_for(const void *frame, size_t len)
 {
-    return world.faulty_elects && len > 3 && ((const uint8_t *)frame)[1] == RAFT_REQUEST_VOTE_RESULT;
+    return world.faulty_elects && len > RAFT_FLAGS_OFFSET &&
+           ((const uint8_t *)frame)[RAFT_TYPE_OFFSET] == RAFT_REQUEST_VOTE_RESULT;
 }
 
+/* Writes the false message that the faulty member sends in place of `data`. Returns its length. */
 size_t faulty_send(int from, enum input_kind kind, const void *data, size_t len, uint8_t ret[FAULTY_BYTES])
 {
     const struct sim_node *node = &world.nodes[from];
 
     if (kind == INPUT_DATAGRAM) {
-        return lie_in_datagram(node, data, len, ret);
+        return falsify_datagram(node, data, len, ret);
     }
     if (kind == INPUT_FRAME) {
         memcpy(ret, data, len);
-        ret[3] |= 1; /* everybody has its vote */
+        ret[RAFT_FLAGS_OFFSET] |= RAFT_FLAG_VOTE_GRANTED;
         return len;
     }
-    return lie_in_report(data, len, ret);
+    return falsify_report(data, len, ret);
 }

@@ -1,91 +1,116 @@
-/* The network that clients are on, as far as nodes ask each other's VIPs there (ownership/reach.c): its own halves, hosts that nobody hears,
- * firewalls, and nodes that ask badly (sim --reach). With chances of its own, so that the seeds without it stay what they are.
+/* The mode --reach: simulates the clients' subnet, in which the nodes probe each other's VIPs
+ * (ownership/reach.c). The subnet has partitions, isolated hosts, firewalls, and probers that report false
+ * results. The mode has its own random generator, so that it does not change the seeds of other modes.
  *
- * A VIP is never said to be out of reach where clients can reach it (R1). */
+ * It checks that a VIP never leaves a node as unreachable while clients can reach it there (rule R1 in
+ * docs/safety.md). */
 
 #include <string.h>
 
 #include "sim.h"
 
-#define EVERY_NS (500 * MS)
-#define LONELY_NS (3000 * MS)
-#define LATE_NS (40 * 1000 * MS) /* between what was so and the entry that says so: the log may have been at rest */
+#define PROBE_INTERVAL_NS (500 * MS)
+#define ISOLATION_DETECTION_NS (3000 * MS) /* the time that a node needs to find that no host replies */
+/* A fault may be recorded in the table this long after it has ended, because the Raft log may have been
+ * stalled. */
+#define RECORDING_DELAY_MAX_NS (40 * 1000 * MS)
+#define HOST_FAULT_PERMILLE 100
 
 static struct
 {
-    uint64_t change_at, applied;
-    int part[SIM_NODES], clients; /* who is in the same one hears each other */
-    bool filters[SIM_NODES];      /* drops questions */
-    bool bars[SIM_NODES];         /* its port passes its own address alone */
-    bool gateless[SIM_NODES];     /* has no route to clients beyond the subnet */
-    bool lies[SIM_NODES];         /* says anything of others' VIPs */
-    uint64_t alone_at[SIM_NODES]; /* when nobody there heard it last */
-    uint64_t looks_since[SIM_NODES]; /* whether anybody answers it: since it started, or its interface came up; 0 = it does not */
+    uint64_t change_at;
+    uint64_t applied;
+    int partition[SIM_NODES]; /* Hosts in the same partition can reach each other. */
+    int clients_partition;
+    bool drops_probes[SIM_NODES];
+    bool port_blocks_vips[SIM_NODES];  /* The host's switch port passes only its own address. */
+    bool has_no_gateway[SIM_NODES];    /* The host has no route to clients beyond the subnet. */
+    bool reports_falsely[SIM_NODES];   /* The host reports random probe results. */
+    uint64_t faulty_at[SIM_NODES];     /* when clients last could not reach a VIP on the host */
+    uint64_t link_up_since[SIM_NODES]; /* 0 while the daemon or its interface is down */
     uint64_t unreached[VIPS_MAX];
-    struct asked_vip told[SIM_NODES][VIPS_MAX];
+    struct asked_vip results[SIM_NODES][VIPS_MAX];
 } subnet;
 
 void prober_open(void)
 {
     memset(&subnet, 0, sizeof subnet);
     if (world.reach) {
-        world_at(world.now + EVERY_NS, TIMER_PROBER, -1);
+        world_at(world.now + PROBE_INTERVAL_NS, TIMER_PROBER, -1);
     }
 }
 
-/* Mostly one host of its own, or two halves; at times nobody hears anybody. */
-static void change(void)
+/* Chooses new faults for the subnet. Of ten choices, three have no partition, three split the subnet into
+ * two halves, three isolate one host, and one isolates every host. */
+static void choose_subnet_faults(void)
 {
     struct chance *chance = &world.prober;
     uint64_t dice = chance_below(chance, 10);
 
-    memset(subnet.part, 0, sizeof subnet.part);
-    subnet.clients = 0;
+    memset(subnet.partition, 0, sizeof subnet.partition);
+    subnet.clients_partition = 0;
     for (int i = 0; i < world.n; i++) {
-        subnet.part[i] = dice < 3 ? 0 : dice < 6 ? (int)chance_below(chance, 2) : dice == 9 ? i + 1 : 0;
-        subnet.filters[i] = chance_permille(chance, 100);
-        subnet.lies[i] = chance_permille(chance, 100);
-        subnet.gateless[i] = chance_permille(chance, 100);
-        subnet.bars[i] = chance_permille(chance, 100);
+        if (dice >= 3 && dice < 6) {
+            subnet.partition[i] = (int)chance_below(chance, 2);
+        } else if (dice == 9) {
+            subnet.partition[i] = i + 1;
+        }
+        subnet.drops_probes[i] = chance_permille(chance, HOST_FAULT_PERMILLE);
+        subnet.reports_falsely[i] = chance_permille(chance, HOST_FAULT_PERMILLE);
+        subnet.has_no_gateway[i] = chance_permille(chance, HOST_FAULT_PERMILLE);
+        subnet.port_blocks_vips[i] = chance_permille(chance, HOST_FAULT_PERMILLE);
     }
     if (dice == 6 || dice == 7 || dice == 8) {
-        subnet.part[chance_below(chance, (uint64_t)world.n)] = 1;
+        subnet.partition[chance_below(chance, (uint64_t)world.n)] = 1;
     }
     subnet.change_at = world.now + chance_span(chance, 2000 * MS, 25000 * MS);
 }
 
-/* Whether somebody there hears the host, clients or another one than `but`. */
-static bool is_heard(int host, int but)
+/* Returns whether `host` shares its partition with the clients, or with another host than `except`. */
+static bool has_reachable_neighbour(int host, int except)
 {
-    bool heard = subnet.part[host] == subnet.clients;
-
     for (int i = 0; i < world.n; i++) {
-        heard = heard || (i != host && i != but && subnet.part[i] == subnet.part[host]);
+        if (i != host && i != except && subnet.partition[i] == subnet.partition[host]) {
+            return true;
+        }
     }
-    return heard;
+    return subnet.partition[host] == subnet.clients_partition;
 }
 
-static enum reach ask(const struct sim_node *node, int host, int address)
+static enum reach probe_vip(const struct sim_node *node, int host, int address)
 {
-    if (subnet.lies[node->slot]) {
-        return chance_permille(&world.prober, 200) ? REACH_ANSWERED_FAR : (enum reach)chance_below(&world.prober, REACH_FILTERED + 1);
+    if (subnet.reports_falsely[node->slot]) {
+        if (chance_permille(&world.prober, 200)) {
+            return REACH_ANSWERED_FAR;
+        }
+        return (enum reach)chance_below(&world.prober, REACH_FILTERED + 1);
     }
-    bool near = subnet.part[node->slot] == subnet.part[host];
-    if (near && !subnet.filters[host] && !subnet.bars[host] && kernel_holds(&world.nodes[host], address)) {
-        return subnet.gateless[node->slot] ? REACH_ANSWERED : REACH_ANSWERED_FAR;
+    bool in_same_partition = subnet.partition[node->slot] == subnet.partition[host];
+    if (in_same_partition && !subnet.drops_probes[host] && !subnet.port_blocks_vips[host] &&
+        kernel_holds(&world.nodes[host], address)) {
+        return subnet.has_no_gateway[node->slot] ? REACH_ANSWERED : REACH_ANSWERED_FAR;
     }
     const struct silence silence = {
-        .others = is_heard(node->slot, host),
-        .own = near && !subnet.filters[host] && subnet.bars[host],
-        .answered = !subnet.filters[host] || world.now % 2,
-        .unfound = !near || subnet.bars[host],
+        .others = has_reachable_neighbour(node->slot, host),
+        .own = in_same_partition && !subnet.drops_probes[host] && subnet.port_blocks_vips[host],
+        .answered = !subnet.drops_probes[host] || world.now % 2,
+        .unfound = !in_same_partition || subnet.port_blocks_vips[host],
     };
     return reach_judge(&silence);
 }
 
-static void ask_all(struct sim_node *node)
+/* Returns what the owner of a VIP reports about its own connection to the clients. */
+static enum reach check_own_connectivity(int host)
 {
-    struct event event = {.type = EV_ASKED, .asked = {.list = subnet.told[node->slot]}};
+    if (!has_reachable_neighbour(host, host)) {
+        return REACH_ALONE;
+    }
+    return subnet.has_no_gateway[host] ? REACH_NO_GATEWAY : REACH_UNKNOWN;
+}
+
+static void probe_all_vips(struct sim_node *node)
+{
+    struct event event = {.type = EV_ASKED, .asked = {.list = subnet.results[node->slot]}};
 
     for (int i = 0; i < node->table->vips_end; i++) {
         const struct vip *vip = &node->table->vips[i];
@@ -93,28 +118,38 @@ static void ask_all(struct sim_node *node)
         if (host < 0) {
             continue;
         }
-        enum reach reach = host != node->slot       ? ask(node, host, address_index(&vip->address.addr))
-                           : !is_heard(host, host) ? REACH_ALONE
-                           : subnet.gateless[host] ? REACH_NO_GATEWAY
-                                                   : REACH_UNKNOWN;
-        subnet.told[node->slot][event.asked.n++] =
+        enum reach reach;
+        if (host == node->slot) {
+            reach = check_own_connectivity(host);
+        } else {
+            reach = probe_vip(node, host, address_index(&vip->address.addr));
+        }
+        subnet.results[node->slot][event.asked.n++] =
             (struct asked_vip){.moved = vip->moved, .item = {.vip = (uint16_t)i, .reach = (uint8_t)reach}};
     }
     node_event(node, &event);
     node_wake(node, world.now);
 }
 
-/* Whoever starts, or whose interface comes up, finds out in a moment whether anybody answers it, and in some seconds that nobody does. */
+/* Sets whether any host replies to the node on its interface. After the daemon has started or the
+ * interface has come up, a reply is seen at once, but isolation only after some seconds. */
 void prober_look(const struct sim_node *node, struct link *link)
 {
-    uint64_t *since = &subnet.looks_since[node->slot], look_ns = world.now - *since;
+    uint64_t *since = &subnet.link_up_since[node->slot];
+    uint64_t up_for_ns = world.now - *since;
 
-    link->answered = world.reach && link->up && *since != 0 && look_ns > MS && is_heard(node->slot, node->slot);
-    link->alone_ms = world.reach && link->up && *since != 0 && look_ns > LONELY_NS && !link->answered;
-    *since = !link->up ? 0 : *since == 0 ? world.now : *since;
+    link->answered = world.reach && link->up && *since != 0 && up_for_ns > MS &&
+                     has_reachable_neighbour(node->slot, node->slot);
+    link->alone_ms =
+        world.reach && link->up && *since != 0 && up_for_ns > ISOLATION_DETECTION_NS && !link->answered;
+    if (!link->up) {
+        *since = 0;
+    } else if (*since == 0) {
+        *since = world.now;
+    }
 }
 
-static void look(struct sim_node *node)
+static void report_changed_isolation(struct sim_node *node)
 {
     struct link now = node->report.links[0];
 
@@ -128,42 +163,54 @@ void prober_timer(void)
 {
     if (world.calm) {
         subnet.change_at = UINT64_MAX;
-        memset(subnet.part, 0, sizeof subnet.part);
-        memset(subnet.filters, 0, sizeof subnet.filters);
-        memset(subnet.lies, 0, sizeof subnet.lies);
-        memset(subnet.bars, 0, sizeof subnet.bars);
-        memset(subnet.gateless, 0, sizeof subnet.gateless);
-        subnet.clients = 0;
+        memset(subnet.partition, 0, sizeof subnet.partition);
+        memset(subnet.drops_probes, 0, sizeof subnet.drops_probes);
+        memset(subnet.reports_falsely, 0, sizeof subnet.reports_falsely);
+        memset(subnet.port_blocks_vips, 0, sizeof subnet.port_blocks_vips);
+        memset(subnet.has_no_gateway, 0, sizeof subnet.has_no_gateway);
+        subnet.clients_partition = 0;
     } else if (world.now >= subnet.change_at) {
-        change();
+        choose_subnet_faults();
     }
     for (int i = 0; i < world.n; i++) {
         struct sim_node *node = &world.nodes[i];
-        subnet.alone_at[i] = is_heard(i, i) && !subnet.gateless[i] && !subnet.bars[i] ? subnet.alone_at[i] : world.now;
-        if (node->alive && node->phase == STARTED && node->replica.caught_up && world.now >= node->stalled_until) {
-            ask_all(node);
-            look(node);
+        if (!has_reachable_neighbour(i, i) || subnet.has_no_gateway[i] || subnet.port_blocks_vips[i]) {
+            subnet.faulty_at[i] = world.now;
         }
-        subnet.looks_since[i] = node->alive ? subnet.looks_since[i] : 0;
+        if (node->alive && node->phase == STARTED && node->replica.caught_up &&
+            world.now >= node->stalled_until) {
+            probe_all_vips(node);
+            report_changed_isolation(node);
+        }
+        if (!node->alive) {
+            subnet.link_up_since[i] = 0;
+        }
     }
-    world_at(world.now + EVERY_NS, TIMER_PROBER, -1);
+    world_at(world.now + PROBE_INTERVAL_NS, TIMER_PROBER, -1);
 }
 
+/* Checks that the entries which the node has just applied mark a VIP as unreachable only on hosts that
+ * recently had a fault. */
 void prober_check(const struct sim_node *node)
 {
     if (!world.reach || node->table->applied <= subnet.applied) {
-        return; /* another one was there before */
+        /* The mode is off, or these entries were checked when another node applied them. */
+        return;
     }
     subnet.applied = node->table->applied;
     for (int i = 0; i < node->table->vips_end; i++) {
         const struct vip *vip = &node->table->vips[i];
-        uint64_t more = vip->unreached & ~subnet.unreached[i];
+        uint64_t newly_unreached = vip->unreached & ~subnet.unreached[i];
         subnet.unreached[i] = vip->unreached;
         for (int slot = 0; slot < NODES_MAX; slot++) {
-            int host = more >> slot & 1 ? members_host_at(node->table, slot) : -1;
-            world.stats->unreached += host >= 0;
-            if (host >= 0 && (subnet.alone_at[host] == 0 || world.now - subnet.alone_at[host] > LATE_NS)) {
-                world_violated(VIOLATION_SAFETY, "VIP %s leaves %c, where clients reach it", vip->name, 'a' + host);
+            int host = newly_unreached >> slot & 1 ? members_host_at(node->table, slot) : -1;
+            if (host < 0) {
+                continue;
+            }
+            world.stats->unreached++;
+            if (subnet.faulty_at[host] == 0 || world.now - subnet.faulty_at[host] > RECORDING_DELAY_MAX_NS) {
+                world_violated(VIOLATION_SAFETY, "VIP %s leaves %c, where clients reach it", vip->name,
+                               'a' + host);
             }
         }
     }

@@ -1,19 +1,23 @@
-/* What clients are told, as one history (sim --answers): clients that read, at any node that takes itself for the leader, beside those that
- * change something. With chances of its own, so that the seeds without it stay what they are.
+/* The mode --answers: checks that the replies to clients are linearizable. While other clients make
+ * changes, readers query any node that believes it is the leader. The mode has its own random generator,
+ * so that it does not change the seeds of other modes.
  *
- * The log is the order in which everything has happened, so the history is linearizable if each answer is of a table that has at least what
- * had been acknowledged, or read, before the question; if no request is done twice; and if one that is repeated has the index of the first time. */
+ * The Raft log orders all changes, so the replies are linearizable if:
+ * - each read sees at least the entries that had been acknowledged or read before it was sent;
+ * - no request is executed twice;
+ * - a repeated request gets the log index of its first execution. */
 
 #include <string.h>
 
 #include "sim.h"
 
-#define READINGS 16 /* at one node */
-#define REQUESTS 16384 /* places for those that were done; more than a seed has by far */
+#define PENDING_READS_MAX 16 /* the limit for each node */
+#define REQUEST_SLOTS 16384  /* the size of the hash table of executed requests; far more than a seed needs  \
+                              */
 
-struct reading
+struct pending_read
 {
-    uint64_t floor; /* what was known when it was asked */
+    uint64_t min_index; /* the newest log index that any client knew when the read was sent */
     uint64_t round, index;
     unsigned epoch;
     bool open;
@@ -21,17 +25,17 @@ struct reading
 
 static struct
 {
-    uint64_t told; /* the newest entry that some client knows of */
-    struct reading readings[SIM_NODES][READINGS];
+    uint64_t newest_known_index; /* the newest log index that any client knows */
+    struct pending_read pending_reads[SIM_NODES][PENDING_READS_MAX];
     struct
     {
         uint64_t round;
-        unsigned epoch; /* rounds begin anew with each run */
+        unsigned epoch; /* the node's incarnation, as read rounds are counted anew after a restart */
     } confirmed[SIM_NODES];
     struct
     {
         uint64_t request, index;
-    } done[REQUESTS];
+    } done[REQUEST_SLOTS];
 } history;
 
 void reader_open(void)
@@ -42,10 +46,11 @@ void reader_open(void)
     }
 }
 
-/* Mostly of a node that leads, or thinks so: of several in a third of the cases of each. */
+/* Sends a read to a random one of the nodes that believe they are the leader, and schedules the next read. */
 void reader_timer(void)
 {
-    int leaders[SIM_NODES], n = 0;
+    int leaders[SIM_NODES];
+    int n = 0;
 
     for (int i = 0; i < world.n; i++) {
         if (world.nodes[i].alive && node_leads(&world.nodes[i])) {
@@ -54,42 +59,44 @@ void reader_timer(void)
     }
     if (n > 0) {
         int at = leaders[chance_below(&world.reader, (uint64_t)n)];
-        struct timer *timer = world_at(world.now + chance_span(&world.reader, 50 * US, 2 * MS), TIMER_MESSAGE, at);
-        timer->input = (struct input){.kind = INPUT_READ, .request = history.told};
+        struct timer *timer =
+            world_at(world.now + chance_span(&world.reader, 50 * US, 2 * MS), TIMER_MESSAGE, at);
+        timer->input = (struct input){.kind = INPUT_READ, .request = history.newest_known_index};
     }
     world_at(world.now + chance_span(&world.reader, world.unit / 32, world.unit / 4), TIMER_READER, -1);
 }
 
-static void answer(const struct sim_node *node, uint64_t floor)
+static void check_and_reply_to_read(const struct sim_node *node, uint64_t min_index)
 {
     uint64_t applied = node->table->applied;
 
     world.stats->reads++;
-    if (applied < floor) {
-        world_violated(VIOLATION_SAFETY, "%c answers as of %llu, and %llu was known before it was asked", 'a' + node->slot,
-                       (unsigned long long)applied, (unsigned long long)floor);
+    if (applied < min_index) {
+        world_violated(VIOLATION_SAFETY, "%c answers as of %llu, and %llu was known before it was asked",
+                       'a' + node->slot, (unsigned long long)applied, (unsigned long long)min_index);
     }
-    history.told = applied > history.told ? applied : history.told;
+    history.newest_known_index = MAX(applied, history.newest_known_index);
 }
 
 void reader_request(struct sim_node *node, const struct input *input)
 {
-    struct reading reading = {.floor = input->request, .epoch = node->epoch, .open = true};
+    struct pending_read pending_read = {.min_index = input->request, .epoch = node->epoch, .open = true};
 
     if (!node_leads(node)) {
-        return; /* asked again elsewhere */
+        return; /* A real client would retry at another node. */
     }
     if (!RULE(READ_ROUND)) {
-        answer(node, input->request);
+        check_and_reply_to_read(node, input->request);
         return;
     }
-    if (consensus_read(node->consensus, clock_own(node) / MS, &reading.round, &reading.index) != 0) {
+    if (consensus_read(node->consensus, clock_own(node) / MS, &pending_read.round, &pending_read.index) !=
+        0) {
         return;
     }
-    for (int i = 0; i < READINGS; i++) {
-        struct reading *free = &history.readings[node->slot][i];
-        if (!free->open || free->epoch != node->epoch) {
-            *free = reading;
+    for (int i = 0; i < PENDING_READS_MAX; i++) {
+        struct pending_read *entry = &history.pending_reads[node->slot][i];
+        if (!entry->open || entry->epoch != node->epoch) {
+            *entry = pending_read;
             break;
         }
     }
@@ -103,57 +110,67 @@ void reader_confirmed(struct sim_node *node, uint64_t round)
     reader_look(node);
 }
 
+/* Replies to the node's pending reads whose round is confirmed and whose index is applied. Drops them if
+ * the node is no longer the leader. */
 void reader_look(struct sim_node *node)
 {
-    uint64_t confirmed = history.confirmed[node->slot].epoch == node->epoch ? history.confirmed[node->slot].round : 0;
+    uint64_t confirmed =
+        history.confirmed[node->slot].epoch == node->epoch ? history.confirmed[node->slot].round : 0;
 
-    for (int i = 0; i < READINGS && world.answers; i++) {
-        struct reading *reading = &history.readings[node->slot][i];
-        if (!reading->open || reading->epoch != node->epoch) {
+    if (!world.answers) {
+        return;
+    }
+    for (int i = 0; i < PENDING_READS_MAX; i++) {
+        struct pending_read *pending_read = &history.pending_reads[node->slot][i];
+        if (!pending_read->open || pending_read->epoch != node->epoch) {
             continue;
         }
         if (!node_leads(node)) {
-            reading->open = false;
-        } else if (reading->round <= confirmed && reading->index <= node->table->applied) {
-            reading->open = false;
-            answer(node, reading->floor);
+            pending_read->open = false;
+        } else if (pending_read->round <= confirmed && pending_read->index <= node->table->applied) {
+            pending_read->open = false;
+            check_and_reply_to_read(node, pending_read->min_index);
         }
     }
 }
 
-static uint64_t *done_at(uint64_t request)
+/* Returns a pointer to the log index at which a request was executed, which is 0 if it has not been. Adds
+ * the request to the hash table if it is new. */
+static uint64_t *find_request_index(uint64_t request)
 {
-    size_t at = (size_t)(request * 0x9e3779b97f4a7c15ull >> 32) % REQUESTS;
+    size_t at = (size_t)(request * 0x9e3779b97f4a7c15ull >> 32) % REQUEST_SLOTS;
 
     while (history.done[at].request != 0 && history.done[at].request != request) {
-        at = (at + 1) % REQUESTS;
+        at = (at + 1) % REQUEST_SLOTS;
     }
     history.done[at].request = request;
     return &history.done[at].index;
 }
 
+/* Checks that a request which a node has just executed was not executed at another log index before. */
 void reader_applied(uint64_t index, uint64_t request, const struct outcome *outcome)
 {
     if (!world.answers || request == 0 || outcome->code != OUTCOME_DONE || outcome->index != index) {
         return;
     }
-    uint64_t *first = done_at(request);
+    uint64_t *first = find_request_index(request);
     if (*first != 0 && *first != index) {
-        world_violated(VIOLATION_SAFETY, "a request that was done at %llu is done again at %llu", (unsigned long long)*first,
-                       (unsigned long long)index);
+        world_violated(VIOLATION_SAFETY, "a request that was done at %llu is done again at %llu",
+                       (unsigned long long)*first, (unsigned long long)index);
     }
     *first = index;
 }
 
+/* Checks that the reply to a client's change has the log index at which the change was executed. */
 void reader_told(uint64_t request, const struct outcome *outcome)
 {
     if (!world.answers || outcome->code != OUTCOME_DONE) {
         return;
     }
-    uint64_t first = *done_at(request);
+    uint64_t first = *find_request_index(request);
     if (first != outcome->index) {
         world_violated(VIOLATION_SAFETY, "a change of %llu is answered with %llu", (unsigned long long)first,
                        (unsigned long long)outcome->index);
     }
-    history.told = outcome->index > history.told ? outcome->index : history.told;
+    history.newest_known_index = MAX(outcome->index, history.newest_known_index);
 }

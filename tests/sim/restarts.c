@@ -1,8 +1,11 @@
-/* The mode --restarts: nodes announce restarts all the while, so that the random faults meet the longer leases. */
+/* The mode --restarts: nodes keep announcing restarts, so that the random faults coincide with the longer
+ * leases that a restart gets. */
 
 #include "sim.h"
 
-#define PAUSE_MAX_UNITS 150 /* so that some changes of the timing end before the next one begins */
+/* Some pauses between announcements are this long, so that a change of the timing can end before the next
+ * one begins. */
+#define PAUSE_MAX_UNITS 150
 #define ANNOUNCEMENT_MAX_UNITS 4
 
 static struct chance chance;
@@ -13,15 +16,16 @@ void restarts_open(void)
     world_at(world.now + world.unit, TIMER_RESTART, -1);
 }
 
-static bool is_running(const struct sim_node *node)
+static bool is_daemon_running(const struct sim_node *node)
 {
     return node->alive && node->phase == STARTED && !node->stopping;
 }
 
-/* Most daemons do end, and some of those come back too late. Others are told to go on. */
+/* Ends an announced restart. Most daemons exit, and some of those return too late. The others cancel the
+ * restart. */
 static void end_announcement(struct sim_node *node)
 {
-    if (!is_running(node)) {
+    if (!is_daemon_running(node)) {
         return;
     }
     if (world.calm || chance_permille(&chance, 300)) {
@@ -43,10 +47,11 @@ void restarts_timer(int host)
         return;
     }
     struct sim_node *node = &world.nodes[chance_below(&chance, (uint64_t)world.n)];
-    if (is_running(node)) {
+    if (is_daemon_running(node)) {
         world_say(node->slot, "announces its restart");
         core_announce_restart(node->core, clock_own(node));
-        world_at(world.now + chance_below(&chance, ANNOUNCEMENT_MAX_UNITS * world.unit), TIMER_RESTART, node->slot);
+        world_at(world.now + chance_below(&chance, ANNOUNCEMENT_MAX_UNITS * world.unit), TIMER_RESTART,
+                 node->slot);
     }
     uint64_t pause_max = chance_permille(&chance, 200) ? PAUSE_MAX_UNITS : ANNOUNCEMENT_MAX_UNITS * 2;
     world_at(world.now + chance_below(&chance, pause_max * world.unit), TIMER_RESTART, -1);

@@ -1,4 +1,5 @@
-/* Helpers for the modes that act out one event at a time, in place of random faults and clients. */
+/* Functions for the scripted modes of the simulator, which cause one event at a time instead of running
+ * random faults and clients. */
 
 #include "sim.h"
 
@@ -17,7 +18,8 @@ void script_open(void)
 void script_send(const struct sim_node *leader, const struct command *command, struct chance *chance)
 {
     struct sim_node *node = &world.nodes[leader->slot];
-    struct event event = {.type = EV_REQUEST, .request = {.token = UINT64_MAX, .command = &state.command, .force = true}};
+    struct event event = {.type = EV_REQUEST,
+                          .request = {.token = UINT64_MAX, .command = &state.command, .force = true}};
 
     if (world.now < state.request_at || consensus_last_index(node->consensus) > node->table->applied) {
         return;
@@ -36,7 +38,8 @@ void script_add_vip(const struct sim_node *leader, int address, uint64_t nodes, 
         .settings = {.enabled = true, .pinned = SLOT_NONE, .no_reset = true, .nodes = nodes},
     };
     snprintf(state.spec.name, sizeof state.spec.name, "v%d", address);
-    struct command command = {.type = COMMAND_VIP_ADD, .who = "sim", .vip_add = {.n_vips = 1, .vips = &state.spec}};
+    struct command command = {
+        .type = COMMAND_VIP_ADD, .who = "sim", .vip_add = {.n_vips = 1, .vips = &state.spec}};
     script_send(leader, &command, chance);
 }
 

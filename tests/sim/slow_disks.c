@@ -1,22 +1,25 @@
 /* The mode --slow-disks: disks with a steady latency of up to five seconds, and a bound for each recovery.
  *
- * A seed chooses the latency of each disk, and then runs rounds with one event each. A slow disk may make a recovery
- * slow and nothing else: every VIP is held again within a number of syncs, only nodes that were killed are fenced, and
- * a planned move has no outage. */
+ * A seed chooses the latency of each disk, and then runs rounds with one event each. A slow disk may make a
+ * recovery slow and nothing else: every VIP is held again within a number of syncs, only nodes that were
+ * killed are fenced, and a planned move has no outage. */
 
 #include <string.h>
 
 #include "sim.h"
 
 #define VIPS_N 6
-#define BOUND_VIP VIPS_N /* One more VIP may be on one host only, and has to be held whenever the cluster is at rest. */
+/* This additional VIP is restricted to one host, and must be held whenever the cluster is idle. */
+#define BOUND_VIP VIPS_N
 #define ROUNDS_N 8
 #define POLL_NS (2 * MS)
-#define PLANNED_OUTAGE_MAX_NS (30 * MS) /* a few messages of this network */
-#define RESTART_NS (400 * MS)           /* longer than any lease of the timing `fast` */
+#define PLANNED_OUTAGE_MAX_NS (30 * MS) /* the latency of a few messages in the simulated network */
+#define RESTART_NS (400 * MS)           /* a restart's downtime, longer than any lease of the timing `fast` */
 #define COVER_MAX_NS (1000 * MS)
-#define COVER_SYNC_MAX_NS (300 * MS)    /* Up to this sync time a restart has no outage. */
-#define SIGTERM_SYNC_MAX_NS (1000 * MS) /* With slower disks the daemon may reach its time limit and just exit. */
+#define COVER_SYNC_MAX_NS (300 * MS) /* Up to this sync time a restart has no outage. */
+/* With slower syncs than this, a daemon that gets SIGTERM may reach its time limit and exit without a
+ * handover. */
+#define SIGTERM_SYNC_MAX_NS (1000 * MS)
 #define SETTLE_MAX_NS (300000 * MS)
 
 enum round_kind
@@ -28,26 +31,28 @@ enum round_kind
     ROUND_RESTART,
     ROUND_SIGTERM,
 };
-#define ROUND_KINDS_N 6
+#define ROUND_KINDS_N (ROUND_SIGTERM + 1)
 
 static const struct
 {
     const char *name;
-    unsigned syncs_max; /* until every VIP is held again */
-} ROUNDS[ROUND_KINDS_N] = {
+    unsigned syncs_max; /* the number of syncs within which every VIP must be held again */
+} ROUNDS[] = {
     [ROUND_KILL_LEADER] = {"the leader's death", 5},
     [ROUND_KILL_FOLLOWER] = {"a follower's death", 2},
-    [ROUND_COLD_START] = {"a cold start", 11}, /* Each of up to three absent nodes is fenced and cleared. */
+    /* A cold start takes many syncs, because each of up to three absent nodes is fenced and cleared. */
+    [ROUND_COLD_START] = {"a cold start", 11},
     [ROUND_DRAIN] = {"a drain", 8},
     [ROUND_RESTART] = {"an announced restart", 0},
     [ROUND_SIGTERM] = {"a SIGTERM", 8},
 };
+_Static_assert(LENGTH(ROUNDS) == ROUND_KINDS_N, "each kind of round has a row");
 
 enum phase
 {
     PHASE_ADDING = 0, /* The cluster forms and gets its VIPs. */
-    PHASE_SETTLING,   /* All nodes return, and the log comes to rest. */
-    PHASE_ANNOUNCING, /* The victim waits until its restart is known. */
+    PHASE_SETTLING,   /* All nodes return, and the Raft log becomes idle. */
+    PHASE_ANNOUNCING, /* The restarting node waits until its announcement is acked. */
     PHASE_RECOVERING,
 };
 
@@ -58,15 +63,15 @@ static struct
     enum round_kind kind;
     unsigned n_rounds;
     int victim;
-    int bound_host;    /* of BOUND_VIP; it has the slowest disk unless that is a witness's */
+    int bound_host;    /* the host of BOUND_VIP; it has the slowest disk, unless a witness has that */
     unsigned killed;   /* the set of hosts that may be fenced */
-    uint64_t sync_ns;  /* of the slowest disk */
+    uint64_t sync_ns;  /* the sync time of the slowest disk */
     uint64_t phase_at; /* when the phase began */
     uint64_t busy_at;  /* when the cluster last had something to do */
     uint64_t held_at[VIPS_N];
 } state;
 
-static void choose_latencies(void)
+static void choose_disk_latencies(void)
 {
     static const uint64_t SYNC_MS[] = {50, 160, 300, 1000, 2000, 5000};
     uint64_t pattern = world.seed / LENGTH(SYNC_MS) % 3;
@@ -89,8 +94,8 @@ void slow_disks_open(void)
     memset(&state, 0, sizeof state);
     state.chance = (struct chance){world.seed * 131 + 5};
     state.phase_at = world.now;
-    state.killed = ~0u; /* Founders are fenced if they start late. */
-    choose_latencies();
+    state.killed = ~0u; /* The initial members are fenced if they start late. */
+    choose_disk_latencies();
     world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);
 }
 
@@ -101,8 +106,9 @@ static void enter_phase(enum phase phase)
     state.busy_at = world.now;
 }
 
-/* Returns whether the leader's table has the victim drained or undrained as wanted, and requests that otherwise. */
-static bool ensure_drained(const struct sim_node *leader, bool on)
+/* Returns whether the victim's drain flag in the leader's table equals `on`. If it does not, requests that
+ * change. */
+static bool ensure_victim_drain_state(const struct sim_node *leader, bool on)
 {
     int slot = members_slot(leader->table, state.victim);
     const struct node *node = &leader->table->nodes[slot];
@@ -110,12 +116,14 @@ static bool ensure_drained(const struct sim_node *leader, bool on)
     if (node->draining == on) {
         return true;
     }
-    struct command command = {.type = COMMAND_DRAIN, .who = "sim", .drain = {.node = (int8_t)slot, .id = node->id, .on = on}};
+    struct command command = {
+        .type = COMMAND_DRAIN, .who = "sim", .drain = {.node = (int8_t)slot, .id = node->id, .on = on}};
     script_send(leader, &command, &state.chance);
     return false;
 }
 
-static bool all_held_without(int host)
+/* Returns whether each of the first VIPS_N VIPs is held by another host than `host`, which may be -1. */
+static bool all_vips_held_by_others(int host)
 {
     for (int address = 0; address < VIPS_N; address++) {
         int holder = script_find_holder(address);
@@ -137,16 +145,16 @@ static void check_no_outage(void)
     }
 }
 
-static bool is_at_rest(const struct sim_node *leader)
+static bool is_cluster_idle(const struct sim_node *leader)
 {
     for (int i = 0; i < world.n; i++) {
         const struct sim_node *node = &world.nodes[i];
-        if (!node->alive || node->leaving || node->jobs_n > 0 || node->table->applied != leader->table->applied ||
-            !core_is_leased(node->core, clock_own(node))) {
+        if (!node->alive || node->leaving || node->jobs_n > 0 ||
+            node->table->applied != leader->table->applied || !core_is_leased(node->core, clock_own(node))) {
             return false;
         }
     }
-    return all_held_without(-1) && script_find_holder(BOUND_VIP) >= 0;
+    return all_vips_held_by_others(-1) && script_find_holder(BOUND_VIP) >= 0;
 }
 
 static void cut_power(int host)
@@ -210,7 +218,7 @@ static void begin_round(const struct sim_node *leader)
     world_say(state.victim, "round %u: %s", state.n_rounds, ROUNDS[state.kind].name);
 }
 
-static void poll_adding(const struct sim_node *leader)
+static void poll_adding_phase(const struct sim_node *leader)
 {
     if (leader == NULL) {
         return;
@@ -224,16 +232,17 @@ static void poll_adding(const struct sim_node *leader)
     enter_phase(PHASE_SETTLING);
 }
 
-static void poll_settling(const struct sim_node *leader)
+static void poll_settling_phase(const struct sim_node *leader)
 {
     if (state.n_rounds > 0 && state.kind == ROUND_DRAIN) {
         check_no_outage();
     }
-    if (leader == NULL || !ensure_drained(leader, false) || !is_at_rest(leader)) {
+    if (leader == NULL || !ensure_victim_drain_state(leader, false) || !is_cluster_idle(leader)) {
         state.busy_at = world.now;
         return;
     }
-    if (world.now - state.busy_at < 3 * world.timing.promise_ms * MS) { /* Rebalancing waits for two promises. */
+    if (world.now - state.busy_at <
+        3 * world.timing.promise_ms * MS) { /* Rebalancing waits for two promises. */
         return;
     }
     if (state.n_rounds == ROUNDS_N) {
@@ -244,13 +253,14 @@ static void poll_settling(const struct sim_node *leader)
     begin_round(leader);
 }
 
-static void poll_announcing(void)
+static void poll_announcing_phase(void)
 {
     struct sim_node *node = &world.nodes[state.victim];
 
     check_no_outage();
-    /* The daemon waits only for a while for its longer lease. */
-    bool has_waited = core_restart_is_covered(node->core, clock_own(node)) || world.now > state.phase_at + COVER_MAX_NS;
+    /* Like the real daemon, the node waits at most COVER_MAX_NS for its longer lease. */
+    bool has_waited =
+        core_restart_is_covered(node->core, clock_own(node)) || world.now > state.phase_at + COVER_MAX_NS;
     if (core_restart_is_known(node->core, clock_own(node)) && has_waited) {
         node_crash(node);
         faults_restart(node, RESTART_NS);
@@ -258,7 +268,7 @@ static void poll_announcing(void)
     }
 }
 
-static bool has_recovered(const struct sim_node *leader)
+static bool has_cluster_recovered(const struct sim_node *leader)
 {
     if (leader == NULL) {
         return false;
@@ -267,34 +277,52 @@ static bool has_recovered(const struct sim_node *leader)
     case ROUND_KILL_LEADER:
     case ROUND_KILL_FOLLOWER:
     case ROUND_SIGTERM:
-        return all_held_without(state.victim);
+        return all_vips_held_by_others(state.victim);
     case ROUND_COLD_START:
-        return all_held_without(-1);
+        return all_vips_held_by_others(-1);
     case ROUND_DRAIN:
-        return ensure_drained(leader, true) && all_held_without(state.victim);
+        return ensure_victim_drain_state(leader, true) && all_vips_held_by_others(state.victim);
     case ROUND_RESTART:
-        return world.now > state.phase_at + RESTART_NS && all_held_without(-1);
+        return world.now > state.phase_at + RESTART_NS && all_vips_held_by_others(-1);
     }
     return false;
 }
 
-static void poll_recovering(const struct sim_node *leader)
+static bool round_forbids_outage(void)
+{
+    switch (state.kind) {
+    case ROUND_DRAIN:
+    case ROUND_SIGTERM:
+        return true;
+    case ROUND_RESTART:
+        return state.sync_ns <= COVER_SYNC_MAX_NS;
+    case ROUND_KILL_LEADER:
+    case ROUND_KILL_FOLLOWER:
+    case ROUND_COLD_START:
+        break;
+    }
+    return false;
+}
+
+static void poll_recovering_phase(const struct sim_node *leader)
 {
     uint64_t timers_ns = (1000 + 6ull * world.timing.election_ms) * MS;
     uint64_t bound_ns = timers_ns + ROUNDS[state.kind].syncs_max * state.sync_ns;
 
-    if (state.kind == ROUND_DRAIN || state.kind == ROUND_SIGTERM || (state.kind == ROUND_RESTART && state.sync_ns <= COVER_SYNC_MAX_NS)) {
+    if (round_forbids_outage()) {
         check_no_outage();
     }
-    if (!has_recovered(leader)) {
+    if (!has_cluster_recovered(leader)) {
         if (world.now - state.phase_at > bound_ns) {
-            world_violated(VIOLATION_LIVENESS, "no recovery within %.1f s of %s, with syncs of %llu ms", (double)bound_ns / 1e9,
-                           ROUNDS[state.kind].name, (unsigned long long)(state.sync_ns / MS));
+            world_violated(VIOLATION_LIVENESS, "no recovery within %.1f s of %s, with syncs of %llu ms",
+                           (double)bound_ns / 1e9, ROUNDS[state.kind].name,
+                           (unsigned long long)(state.sync_ns / MS));
         }
         return;
     }
     world_say(-1, "recovered from %s after %llu ms, with syncs of %llu ms", ROUNDS[state.kind].name,
-              (unsigned long long)((world.now - state.phase_at) / MS), (unsigned long long)(state.sync_ns / MS));
+              (unsigned long long)((world.now - state.phase_at) / MS),
+              (unsigned long long)(state.sync_ns / MS));
     for (int i = 0; i < world.n; i++) {
         if (!world.nodes[i].alive) {
             faults_restart(&world.nodes[i], 0);
@@ -309,16 +337,16 @@ void slow_disks_timer(void)
 
     switch (state.phase) {
     case PHASE_ADDING:
-        poll_adding(leader);
+        poll_adding_phase(leader);
         break;
     case PHASE_SETTLING:
-        poll_settling(leader);
+        poll_settling_phase(leader);
         break;
     case PHASE_ANNOUNCING:
-        poll_announcing();
+        poll_announcing_phase();
         break;
     case PHASE_RECOVERING:
-        poll_recovering(leader);
+        poll_recovering_phase(leader);
         break;
     }
     if (world.now - state.phase_at > SETTLE_MAX_NS) {

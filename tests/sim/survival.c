@@ -1,9 +1,10 @@
-/* The mode --survival: whenever the leader says that the loss of a node would be survived, it is.
+/* The mode --survival: checks that the cluster survives the loss of a node whenever the leader predicts
+ * that it would.
  *
- * A seed gives its cluster up to three lasting faults that may have no effect by themselves, such as a path that is cut
- * between two followers. It then asks the leader about the loss of one node, and cuts that node's power. If the answer
- * was "survived", every VIP that was held must be held again within a bound. Without a fault, the answer must be
- * "survived". */
+ * A seed gives its cluster up to three lasting faults that may have no effect by themselves, such as a cut
+ * path between two followers. It then queries the leader about the loss of one node, and cuts that node's
+ * power. If the prediction was "survived", every VIP that was held must be held again within a time limit.
+ * Without any fault, the prediction must be "survived". */
 
 #include <errno.h>
 #include <string.h>
@@ -15,21 +16,21 @@
 #define FREE_VIPS_N 5 /* The other VIPs may be on two nodes only. */
 #define FAULTS_N_MAX 3
 #define POLL_NS (2 * MS)
-#define DETECTION_NS (3000 * MS) /* by then every node has reported what it cannot reach */
+#define DETECTION_NS (3000 * MS) /* the time within which every node reports its unreachable peers */
 #define RECOVERY_MAX_NS (10000 * MS)
 #define FORMING_MAX_NS (60000 * MS)
 
 enum lasting_fault
 {
-    LASTING_DEAF = 0,       /* No datagram reaches the node. */
-    LASTING_NO_CONNECTIONS, /* It has no TCP connection. */
-    LASTING_DATAGRAM_PATH,  /* Datagrams from one other node do not reach it. */
-    LASTING_STREAM_PATH,    /* It has no TCP connection with one other node. */
+    LASTING_NO_DATAGRAMS = 0, /* No datagram reaches the node. */
+    LASTING_NO_CONNECTIONS,   /* The node has no TCP connection. */
+    LASTING_DATAGRAM_PATH,    /* Datagrams from one peer do not reach the node. */
+    LASTING_STREAM_PATH,      /* The node has no TCP connection with one peer. */
     LASTING_READ_ONLY,
     LASTING_NO_FENCE,
     LASTING_DOWN,
 };
-#define LASTING_FAULTS_N 7
+#define LASTING_FAULTS_N (LASTING_DOWN + 1)
 
 enum phase
 {
@@ -43,10 +44,10 @@ static struct
     struct chance chance;
     enum phase phase;
     uint64_t phase_at;
-    uint64_t ask_at;
+    uint64_t query_at;
     unsigned n_faults;
     int victim;
-    unsigned held_before; /* set of addresses */
+    unsigned held_before; /* the set of VIPs that were held before the power was cut */
     uint64_t all_held_since;
 } state;
 
@@ -58,11 +59,13 @@ void survival_open(void)
     world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);
 }
 
+/* Returns the set of nodes with which `node` has no TCP connection. */
 uint64_t survival_unconnected(const struct sim_node *node)
 {
     uint64_t unconnected = 0;
 
-    for (int other = 0; other < world.n; other++) { /* Members do not change in this mode, so slots are hosts. */
+    for (int other = 0; other < world.n;
+         other++) { /* Members do not change in this mode, so slots are hosts. */
         if (!world.nodes[other].alive || world.cut_raft[node->slot][other] > 0) {
             unconnected |= 1ull << other;
         }
@@ -94,7 +97,7 @@ static uint64_t choose_two_holders(void)
     return nodes;
 }
 
-static unsigned held_addresses(void)
+static unsigned get_held_vips(void)
 {
     unsigned held = 0;
 
@@ -114,7 +117,7 @@ static void cut_power(int host)
     kernel_reboot(&world.nodes[host]);
 }
 
-static void cut_stream(int a, int b)
+static void cut_tcp_connection(int a, int b)
 {
     const int ends[] = {a, b};
 
@@ -123,13 +126,14 @@ static void cut_stream(int a, int b)
         int peer = ends[1 - i];
         net_cut(node->slot, peer, CHANNEL_FRAMES, true);
         if (node->consensus != NULL) {
-            node_input(node, &(struct input){.kind = INPUT_LOST, .from = peer, .from_id = world.nodes[peer].id});
+            node_input(node,
+                       &(struct input){.kind = INPUT_LOST, .from = peer, .from_id = world.nodes[peer].id});
         }
     }
 }
 
-/* The host is rebooted into a kernel that refuses the fence. */
-static void refuse_fence(struct sim_node *node)
+/* Reboots the host into a kernel that rejects the packet fence. */
+static void reboot_without_packet_fence(struct sim_node *node)
 {
     cut_power(node->slot);
     node->fence_refused = true;
@@ -143,7 +147,7 @@ static void begin_lasting_fault(void)
     int other = choose_other_host(host);
 
     switch (fault) {
-    case LASTING_DEAF:
+    case LASTING_NO_DATAGRAMS:
         world_say(host, "receives no datagrams");
         for (int from = 0; from < world.n; from++) {
             net_cut(from, host, CHANNEL_DATAGRAMS, true);
@@ -153,7 +157,7 @@ static void begin_lasting_fault(void)
         world_say(host, "has no connections");
         for (int peer = 0; peer < world.n; peer++) {
             if (peer != host) {
-                cut_stream(host, peer);
+                cut_tcp_connection(host, peer);
             }
         }
         break;
@@ -163,7 +167,7 @@ static void begin_lasting_fault(void)
         break;
     case LASTING_STREAM_PATH:
         world_say(host, "has no connection with %c", 'a' + other);
-        cut_stream(host, other);
+        cut_tcp_connection(host, other);
         break;
     case LASTING_READ_ONLY:
         world_say(host, "cannot write");
@@ -172,7 +176,7 @@ static void begin_lasting_fault(void)
         break;
     case LASTING_NO_FENCE:
         world_say(host, "cannot load the fence");
-        refuse_fence(&world.nodes[host]);
+        reboot_without_packet_fence(&world.nodes[host]);
         break;
     case LASTING_DOWN:
         world_say(host, "is down");
@@ -181,7 +185,7 @@ static void begin_lasting_fault(void)
     }
 }
 
-static bool all_have_leases(void)
+static bool all_nodes_have_leases(void)
 {
     for (int i = 0; i < world.n; i++) {
         if (!world.nodes[i].alive || !core_is_leased(world.nodes[i].core, clock_own(&world.nodes[i]))) {
@@ -191,12 +195,12 @@ static bool all_have_leases(void)
     return true;
 }
 
-static void poll_forming(const struct sim_node *leader)
+static void poll_forming_phase(const struct sim_node *leader)
 {
     if (world.now - state.phase_at > FORMING_MAX_NS) {
         world_violated(VIOLATION_LIVENESS, "the cluster does not form");
     }
-    if (leader == NULL || !all_have_leases()) {
+    if (leader == NULL || !all_nodes_have_leases()) {
         return;
     }
     int address = (int)leader->table->n_vips;
@@ -204,19 +208,20 @@ static void poll_forming(const struct sim_node *leader)
         script_add_vip(leader, address, address < FREE_VIPS_N ? 0 : choose_two_holders(), &state.chance);
         return;
     }
-    if (held_addresses() != (1u << VIPS_N) - 1) {
+    if (get_held_vips() != (1u << VIPS_N) - 1) {
         return;
     }
     state.n_faults = (unsigned)(world.seed % (FAULTS_N_MAX + 1));
     for (unsigned i = 0; i < state.n_faults; i++) {
         begin_lasting_fault();
     }
-    state.ask_at = world.now + DETECTION_NS + chance_below(&state.chance, DETECTION_NS);
+    state.query_at = world.now + DETECTION_NS + chance_below(&state.chance, DETECTION_NS);
     enter_phase(PHASE_DETECTING);
 }
 
-/* This is what `vipctl status` asks for each node. */
-static bool claims_survival(const struct sim_node *leader, int host)
+/* Returns whether the leader predicts that the loss of `host` is survived, as `vipctl status` does for
+ * each node. */
+static bool leader_predicts_survival(const struct sim_node *leader, int host)
 {
     static struct plan_scratch scratch;
     static struct move moves[VIPS_MAX];
@@ -227,31 +232,34 @@ static bool claims_survival(const struct sim_node *leader, int host)
            standing_find_lost_vips(leader->core, host, now, &scratch, moves, lost_vips) == 0;
 }
 
-static void poll_detecting(const struct sim_node *leader)
+static void poll_detecting_phase(const struct sim_node *leader)
 {
-    if (world.now < state.ask_at) {
+    if (world.now < state.query_at) {
         return;
     }
     state.victim = (int)chance_below(&state.chance, (uint64_t)world.n);
-    if (leader == NULL || !core_speaks(leader->core, clock_own(leader)) || !claims_survival(leader, state.victim)) {
+    if (leader == NULL || !core_speaks(leader->core, clock_own(leader)) ||
+        !leader_predicts_survival(leader, state.victim)) {
         if (state.n_faults == 0) {
-            world_violated(VIOLATION_LIVENESS, "a healthy cluster does not claim to survive the loss of %c", 'a' + state.victim);
+            world_violated(VIOLATION_LIVENESS, "a healthy cluster does not claim to survive the loss of %c",
+                           'a' + state.victim);
         }
         world_say(state.victim, "its loss would not be survived");
         world.script_done = true;
         return;
     }
-    state.held_before = held_addresses();
+    state.held_before = get_held_vips();
     world_say(state.victim, "loses power, which leader %c says is survived", 'a' + leader->slot);
     cut_power(state.victim);
     enter_phase(PHASE_RECOVERING);
 }
 
-static void poll_recovering(void)
+static void poll_recovering_phase(void)
 {
-    unsigned unheld = state.held_before & ~held_addresses();
+    unsigned unheld = state.held_before & ~get_held_vips();
 
-    /* A lease that has outlasted its majority proves nothing. */
+    /* The VIPs must stay held for several promises, because a lease may outlast the majority that granted
+     * it. */
     if (unheld != 0 || state.all_held_since == 0) {
         state.all_held_since = world.now;
     }
@@ -270,13 +278,13 @@ void survival_timer(void)
 
     switch (state.phase) {
     case PHASE_FORMING:
-        poll_forming(leader);
+        poll_forming_phase(leader);
         break;
     case PHASE_DETECTING:
-        poll_detecting(leader);
+        poll_detecting_phase(leader);
         break;
     case PHASE_RECOVERING:
-        poll_recovering();
+        poll_recovering_phase();
         break;
     }
     world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);
