@@ -1,4 +1,4 @@
-/* What BIRD answers about its sessions (io/bgp/bird.h). */
+/* Fuzzes the parser for BIRD's replies about its BGP sessions (io/bgp/bird.h). */
 
 #include <string.h>
 

@@ -1,5 +1,6 @@
-/* What a node says to prove who it is (io/peers/credential.h): the public half of a credential, then a signature. Whoever has the
- * cluster's key may send any bytes; they prove nothing. The same bytes are no private half that is kept either, or one that works. */
+/* Fuzzes the verification of a node's identity (io/peers/credential.h). The input is a public key followed
+ * by a signature, as anyone with the cluster's key could send them, and must never verify. The same bytes
+ * are then loaded as a stored private key, which must be rejected or be usable. */
 
 #include <errno.h>
 
@@ -14,11 +15,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     size_t len;
 
     if (size >= CREDENTIAL_SIZE) {
-        FUZZ_CHECK(!credential_signed(data, SECRET, sizeof SECRET, data + CREDENTIAL_SIZE, size - CREDENTIAL_SIZE));
+        FUZZ_CHECK(
+            !credential_signed(data, SECRET, sizeof SECRET, data + CREDENTIAL_SIZE, size - CREDENTIAL_SIZE));
     }
-    int r = credential_open(&credential, data, size);
-    if (r != 0) {
-        FUZZ_CHECK(r == -EBADMSG);
+    int err = credential_open(&credential, data, size);
+    if (err != 0) {
+        FUZZ_CHECK(err == -EBADMSG);
         return 0;
     }
     if (credential_sign(credential, SECRET, sizeof SECRET, proof, &len) == 0) {

@@ -1,4 +1,5 @@
-/* A document that was kept (document/deflated.h): from another node's snapshot. */
+/* Fuzzes the decompression of a stored cluster document (document/deflated.h), which may come from another
+ * node's snapshot. */
 
 #include <errno.h>
 #include <string.h>
@@ -12,10 +13,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text;
     size_t len;
-    int r = deflated_read(data, size, LEN_MAX, &text, &len);
+    int err = deflated_read(data, size, LEN_MAX, &text, &len);
 
-    if (r != 0) {
-        FUZZ_CHECK(r == -EFBIG || r == -EBADMSG);
+    if (err != 0) {
+        FUZZ_CHECK(err == -EFBIG || err == -EBADMSG);
         return 0;
     }
     FUZZ_CHECK(len <= LEN_MAX && len == deflated_len(data, size) && text[len] == '\0');

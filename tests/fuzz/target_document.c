@@ -1,5 +1,6 @@
-/* The cluster's document (document/cluster_document.h), as an administrator applies it or a reader tries it: what is taken becomes a command that the
- * table takes, too, and the table written as a document is taken again and changes nothing. */
+/* Fuzzes the parser of the cluster document (document/cluster_document.h). A document that it accepts must
+ * give a command that the table accepts, too. The table, written as a document, must then be accepted
+ * again and change nothing. */
 
 #include <errno.h>
 #include <string.h>
@@ -14,8 +15,9 @@ static struct table table;
 static struct cluster_document wanted;
 static char written[WRITTEN_MAX];
 
-/* Nodes a to d, the last a witness; eth0 in 10.0.0.0/8 and fd00::/64. */
-static void found(void)
+/* Creates a table with the nodes a to d, of which d is a witness. Each has eth0 in 10.0.0.0/8 and
+ * fd00::/64. */
+static void bootstrap_test_cluster(void)
 {
     static struct found_node nodes[4];
     struct command command = {.type = COMMAND_FOUND, .format = 2};
@@ -23,7 +25,8 @@ static void found(void)
 
     table_init(&table);
     for (int i = 0; i < 4; i++) {
-        nodes[i] = (struct found_node){.id = (uint64_t)i + 1, .name = {(char)('a' + i)}, .role = i < 3 ? ROLE_VOTER : ROLE_SPARE};
+        nodes[i] = (struct found_node){
+            .id = (uint64_t)i + 1, .name = {(char)('a' + i)}, .role = i < 3 ? ROLE_VOTER : ROLE_SPARE};
         FUZZ_CHECK(endpoint_parse("192.168.0.1:7400", &nodes[i].at) == 0);
         nodes[i].at.addr.bytes[3] = (uint8_t)(i + 1);
     }
@@ -48,25 +51,28 @@ static void found(void)
     table.nodes[3].witness = true;
 }
 
-static bool take(const char *name, const void *bytes, size_t size)
+static bool parse_and_validate_document(const char *name, const void *bytes, size_t size)
 {
     char error[CONFIG_ERROR_SIZE] = "";
     struct document *document = NULL;
-    int r = document_parse(name, bytes, size, &document, error);
+    int err = document_parse(name, bytes, size, &document, error);
 
-    if (r == 0) {
-        struct cluster_reader reader = {.config = {.error = error, .document = document}, .table = &table, .into = &wanted};
+    if (err == 0) {
+        struct cluster_reader reader = {
+            .config = {.error = error, .document = document}, .table = &table, .into = &wanted};
 
-        r = cluster_read(&reader);
-        r = r != 0 ? r : cluster_judge(&reader);
-        FUZZ_CHECK(r == 0 || reader.code != CONTROL_DONE);
+        err = cluster_read(&reader);
+        if (err == 0) {
+            err = cluster_judge(&reader);
+        }
+        FUZZ_CHECK(err == 0 || reader.code != CONTROL_DONE);
         document_free(document);
     }
-    FUZZ_CHECK(r == 0 || (error[0] != '\0' && memchr(error, '\0', sizeof error) != NULL));
-    return r == 0;
+    FUZZ_CHECK(err == 0 || (error[0] != '\0' && memchr(error, '\0', sizeof error) != NULL));
+    return err == 0;
 }
 
-static void apply(void)
+static void apply_parsed_document(void)
 {
     struct command command = {.type = COMMAND_APPLY, .format = table.format, .at_ms = 1000};
     struct outcome outcome;
@@ -83,15 +89,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct cluster_text text = {.to = buffer_of(written, sizeof written)};
 
-    found();
-    if (!take("given", data, size)) {
+    bootstrap_test_cluster();
+    if (!parse_and_validate_document("given", data, size)) {
         return 0;
     }
     if (cluster_changes(&wanted.changes)) {
-        apply();
+        apply_parsed_document();
     }
     cluster_write(&table, &text);
     FUZZ_CHECK(text.to.lost == 0);
-    FUZZ_CHECK(take("written", written, text.to.used) && !cluster_changes(&wanted.changes));
+    FUZZ_CHECK(parse_and_validate_document("written", written, text.to.used) &&
+               !cluster_changes(&wanted.changes));
     return 0;
 }

@@ -1,4 +1,4 @@
-/* Datagrams with flows of services (wire/flows.h). */
+/* Fuzzes the decoders for the datagrams of the flow synchronisation (wire/flows.h). */
 
 #include <errno.h>
 #include <string.h>
@@ -11,21 +11,22 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct flow_copy flows[FLOWS_MAX];
-    uint8_t again[DATAGRAM_MAX];
-    size_t n, taken;
+    uint8_t encoded[DATAGRAM_MAX];
+    size_t n, n_encoded;
     struct flows_mark mark;
     if (flows_decode_mark(data, size, CLUSTER, &mark) == 0) {
-        FUZZ_CHECK(flows_encode_mark(&mark, CLUSTER, again) == size && memcmp(again, data, size) == 0);
+        FUZZ_CHECK(flows_encode_mark(&mark, CLUSTER, encoded) == size && memcmp(encoded, data, size) == 0);
     }
-    int r = flows_decode(data, size, CLUSTER, flows, &n);
-    if (r != 0) {
-        FUZZ_CHECK(r == -EBADMSG);
+    int err = flows_decode(data, size, CLUSTER, flows, &n);
+    if (err != 0) {
+        FUZZ_CHECK(err == -EBADMSG);
         return 0;
     }
     FUZZ_CHECK(n <= FLOWS_MAX);
-    size_t len = flows_encode(flows, n, CLUSTER, again, &taken);
-    if (taken == n) { /* else it was longer than a datagram */
-        FUZZ_CHECK(len == size && memcmp(again, data, len) == 0);
+    size_t len = flows_encode(flows, n, CLUSTER, encoded, &n_encoded);
+    /* The flows of an input that is longer than a sent datagram cannot all be encoded again. */
+    if (n_encoded == n) {
+        FUZZ_CHECK(len == size && memcmp(encoded, data, len) == 0);
     }
     return 0;
 }

@@ -1,4 +1,4 @@
-/* The first line that a checked server answers (io/check/http_status.h). */
+/* Fuzzes the parser for the status line of an HTTP health check (io/check/http_status.h). */
 
 #include <string.h>
 

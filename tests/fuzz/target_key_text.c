@@ -1,4 +1,4 @@
-/* A key file (document/key_text.h), as an editor or a shell left it. */
+/* Fuzzes the parser for the file with the cluster's keys (document/key_text.h). */
 
 #include <errno.h>
 #include <string.h>
@@ -21,11 +21,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > 0) {
         memcpy(text, data, size);
     }
-    int r = key_text_parse(text, size, &keys, why);
-    if (r == 0) {
+    int err = key_text_parse(text, size, &keys, why);
+    if (err == 0) {
         FUZZ_CHECK(keys.n >= 1 && keys.n <= CONFIG_KEYS_MAX);
     } else {
-        FUZZ_CHECK(r == -EINVAL && why[0] != '\0' && memchr(why, '\0', sizeof why) != NULL);
+        FUZZ_CHECK(err == -EINVAL && why[0] != '\0' && memchr(why, '\0', sizeof why) != NULL);
     }
     free(text);
     return 0;

@@ -1,4 +1,5 @@
-/* The parsers of the kernel's netlink messages (io/net/nlparse.h). The corpus has datagrams of a real kernel. */
+/* Fuzzes the parsers of the kernel's netlink messages (io/net/nlparse.h). The corpus has datagrams from a
+ * real kernel. */
 
 #include <string.h>
 
@@ -21,7 +22,7 @@ static void parse_link(const struct nlmsghdr *message)
     }
 }
 
-static void parse_as_every_kind(const struct nlmsghdr *message)
+static void run_all_netlink_parsers(const struct nlmsghdr *message)
 {
     struct kernel_reason reason;
     struct parsed_address address;
@@ -72,7 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct nlmsghdr *message = malloc(header.nlmsg_len);
         FUZZ_CHECK(message != NULL);
         memcpy(message, data, header.nlmsg_len);
-        parse_as_every_kind(message);
+        run_all_netlink_parsers(message);
         free(message);
 
         size_t consumed = MIN(NLMSG_ALIGN(header.nlmsg_len), size);

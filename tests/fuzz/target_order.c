@@ -1,4 +1,5 @@
-/* What vipd-notify is told on its standard input (notify/order.h). */
+/* Fuzzes the parser for the delivery request that vipd-notify reads from its standard input
+ * (notify/order.h). */
 
 #include <stdlib.h>
 #include <string.h>

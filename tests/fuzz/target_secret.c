@@ -1,4 +1,4 @@
-/* Texts in which passwords are covered (base/secret.h). */
+/* Fuzzes the masking of passwords in strings (base/secret.h). */
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,17 +8,19 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    size_t room = size > 0 ? data[0] + 1u : 1;
-    char *text = malloc(size + 1), *shown = malloc(room), *whole = malloc(4 * size + 16);
+    size_t shown_size = size > 0 ? data[0] + 1u : 1;
+    char *text = malloc(size + 1);
+    char *shown = malloc(shown_size);
+    char *whole = malloc(4 * size + 16);
 
     FUZZ_CHECK(text != NULL && shown != NULL && whole != NULL);
     if (size > 0) {
         memcpy(text, data, size);
     }
     text[size] = '\0';
-    FUZZ_CHECK(strlen(secret_hide(text, shown, room)) < room);
+    FUZZ_CHECK(strlen(secret_hide(text, shown, shown_size)) < shown_size);
     secret_hide(text, whole, 4 * size + 16);
-    FUZZ_CHECK(strncmp(shown, whole, room - 1) == 0);
+    FUZZ_CHECK(strncmp(shown, whole, shown_size - 1) == 0);
     const char *user = strstr(whole, "://");
     FUZZ_CHECK(user == NULL || memchr(user, '@', 3 + strcspn(user + 3, "/?# \t\r\n\"")) == NULL);
     free(text);

@@ -1,4 +1,5 @@
-/* The log of the kernel's eBPF verifier, as libbpf passes it on (io/fence/verifier_log.h). */
+/* Fuzzes the search for the reason of a rejection in the log of the kernel's eBPF verifier
+ * (io/fence/verifier_log.h). */
 
 #include <string.h>
 

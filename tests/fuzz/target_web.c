@@ -1,4 +1,5 @@
-/* What strangers send to `vipctl web`, apart from HTTP itself (web/route.h, web/access.h), and what its user types. */
+/* Fuzzes what the web server parses apart from HTTP itself: the paths, options and host names of requests
+ * (web/route.h, web/access.h), the listen address, and the list of users. */
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* The names by which users refer to link-local VIPs, such as "fe80::1%eth0/64" (table/zone.h). */
+/* Fuzzes the parser for the names of link-local VIPs, such as "fe80::1%eth0/64" (table/zone.h). */
 
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* ownership/disk.c: a voter that cannot write does not count for the majority that would be left. */
+/* Tests ownership/disk.c: a voter that cannot write to its disk does not count for the majority that would
+ * be left after a loss. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +15,7 @@
 #define NODE_C 2
 #define WHY_SIZE 192
 
-static int setup(void **state)
+static int set_up_leader(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
@@ -26,13 +27,13 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int tear_down_core(void **state)
 {
     bed_close(*state);
     return 0;
 }
 
-static void receive_disk_of_c(struct bed *bed, uint32_t writing_ms, uint32_t sync_ms, uint16_t error)
+static void receive_disk_state_from_c(struct bed *bed, uint32_t writing_ms, uint32_t sync_ms, uint16_t error)
 {
     struct heartbeat beat = bed_beat(bed, NODE_C);
 
@@ -42,7 +43,7 @@ static void receive_disk_of_c(struct bed *bed, uint32_t writing_ms, uint32_t syn
     bed_hear(bed, &beat);
 }
 
-static bool survives_loss_of_b(const struct bed *bed)
+static bool cluster_survives_loss_of_b(const struct bed *bed)
 {
     return standing_find_survivors(bed->core, 1ull << NODE_B, bed->now).has_quorum;
 }
@@ -51,20 +52,20 @@ static void test_voter_with_a_dead_disk_does_not_count(void **state)
 {
     struct bed *bed = *state;
 
-    receive_disk_of_c(bed, 5000, 0, 0);
-    assert_true(survives_loss_of_b(bed));
-    receive_disk_of_c(bed, 12900, 0, 0);
-    assert_false(survives_loss_of_b(bed));
+    receive_disk_state_from_c(bed, 5000, 0, 0);
+    assert_true(cluster_survives_loss_of_b(bed));
+    receive_disk_state_from_c(bed, 12900, 0, 0);
+    assert_false(cluster_survives_loss_of_b(bed));
 }
 
 static void test_slow_disk_may_take_several_syncs_for_a_write(void **state)
 {
     struct bed *bed = *state;
 
-    receive_disk_of_c(bed, 12900, 5000, 0);
-    assert_true(survives_loss_of_b(bed));
-    receive_disk_of_c(bed, 25000, 5000, 0);
-    assert_false(survives_loss_of_b(bed));
+    receive_disk_state_from_c(bed, 12900, 5000, 0);
+    assert_true(cluster_survives_loss_of_b(bed));
+    receive_disk_state_from_c(bed, 25000, 5000, 0);
+    assert_false(cluster_survives_loss_of_b(bed));
 }
 
 static void test_maintenance_is_unsafe_while_another_voter_cannot_write(void **state)
@@ -76,8 +77,8 @@ static void test_maintenance_is_unsafe_while_another_voter_cannot_write(void **s
 
     assert_false(core_maintenance_unsafe(bed->core, NODE_B, bed->now, &scratch, moves, why));
 
-    receive_disk_of_c(bed, 0, 0, EROFS);
-    assert_false(survives_loss_of_b(bed));
+    receive_disk_state_from_c(bed, 0, 0, EROFS);
+    assert_false(cluster_survives_loss_of_b(bed));
     assert_true(core_maintenance_unsafe(bed->core, NODE_B, bed->now, &scratch, moves, why));
     assert_string_equal(why, "without b no majority of the voters would be left: c cannot write to its disk");
 }
@@ -85,9 +86,12 @@ static void test_maintenance_is_unsafe_while_another_voter_cannot_write(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_voter_with_a_dead_disk_does_not_count, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_slow_disk_may_take_several_syncs_for_a_write, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_maintenance_is_unsafe_while_another_voter_cannot_write, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_voter_with_a_dead_disk_does_not_count, set_up_leader,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_slow_disk_may_take_several_syncs_for_a_write, set_up_leader,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_maintenance_is_unsafe_while_another_voter_cannot_write,
+                                        set_up_leader, tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

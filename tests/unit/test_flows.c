@@ -1,4 +1,4 @@
-/* wire/flows: what is sent is what arrives; nothing else is taken for it. */
+/* Tests wire/flows.c: flows and marks survive encoding and decoding, and malformed datagrams are rejected. */
 
 #include <errno.h>
 #include <setjmp.h>
@@ -13,10 +13,10 @@
 
 #define CLUSTER 0x1122334455667788ull
 
-static struct flow_copy flow(uint8_t family, uint8_t i)
+static struct flow_copy make_flow(uint8_t family, uint8_t i)
 {
     struct flow_copy made;
-    memset(&made, 0, sizeof made); /* compared as bytes */
+    memset(&made, 0, sizeof made); /* The tests compare flows as bytes, including the padding. */
     made.client.addr = (struct addr){.family = family, .bytes = {192, 0, 2, i, [15] = family == 6 ? 7 : 0}};
     made.vip.addr = (struct addr){.family = family, .bytes = {10, 0, 0, 50}};
     made.client.port = (uint16_t)(50000 + i);
@@ -29,49 +29,52 @@ static struct flow_copy flow(uint8_t family, uint8_t i)
     return made;
 }
 
-static void what_is_sent_arrives(void **state)
+static void test_flows_survive_encoding_and_decoding(void **state)
 {
     struct flow_copy flows[100], got[FLOWS_MAX];
     uint8_t bytes[DATAGRAM_MAX];
-    size_t taken, n;
+    size_t n_encoded, n;
     for (uint8_t family = 4; family <= 6; family += 2) {
         for (uint8_t i = 0; i < 100; i++) {
-            flows[i] = flow(i == 3 ? 4 : family, i);
+            flows[i] = make_flow(i == 3 ? 4 : family, i);
         }
-        for (size_t sent = 0; sent < 100; sent += taken) {
-            size_t len = flows_encode(flows + sent, 100 - sent, CLUSTER, bytes, &taken);
+        for (size_t sent = 0; sent < 100; sent += n_encoded) {
+            size_t len = flows_encode(flows + sent, 100 - sent, CLUSTER, bytes, &n_encoded);
             assert_true(flows_are(bytes, len));
             assert_int_equal(flows_decode(bytes, len, CLUSTER, got, &n), 0);
-            assert_int_equal(n, taken);
+            assert_int_equal(n, n_encoded);
             assert_true(n > 20 || sent + n == 100);
             assert_memory_equal(got, flows + sent, n * sizeof *got);
         }
     }
 }
 
-static void nothing_else_is_taken_for_it(void **state)
+static void test_malformed_flow_datagrams_are_rejected(void **state)
 {
-    const struct flow_copy flows[] = {flow(4, 1), flow(6, 2)};
+    const struct flow_copy flows[] = {make_flow(4, 1), make_flow(6, 2)};
     struct flow_copy got[FLOWS_MAX];
     uint8_t bytes[DATAGRAM_MAX + 1] = {0};
-    size_t taken, n, len = flows_encode(flows, 2, CLUSTER, bytes, &taken);
+    size_t n_encoded;
+    size_t n;
+    size_t len = flows_encode(flows, 2, CLUSTER, bytes, &n_encoded);
     for (size_t cut = 0; cut <= len + 1; cut++) {
         assert_int_equal(flows_decode(bytes, cut, CLUSTER, got, &n), cut == len ? 0 : -EBADMSG);
     }
     assert_int_equal(flows_decode(bytes, len, CLUSTER + 1, got, &n), -EBADMSG);
-    bytes[16] |= 0x80; /* a bit that nobody knows */
+    bytes[16] |= 0x80; /* This sets an unknown flag in the first flow. */
     assert_int_equal(flows_decode(bytes, len, CLUSTER, got, &n), -EBADMSG);
     bytes[0]++;
     assert_false(flows_are(bytes, len));
 }
 
-static void how_many_came_is_asked_and_answered(void **state)
+static void test_mark_round_trips_and_malformed_marks_are_rejected(void **state)
 {
     const struct flows_mark mark = {.answer = true, .copy = 7, .sent = 1u << 31, .got = 12};
     struct flows_mark got = {0};
     struct flow_copy flows[FLOWS_MAX];
     uint8_t bytes[FLOWS_MARK_SIZE];
-    size_t n, len = flows_encode_mark(&mark, CLUSTER, bytes);
+    size_t n;
+    size_t len = flows_encode_mark(&mark, CLUSTER, bytes);
     assert_true(flows_are(bytes, len));
     assert_int_equal(flows_decode(bytes, len, CLUSTER, flows, &n), -EBADMSG);
     assert_int_equal(flows_decode_mark(bytes, len, CLUSTER, &got), 0);
@@ -82,9 +85,12 @@ static void how_many_came_is_asked_and_answered(void **state)
     assert_int_equal(flows_decode_mark(bytes, len, CLUSTER, &got), -EBADMSG);
 }
 
-static void a_flow_is_told_of_once(void **state)
+static void test_updates_of_one_flow_are_coalesced(void **state)
 {
-    struct flow_copy flows[FLOWS_MAX], one = flow(4, 1), other = flow(4, 2), old = flow(4, 3);
+    struct flow_copy flows[FLOWS_MAX];
+    struct flow_copy one = make_flow(4, 1);
+    struct flow_copy other = make_flow(4, 2);
+    struct flow_copy old = make_flow(4, 3);
 
     (void)state;
     one.ended = other.ended = old.ended = false;
@@ -95,21 +101,25 @@ static void a_flow_is_told_of_once(void **state)
     one.begins = other.begins = false;
     assert_int_equal(flows_add(flows, 3, &other), 3);
     old.ended = one.ended = true;
-    assert_int_equal(flows_add(flows, 3, &old), 3); /* the others know it, and hear of its end */
+    /* This flow was sent before, so its end must be sent, too. */
+    assert_int_equal(flows_add(flows, 3, &old), 3);
     assert_true(flows[2].ended);
-    assert_int_equal(flows_add(flows, 3, &one), 2); /* it came and went */
-    assert_int_equal(flows[0].client.port, other.client.port); /* in their order */
+    /* This flow has ended before it was ever sent, so it is dropped. */
+    assert_int_equal(flows_add(flows, 3, &one), 2);
+    /* The remaining flows keep their order. */
+    assert_int_equal(flows[0].client.port, other.client.port);
     assert_int_equal(flows[1].client.port, old.client.port);
-    assert_int_equal(flows_add(flows, 2, &one), 3); /* nothing is there to be replaced */
+    /* The dropped flow has no entry to replace, so it is appended. */
+    assert_int_equal(flows_add(flows, 2, &one), 3);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_flow_is_told_of_once),
-        cmocka_unit_test(what_is_sent_arrives),
-        cmocka_unit_test(nothing_else_is_taken_for_it),
-        cmocka_unit_test(how_many_came_is_asked_and_answered),
+        cmocka_unit_test(test_updates_of_one_flow_are_coalesced),
+        cmocka_unit_test(test_flows_survive_encoding_and_decoding),
+        cmocka_unit_test(test_malformed_flow_datagrams_are_rejected),
+        cmocka_unit_test(test_mark_round_trips_and_malformed_marks_are_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

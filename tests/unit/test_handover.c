@@ -1,4 +1,4 @@
-/* ownership/handover.c: how long node a keeps a VIP that a planned move has given to another node. */
+/* Tests ownership/handover.c: how long node a keeps a VIP that a planned move has given to another node. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,12 +12,13 @@
 #define NODE_A 0
 #define NODE_B 1
 #define NODE_C 2
-#define VIPS_N 2 /* in slots 0 and 1 */
+#define VIPS_N 2 /* The VIPs are in the slots 0 and 1. */
 
-static uint64_t c_applied; /* what node c reports; node b is always up to date */
+static uint64_t c_applied; /* the applied index that node c reports; node b is always up to date */
 
-/* Lets time pass in which b and c are heard and ack. Returns the number of requested removals of addresses. */
-static unsigned run_for(struct bed *bed, uint64_t ms)
+/* Advances the time by `ms`, with heartbeats from b and c and acks from b. Returns how many removals of
+ * addresses the core has requested meanwhile. */
+static unsigned run_cluster_for_ms(struct bed *bed, uint64_t ms)
 {
     unsigned n_removals = 0;
 
@@ -35,7 +36,7 @@ static unsigned run_for(struct bed *bed, uint64_t ms)
     return n_removals;
 }
 
-static int setup(void **state)
+static int set_up_node_with_two_vips(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
@@ -45,7 +46,7 @@ static int setup(void **state)
     }
     c_applied = bed->table->applied;
     bed_applied(bed);
-    run_for(bed, 200);
+    run_cluster_for_ms(bed, 200);
     for (int vip = 0; vip < VIPS_N; vip++) {
         bed_kernel(bed, vip, true);
         bed_rest(bed);
@@ -55,13 +56,13 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int tear_down_core(void **state)
 {
     bed_close(*state);
     return 0;
 }
 
-static void move_to_c(struct bed *bed)
+static void move_first_vip_to_c(struct bed *bed)
 {
     bed_move(bed, 0, NODE_C);
     bed_applied(bed);
@@ -71,75 +72,81 @@ static void test_vip_stays_until_next_owner_has_applied_the_move(void **state)
 {
     struct bed *bed = *state;
 
-    move_to_c(bed);
-    assert_int_equal(bed_count(bed, ACT_ADDR_DEL) + run_for(bed, 5000), 0);
+    move_first_vip_to_c(bed);
+    assert_int_equal(bed_count(bed, ACT_ADDR_DEL) + run_cluster_for_ms(bed, 5000), 0);
     assert_true(core_may_hold(bed->core, 0, bed->now));
     assert_true(bed->core->agent.told.hands_over);
     assert_true(bed->core->agent.told.released < bed->table->vips[0].moved);
 
     c_applied = bed->table->applied;
-    assert_true(run_for(bed, 50) > 0);
+    assert_true(run_cluster_for_ms(bed, 50) > 0);
     assert_false(core_may_hold(bed->core, 0, bed->now));
 }
 
-static void test_wait_has_a_limit(void **state)
+static void test_wait_for_next_owner_times_out(void **state)
 {
     struct bed *bed = *state;
 
-    move_to_c(bed);
-    assert_int_equal(run_for(bed, HANDOVER_MAX / MS - 100), 0);
-    assert_true(run_for(bed, 200) > 0);
+    move_first_vip_to_c(bed);
+    assert_int_equal(run_cluster_for_ms(bed, HANDOVER_MAX / MS - 100), 0);
+    assert_true(run_cluster_for_ms(bed, 200) > 0);
 }
 
-static void test_later_planned_move_waits_too(void **state)
+static void test_later_planned_move_waits_for_an_earlier_one(void **state)
 {
     struct bed *bed = *state;
 
-    move_to_c(bed);
+    move_first_vip_to_c(bed);
     bed_move(bed, 1, NODE_B);
-    assert_int_equal(run_for(bed, 1000), 0);
+    assert_int_equal(run_cluster_for_ms(bed, 1000), 0);
 }
 
-static void test_move_after_a_fault_ends_the_wait(void **state)
+static void test_move_after_a_fault_ends_the_wait_for_next_owner(void **state)
 {
     struct bed *bed = *state;
 
-    move_to_c(bed);
+    move_first_vip_to_c(bed);
     bed_move(bed, 1, NODE_B);
     bed->table->vips[1].reason = REASON_HEALTH;
     bed_applied(bed);
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), VIPS_N);
 }
 
-static void test_vip_goes_when_the_lease_ends(void **state)
+static void test_waiting_vip_is_removed_when_the_lease_ends(void **state)
 {
     struct bed *bed = *state;
 
-    move_to_c(bed);
+    move_first_vip_to_c(bed);
     bed->now = bed->core->agent.lease_end;
     assert_false(core_may_hold(bed->core, 0, bed->now));
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), VIPS_N);
 }
 
-static void test_no_wait_in_a_cluster_with_an_older_node(void **state)
+static void test_vip_is_released_at_once_in_an_older_format(void **state)
 {
     struct bed *bed = *state;
 
     bed->table->format = HANDOVER_FORMAT - 1;
-    move_to_c(bed);
+    move_first_vip_to_c(bed);
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), 1);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_vip_stays_until_next_owner_has_applied_the_move, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_wait_has_a_limit, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_later_planned_move_waits_too, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_move_after_a_fault_ends_the_wait, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_vip_goes_when_the_lease_ends, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_no_wait_in_a_cluster_with_an_older_node, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_vip_stays_until_next_owner_has_applied_the_move,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_wait_for_next_owner_times_out, set_up_node_with_two_vips,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_later_planned_move_waits_for_an_earlier_one,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_move_after_a_fault_ends_the_wait_for_next_owner,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_waiting_vip_is_removed_when_the_lease_ends,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_vip_is_released_at_once_in_an_older_format,
+                                        set_up_node_with_two_vips, tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* ownership/reach.c: who asks a VIP, and what follows from the answers. */
+/* Tests ownership/reach.c: which nodes probe a VIP, and what the leader concludes from their results. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,8 +14,9 @@
 
 static enum reach why;
 
-/* The VIP is held by b; a, whose core it is, and c, d, e can ask. */
-static int setup(void **state)
+/* Sets up the core of node a, with one VIP that node b holds. The nodes a, c, d and e are able to probe
+ * it. */
+static int set_up_vip_on_node_b(void **state)
 {
     struct bed *bed = bed_open_up(NODES);
 
@@ -30,13 +31,13 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int tear_down_core(void **state)
 {
     bed_close(*state);
     return 0;
 }
 
-static void say(struct bed *bed, int node, enum reach reach)
+static void receive_probe_result(struct bed *bed, int node, enum reach reach)
 {
     struct heartbeat beat = bed_beat(bed, node);
 
@@ -45,135 +46,156 @@ static void say(struct bed *bed, int node, enum reach reach)
     bed_hear(bed, &beat);
 }
 
-static void test_a_few_ask(void **state)
+static void test_up_to_three_eligible_nodes_probe_a_vip(void **state)
 {
     struct bed *bed = *state;
 
     assert_int_equal(reach_askers(bed->table, 0), 1 << 0 | 1 << 2 | 1 << 3);
-    bed_links(bed, 2, false); /* ... but not who has no link, */
+    bed_links(bed, 2, false); /* A node whose interface is down does not probe. */
     assert_int_equal(reach_askers(bed->table, 0), 1 << 0 | 1 << 3 | 1 << 4);
-    bed->table->nodes[3].reads_last = 1; /* nor an older version, */
+    bed->table->nodes[3].reads_last = 1; /* A node with an older version does not probe. */
     assert_int_equal(reach_askers(bed->table, 0), 1 << 0 | 1 << 4);
-    bed_fence(bed, 4); /* nor who is out */
+    bed_fence(bed, 4); /* A fenced node does not probe. */
     assert_int_equal(reach_askers(bed->table, 0), 1 << 0);
 }
 
-static void test_one_answer_is_enough(void **state)
+static void test_one_reply_makes_a_vip_reachable(void **state)
 {
     struct bed *bed = *state;
 
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
-    say(bed, 2, REACH_NO_NEIGHBOUR);
+    receive_probe_result(bed, 2, REACH_NO_NEIGHBOUR);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_NO_NEIGHBOUR);
-    say(bed, 3, REACH_ANSWERED);
+    receive_probe_result(bed, 3, REACH_ANSWERED);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
-    say(bed, 3, REACH_SILENT);
+    receive_probe_result(bed, 3, REACH_SILENT);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
-    say(bed, 2, REACH_UNKNOWN);
-    say(bed, 3, REACH_UNKNOWN);
+    receive_probe_result(bed, 2, REACH_UNKNOWN);
+    receive_probe_result(bed, 3, REACH_UNKNOWN);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
 }
 
-static void test_who_gets_no_answer_though_others_do(void **state)
+static void test_prober_that_fails_twice_is_listed_while_others_succeed(void **state)
 {
     struct bed *bed = *state;
 
-    say(bed, 3, REACH_ANSWERED);
-    say(bed, 2, REACH_OTHER_MAC);
-    assert_int_equal(core_reached_but_by(bed->core, 0), 0); /* once proves nothing */
-    say(bed, 2, REACH_OTHER_MAC);
+    receive_probe_result(bed, 3, REACH_ANSWERED);
+    receive_probe_result(bed, 2, REACH_OTHER_MAC);
+    /* A single failed probe does not count. */
+    assert_int_equal(core_reached_but_by(bed->core, 0), 0);
+    receive_probe_result(bed, 2, REACH_OTHER_MAC);
     assert_int_equal(core_reached_but_by(bed->core, 0), 1 << 2);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
-    say(bed, 3, REACH_SILENT);
-    assert_int_equal(core_reached_but_by(bed->core, 0), 0); /* nobody gets one */
-    say(bed, 3, REACH_ANSWERED);
-    say(bed, 2, REACH_ANSWERED);
+    receive_probe_result(bed, 3, REACH_SILENT);
+    /* If no prober gets a reply, none is listed. */
+    assert_int_equal(core_reached_but_by(bed->core, 0), 0);
+    receive_probe_result(bed, 3, REACH_ANSWERED);
+    receive_probe_result(bed, 2, REACH_ANSWERED);
     assert_int_equal(core_reached_but_by(bed->core, 0), 0);
 }
 
-static void test_a_firewall_proves_nothing(void **state)
+static void test_filtered_probes_count_only_if_the_owner_reports_a_fault(void **state)
 {
     struct bed *bed = *state;
 
-    say(bed, 2, REACH_FILTERED);
-    say(bed, 3, REACH_FILTERED);
+    receive_probe_result(bed, 2, REACH_FILTERED);
+    receive_probe_result(bed, 3, REACH_FILTERED);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
-    say(bed, 1, REACH_NO_ROUTE); /* unless the owner knows better */
+    /* Filtered probes count once the owner reports a fault of its kernel. */
+    receive_probe_result(bed, 1, REACH_NO_ROUTE);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_NO_ROUTE);
-    say(bed, 1, REACH_DROPPED);
+    receive_probe_result(bed, 1, REACH_DROPPED);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_DROPPED);
-    say(bed, 1, REACH_MUTE);
+    receive_probe_result(bed, 1, REACH_MUTE);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_MUTE);
-    say(bed, 1, REACH_ALONE); /* whose packets arrive is not cut off */
+    /* The owner's report that it is isolated does not count, as the probers found its hardware address. */
+    receive_probe_result(bed, 1, REACH_ALONE);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
-    say(bed, 1, REACH_UNKNOWN);
+    receive_probe_result(bed, 1, REACH_UNKNOWN);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
 }
 
-/* R1. b has the VIP; a, c and d ask. */
-static void test_when_it_leaves(void **state)
+/* This tests rule R1 of docs/safety.md. Node b holds the VIP, and the nodes a, c and d probe it. */
+static void test_vip_moves_only_if_probers_and_owner_agree(void **state)
 {
-    const uint64_t a = 1, c = 4, d = 8, all = a | c | d;
+    const uint64_t a = 1;
+    const uint64_t c = 4;
+    const uint64_t d = 8;
+    const uint64_t all = a | c | d;
     const struct reach_words dead = {.askers = all, .failed = all, .own = REACH_ALONE};
     struct reach_words words = dead;
 
     assert_true(reach_leaves(&words, all));
-    assert_false(reach_leaves(&words, 0)); /* nobody could have it */
-    assert_false(reach_leaves(&words, 16)); /* nor does who could hear anybody there, as far as is known */
-    words.own = REACH_UNKNOWN; /* the owner hears others: a firewall, or those that ask are cut off together */
+    assert_false(reach_leaves(&words, 0)); /* No node could take the VIP. */
+    /* Only node e could take the VIP, and nothing shows that e reaches the subnet. */
+    assert_false(reach_leaves(&words, 16));
+    /* The owner reaches other hosts, so a firewall may drop the probes, or the probers are cut off
+     * together. */
+    words.own = REACH_UNKNOWN;
     assert_false(reach_leaves(&words, all));
     words = dead;
-    words.failed = c; /* a faulty one, or the others are cut off */
+    /* A single failing prober may be faulty itself. */
+    words.failed = c;
     assert_false(reach_leaves(&words, all));
     words.failed = a | c;
     assert_true(reach_leaves(&words, all));
     words.answered = d;
     assert_false(reach_leaves(&words, all));
-    words = (struct reach_words){.askers = c, .failed = c, .own = REACH_ALONE}; /* all that can ask */
+    /* A single prober is enough if there is no other one. */
+    words = (struct reach_words){.askers = c, .failed = c, .own = REACH_ALONE};
     assert_true(reach_leaves(&words, all));
     words = (struct reach_words){.askers = all, .failed = all, .own = REACH_NO_ARP};
     assert_true(reach_leaves(&words, all));
-    words = (struct reach_words){.askers = all, .failed = all, .compared = a | c, .own = REACH_UNKNOWN}; /* the owner's own address answers them */
+    /* Two probers get replies from the owner's own address, but not from the VIP. */
+    words = (struct reach_words){.askers = all, .failed = all, .compared = a | c, .own = REACH_UNKNOWN};
     assert_true(reach_leaves(&words, all));
     words.compared = a;
     assert_false(reach_leaves(&words, all));
     words.compared = a | c;
     words.answered = d;
     assert_false(reach_leaves(&words, all));
-    words = (struct reach_words){.askers = all, .filtered = all, .own = REACH_ALONE}; /* a firewall */
+    /* A firewall may drop the probes, so they do not count. */
+    words = (struct reach_words){.askers = all, .filtered = all, .own = REACH_ALONE};
     assert_false(reach_leaves(&words, all));
     words.own = REACH_NO_ROUTE;
     assert_true(reach_leaves(&words, all));
 }
 
-/* Clients beyond the subnet: b has no route to them, and others have. */
-static void test_no_gateway(void **state)
+/* Node b has no route to clients beyond the subnet, while other nodes have one. */
+static void test_missing_gateway_counts_only_if_other_nodes_have_one(void **state)
 {
     struct bed *bed = *state;
-    const uint64_t a = 1, c = 4, d = 8, all = a | c | d;
+    const uint64_t a = 1;
+    const uint64_t c = 4;
+    const uint64_t d = 8;
+    const uint64_t all = a | c | d;
     struct reach_words words = {.askers = all, .answered = all, .far = a | c, .own = REACH_NO_GATEWAY};
 
-    say(bed, 2, REACH_ANSWERED);
-    say(bed, 1, REACH_NO_GATEWAY); /* nobody has: the network is to be so */
+    receive_probe_result(bed, 2, REACH_ANSWERED);
+    /* If no node has a gateway, the network is meant to be that way. */
+    receive_probe_result(bed, 1, REACH_NO_GATEWAY);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
-    say(bed, 2, REACH_ANSWERED_FAR);
+    receive_probe_result(bed, 2, REACH_ANSWERED_FAR);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_NO_GATEWAY);
-    say(bed, 1, REACH_UNKNOWN);
+    receive_probe_result(bed, 1, REACH_UNKNOWN);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
 
-    say(bed, 1, REACH_GATEWAY_SILENT); /* nobody knows whether the others' answers */
+    /* A silent gateway makes the VIP unreachable, but does not move it: the other nodes' gateway may be
+     * silent, too. */
+    receive_probe_result(bed, 1, REACH_GATEWAY_SILENT);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_GATEWAY_SILENT);
-    say(bed, 1, REACH_UNKNOWN);
+    receive_probe_result(bed, 1, REACH_UNKNOWN);
 
     assert_true(reach_leaves(&words, all));
-    assert_false(reach_leaves(&words, d)); /* nor has who could hold it */
-    words.far = a; /* by the word of one */
+    /* The only node that could take the VIP has no gateway either. */
+    assert_false(reach_leaves(&words, d));
+    words.far = a; /* A single prober with a gateway is not enough. */
     assert_false(reach_leaves(&words, all));
     words.far = all;
     words.own = REACH_UNKNOWN;
@@ -182,8 +204,9 @@ static void test_no_gateway(void **state)
     assert_false(reach_leaves(&words, all));
 }
 
-/* The leader writes down what lasts, and the planner does the rest; where it was not reached the VIP does not go back to. */
-static void test_the_leader_moves_it(void **state)
+/* The leader records a lasting failure in the table, and the planner then moves the VIP away from that
+ * node. */
+static void test_leader_moves_an_unreachable_vip(void **state)
 {
     struct bed *bed = *state;
     struct outcome outcome;
@@ -192,7 +215,7 @@ static void test_the_leader_moves_it(void **state)
     bed_lead(bed);
     for (uint64_t ms = 100; ms <= 6000 && bed->table->vips[0].unreached == 0; ms += 100) {
         for (int node = 1; node < NODES; node++) {
-            say(bed, node, node == 1 ? REACH_ALONE : REACH_NO_NEIGHBOUR);
+            receive_probe_result(bed, node, node == 1 ? REACH_ALONE : REACH_NO_NEIGHBOUR);
             bed_acked(bed, node);
         }
         bed_at(bed, ms);
@@ -211,8 +234,8 @@ static void test_the_leader_moves_it(void **state)
     assert_int_not_equal(bed->command.move.moves[0].to, 1);
 }
 
-/* Node b, which the VIP prefers, is never reached: it is tried less and less often. */
-static void test_a_dead_path_is_tried_less_and_less(void **state)
+/* The VIP prefers node b, but is never reachable there. It returns to b at growing intervals. */
+static void test_failback_to_an_unreachable_node_backs_off(void **state)
 {
     struct bed *bed = *state;
     struct outcome outcome;
@@ -227,7 +250,11 @@ static void test_a_dead_path_is_tried_less_and_less(void **state)
     for (time_ns end = bed->now + 7200000 * MS; bed->now < end; bed->now += 500 * MS) {
         int8_t owner = bed->table->vips[0].owner;
         for (int node = 1; node < NODES; node++) {
-            say(bed, node, node == owner ? (owner == 1 ? REACH_ALONE : REACH_UNKNOWN) : owner == 1 ? REACH_NO_NEIGHBOUR : REACH_ANSWERED);
+            if (node == owner) {
+                receive_probe_result(bed, node, owner == 1 ? REACH_ALONE : REACH_UNKNOWN);
+            } else {
+                receive_probe_result(bed, node, owner == 1 ? REACH_NO_NEIGHBOUR : REACH_ANSWERED);
+            }
             bed_acked(bed, node);
         }
         for (int turns = 0; bed->proposals && turns < 5; turns++) {
@@ -236,13 +263,15 @@ static void test_a_dead_path_is_tried_less_and_less(void **state)
             bed_proposed(bed, bed->table->applied);
             bed_applied(bed);
         }
-        returns += owner != 1 && bed->table->vips[0].owner == 1;
+        if (owner != 1 && bed->table->vips[0].owner == 1) {
+            returns++;
+        }
     }
-    assert_in_range(returns, 2, 4); /* after 10, 20 and 40 minutes */
+    assert_in_range(returns, 2, 4); /* The VIP returns after 10, 20 and 40 minutes. */
 }
 
-/* Those that ask may have different reasons, in turn: that is no news for the log. */
-static void test_silence_is_written_once(void **state)
+/* The probers report different reasons in turn, which must not cause further log entries. */
+static void test_unreachable_vip_is_recorded_once_despite_changing_reasons(void **state)
 {
     struct bed *bed = *state;
     struct outcome outcome;
@@ -252,13 +281,16 @@ static void test_silence_is_written_once(void **state)
     bed_lead(bed);
     for (uint64_t ms = 100; ms <= 8000; ms += 100) {
         for (int node = 1; node < NODES; node++) {
-            say(bed, node, node == 1 ? REACH_UNKNOWN : ms / 500 % 2 ? REACH_SILENT : REACH_NO_NEIGHBOUR);
+            enum reach failure = ms / 500 % 2 ? REACH_SILENT : REACH_NO_NEIGHBOUR;
+            receive_probe_result(bed, node, node == 1 ? REACH_UNKNOWN : failure);
             bed_acked(bed, node);
         }
         bed_at(bed, ms);
         if (bed->proposals) {
             bed->proposals = 0;
-            written += bed->command.type == COMMAND_REACHED;
+            if (bed->command.type == COMMAND_REACHED) {
+                written++;
+            }
             table_apply(bed->table, bed->table->applied + 1, &bed->command, &outcome);
             bed_proposed(bed, bed->table->applied);
             bed_applied(bed);
@@ -268,8 +300,9 @@ static void test_silence_is_written_once(void **state)
     assert_int_equal(written, 1);
 }
 
-/* How often the leader has written something down of it by then; all heartbeats arrive, and `failed` finds it silent with the first of them. */
-static unsigned written(struct bed *bed, uint64_t from_ms, uint64_t until_ms, int failed)
+/* Runs the cluster from from_ms to until_ms. All heartbeats arrive, and the first one of the node `failed`
+ * reports a failed probe. Returns how many COMMAND_REACHED entries the leader has proposed. */
+static unsigned run_and_count_reach_entries(struct bed *bed, uint64_t from_ms, uint64_t until_ms, int failed)
 {
     struct outcome outcome;
     unsigned n = 0;
@@ -277,7 +310,7 @@ static unsigned written(struct bed *bed, uint64_t from_ms, uint64_t until_ms, in
     for (uint64_t ms = from_ms; ms <= until_ms; ms += 100) {
         for (int node = 1; node < NODES; node++) {
             if (ms == from_ms && node == failed) {
-                say(bed, node, REACH_SILENT);
+                receive_probe_result(bed, node, REACH_SILENT);
             } else {
                 bed_heard(bed, node);
             }
@@ -286,7 +319,9 @@ static unsigned written(struct bed *bed, uint64_t from_ms, uint64_t until_ms, in
         bed_at(bed, ms);
         if (bed->proposals) {
             bed->proposals = 0;
-            n += bed->command.type == COMMAND_REACHED;
+            if (bed->command.type == COMMAND_REACHED) {
+                n++;
+            }
             table_apply(bed->table, bed->table->applied + 1, &bed->command, &outcome);
             bed_proposed(bed, bed->table->applied);
             bed_applied(bed);
@@ -295,57 +330,62 @@ static unsigned written(struct bed *bed, uint64_t from_ms, uint64_t until_ms, in
     return n;
 }
 
-/* An answer may be late on a busy host. */
-static void test_history_is_told_of_what_lasts(void **state)
+/* A single failed probe is not recorded, because a reply may just be late on a busy host. */
+static void test_unreachable_vip_is_recorded_after_one_prober_fails_twice(void **state)
 {
     struct bed *bed = *state;
 
     bed->table->format = 2;
     bed_lead(bed);
-    assert_int_equal(written(bed, 100, 5000, 2), 0);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO); /* who asks is told */
-    assert_int_equal(written(bed, 5100, 6000, 3), 0); /* another one, whose answer was late, too */
-    assert_int_equal(written(bed, 6100, 7000, 2), 1);
+    assert_int_equal(run_and_count_reach_entries(bed, 100, 5000, 2), 0);
+    /* A status query shows the failure although it is not recorded. */
+    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    /* A single failure of another prober is not recorded either. */
+    assert_int_equal(run_and_count_reach_entries(bed, 5100, 6000, 3), 0);
+    assert_int_equal(run_and_count_reach_entries(bed, 6100, 7000, 2), 1);
 }
 
-/* It answers nothing where it is, though its node does by its own address: that is a firewall's, for the questions alone or for all. */
-static void test_compared_with_where_it_was(void **state)
+/* The VIP does not reply, but its owner does at its own address. A firewall may then drop only the probes,
+ * or all of the VIP's traffic. */
+static void test_blocked_vip_is_unreachable_if_it_replied_on_its_last_owner(void **state)
 {
     struct bed *bed = *state;
 
-    say(bed, 2, REACH_CLOSED);
+    receive_probe_result(bed, 2, REACH_CLOSED);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
-    say(bed, 2, REACH_ANSWERED);
-    say(bed, 2, REACH_CLOSED); /* one that came later */
+    receive_probe_result(bed, 2, REACH_ANSWERED);
+    /* The VIP has replied on this node before, so a new firewall rule may drop just the probes. */
+    receive_probe_result(bed, 2, REACH_CLOSED);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
     bed_move(bed, 0, 3);
     bed_applied(bed);
-    say(bed, 2, REACH_CLOSED);
+    receive_probe_result(bed, 2, REACH_CLOSED);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_CLOSED);
 }
 
-static void test_a_move_begins_anew(void **state)
+static void test_move_discards_earlier_probe_results(void **state)
 {
     struct bed *bed = *state;
 
-    say(bed, 3, REACH_SILENT);
+    receive_probe_result(bed, 3, REACH_SILENT);
     struct heartbeat late = bed_beat(bed, 3);
     late.n_reaches = 1;
     late.reaches[0] = (struct reach_item){.vip = 0, .reach = REACH_SILENT};
     bed_move(bed, 0, 2);
     bed_applied(bed);
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
-    bed_hear(bed, &late); /* of before the move */
+    bed_hear(bed, &late); /* This result is from before the move. */
     assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
 }
 
-/* What this node found out itself goes out with the next heartbeat, but not what a move has overtaken. */
-static void test_it_is_told_once(void **state)
+/* This node's own probe result goes out with the next heartbeat, unless the VIP has moved since the probe. */
+static void test_probe_result_is_sent_in_one_heartbeat(void **state)
 {
     struct bed *bed = *state;
-    struct asked_vip asked[2] = {{.moved = bed->table->vips[0].moved, .item = {.vip = 0, .reach = REACH_ANSWERED}},
-                                 {.moved = bed->table->vips[0].moved - 1, .item = {.vip = 0, .reach = REACH_SILENT}}};
+    struct asked_vip asked[2] = {
+        {.moved = bed->table->vips[0].moved, .item = {.vip = 0, .reach = REACH_ANSWERED}},
+        {.moved = bed->table->vips[0].moved - 1, .item = {.vip = 0, .reach = REACH_SILENT}}};
 
     bed_step(bed, (struct event){.type = EV_ASKED, .asked = {.list = asked, .n = 2}});
     bed_at(bed, 100);
@@ -358,20 +398,21 @@ static void test_it_is_told_once(void **state)
     assert_int_equal(bed_find(bed, ACT_HEARTBEAT)->heartbeat.n_reaches, 0);
 }
 
-static void test_what_silence_proves(void **state)
+static void test_probes_without_reply_are_classified(void **state)
 {
     const struct
     {
         struct silence silence;
         enum reach reach;
     } all[] = {
-        {{.answered = true, .unfound = true}, REACH_UNKNOWN}, /* this node may be cut off */
+        {{.answered = true, .unfound = true}, REACH_UNKNOWN}, /* The prober may be cut off. */
         {{.answered = true, .other_mac = true}, REACH_UNKNOWN},
         {{.others = true, .unfound = true}, REACH_NO_NEIGHBOUR},
         {{.others = true, .other_mac = true}, REACH_OTHER_MAC},
         {{.others = true, .answered = true}, REACH_SILENT},
         {{.others = true}, REACH_FILTERED},
-        {{.own = true, .unfound = true}, REACH_NOT_PASSED}, /* whom the VIP's node answers is not cut off */
+        /* A prober that gets replies from the VIP's owner is not cut off. */
+        {{.own = true, .unfound = true}, REACH_NOT_PASSED},
         {{.others = true, .own = true, .answered = true}, REACH_NOT_PASSED},
         {{.others = true, .own = true}, REACH_CLOSED},
         {{.others = true, .own = true, .other_mac = true}, REACH_OTHER_MAC},
@@ -385,20 +426,32 @@ static void test_what_silence_proves(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_few_ask, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_one_answer_is_enough, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_who_gets_no_answer_though_others_do, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_firewall_proves_nothing, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_no_gateway, setup, teardown),
-        cmocka_unit_test(test_when_it_leaves),
-        cmocka_unit_test_setup_teardown(test_the_leader_moves_it, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_dead_path_is_tried_less_and_less, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_silence_is_written_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_history_is_told_of_what_lasts, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_compared_with_where_it_was, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_move_begins_anew, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_it_is_told_once, setup, teardown),
-        cmocka_unit_test(test_what_silence_proves),
+        cmocka_unit_test_setup_teardown(test_up_to_three_eligible_nodes_probe_a_vip, set_up_vip_on_node_b,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_one_reply_makes_a_vip_reachable, set_up_vip_on_node_b,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_prober_that_fails_twice_is_listed_while_others_succeed,
+                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_filtered_probes_count_only_if_the_owner_reports_a_fault,
+                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_missing_gateway_counts_only_if_other_nodes_have_one,
+                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test(test_vip_moves_only_if_probers_and_owner_agree),
+        cmocka_unit_test_setup_teardown(test_leader_moves_an_unreachable_vip, set_up_vip_on_node_b,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_failback_to_an_unreachable_node_backs_off, set_up_vip_on_node_b,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_unreachable_vip_is_recorded_once_despite_changing_reasons,
+                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_unreachable_vip_is_recorded_after_one_prober_fails_twice,
+                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_blocked_vip_is_unreachable_if_it_replied_on_its_last_owner,
+                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_move_discards_earlier_probe_results, set_up_vip_on_node_b,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_probe_result_is_sent_in_one_heartbeat, set_up_vip_on_node_b,
+                                        tear_down_core),
+        cmocka_unit_test(test_probes_without_reply_are_classified),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* ownership/restart.c: a node that has announced its restart gets a grace period. */
+/* Tests ownership/restart.c: a node that has announced its restart gets a grace period and a longer lease. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,19 +12,19 @@
 #define NODE_B 1
 #define NODE_C 2
 
-static int setup(void **state)
+static int set_up_three_voters(void **state)
 {
     *state = bed_open_up(3);
     return 0;
 }
 
-static int teardown(void **state)
+static int tear_down_core(void **state)
 {
     bed_close(*state);
     return 0;
 }
 
-static void receive_announcement(struct bed *bed)
+static void receive_restart_announcement(struct bed *bed)
 {
     struct heartbeat beat = bed_beat(bed, NODE_C);
 
@@ -32,7 +32,7 @@ static void receive_announcement(struct bed *bed)
     bed_hear(bed, &beat);
 }
 
-static void receive_from_new_run(struct bed *bed, uint32_t lease_ms)
+static void receive_heartbeat_after_restart(struct bed *bed, uint32_t lease_ms)
 {
     struct heartbeat beat = bed_beat(bed, NODE_C);
 
@@ -45,28 +45,28 @@ static void test_node_that_does_not_return_is_silent_after_the_grace_period(void
 {
     struct bed *bed = *state;
 
-    receive_announcement(bed);
+    receive_restart_announcement(bed);
     bed_at(bed, 1999);
     assert_false(core_silent(bed->core, NODE_C, bed->now));
     bed_at(bed, 2001);
     assert_true(core_silent(bed->core, NODE_C, bed->now));
 }
 
-static void test_grace_period_ends_when_the_new_run_has_a_lease(void **state)
+static void test_grace_period_ends_when_the_restarted_node_has_a_lease(void **state)
 {
     struct bed *bed = *state;
 
-    receive_announcement(bed);
-    receive_from_new_run(bed, 0);
+    receive_restart_announcement(bed);
+    receive_heartbeat_after_restart(bed, 0);
     bed_at(bed, 500);
     assert_false(core_silent(bed->core, NODE_C, bed->now));
 
-    receive_from_new_run(bed, 400);
+    receive_heartbeat_after_restart(bed, 400);
     bed_at(bed, 1000);
     assert_true(core_silent(bed->core, NODE_C, bed->now));
 }
 
-static void test_announcement_is_known_when_the_leader_has_acked_it(void **state)
+static void test_restart_is_known_when_the_leader_has_acked_it(void **state)
 {
     struct bed *bed = *state;
 
@@ -85,7 +85,7 @@ static void test_announcement_is_known_when_the_leader_has_acked_it(void **state
 }
 
 /* Returns the lease that this voter grants in its reply to a heartbeat of the node. */
-static uint32_t granted_ms(struct bed *bed, int node, bool restarts)
+static uint32_t request_lease_ms(struct bed *bed, int node, bool restarts)
 {
     struct heartbeat beat = bed_beat(bed, node);
 
@@ -98,7 +98,7 @@ static uint32_t granted_ms(struct bed *bed, int node, bool restarts)
     return reply->answer->lease_us / 1000;
 }
 
-static void commit_restart(struct bed *bed)
+static void commit_restart_entry(struct bed *bed)
 {
     struct command command = {.type = COMMAND_RESTART, .format = FORMAT_LAST, .restart.promise_ms = 2000};
 
@@ -107,36 +107,41 @@ static void commit_restart(struct bed *bed)
     bed_applied(bed);
 }
 
-static void test_longer_lease_needs_the_entry_and_the_announcement(void **state)
+static void test_longer_lease_needs_log_entry_and_restart_announcement(void **state)
 {
     struct bed *bed = *state;
-    uint32_t usual_ms = granted_ms(bed, NODE_B, false);
+    uint32_t usual_ms = request_lease_ms(bed, NODE_B, false);
 
-    assert_int_equal(granted_ms(bed, NODE_C, true), usual_ms);
-    commit_restart(bed);
-    assert_in_range(granted_ms(bed, NODE_C, true), 1900, 2000);
-    assert_int_equal(granted_ms(bed, NODE_B, false), usual_ms);
+    assert_int_equal(request_lease_ms(bed, NODE_C, true), usual_ms);
+    commit_restart_entry(bed);
+    assert_in_range(request_lease_ms(bed, NODE_C, true), 1900, 2000);
+    assert_int_equal(request_lease_ms(bed, NODE_B, false), usual_ms);
 }
 
-static void test_longer_promises_end_so_that_the_change_can_be_closed(void **state)
+static void test_longer_promises_for_a_restart_end_after_the_grace_period(void **state)
 {
     struct bed *bed = *state;
-    uint32_t usual_ms = granted_ms(bed, NODE_B, false);
+    uint32_t usual_ms = request_lease_ms(bed, NODE_B, false);
 
-    commit_restart(bed);
+    commit_restart_entry(bed);
     assert_int_equal(pace_longest(bed->core), 2000 * MS);
     bed_at(bed, 2001);
-    assert_int_equal(granted_ms(bed, NODE_C, true), usual_ms);
+    assert_int_equal(request_lease_ms(bed, NODE_C, true), usual_ms);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_node_that_does_not_return_is_silent_after_the_grace_period, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_grace_period_ends_when_the_new_run_has_a_lease, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_announcement_is_known_when_the_leader_has_acked_it, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_longer_lease_needs_the_entry_and_the_announcement, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_longer_promises_end_so_that_the_change_can_be_closed, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_node_that_does_not_return_is_silent_after_the_grace_period,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_grace_period_ends_when_the_restarted_node_has_a_lease,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_restart_is_known_when_the_leader_has_acked_it,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_longer_lease_needs_log_entry_and_restart_announcement,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_longer_promises_for_a_restart_end_after_the_grace_period,
+                                        set_up_three_voters, tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

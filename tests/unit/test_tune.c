@@ -1,4 +1,5 @@
-/* ownership/tune.c and delay.c: which timing the leader chooses, and what it goes by. */
+/* Tests ownership/tune.c and delay.c: which delays the nodes measure, and which timing the leader chooses
+ * for them. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,12 +12,15 @@
 #include "ownership/tune.h"
 #include "table/timing.h"
 
-#define FAST 20
-#define DEFAULT 100
-#define WAN 500
+#define MESSAGE_SIZE 192
 
-/* The interval that is chosen, 0 = the timing stays. What was decided is in force from then on. */
-static uint32_t decide(struct tune_input *input, uint32_t delay_ms, uint64_t calm_ms)
+#define FAST_INTERVAL_MS 20
+#define DEFAULT_INTERVAL_MS 100
+#define WAN_INTERVAL_MS 500
+
+/* Lets tune_decide() choose a timing, and makes that the current one in `input`. Returns its heartbeat
+ * interval, or 0 if the timing stays. */
+static uint32_t choose_interval_ms(struct tune_input *input, uint32_t delay_ms, uint64_t calm_ms)
 {
     struct timing timing;
 
@@ -29,71 +33,81 @@ static uint32_t decide(struct tune_input *input, uint32_t delay_ms, uint64_t cal
     return timing.interval_ms;
 }
 
-static struct tune_input begin(const char *profile)
+static struct tune_input make_tune_input(const char *profile)
 {
-    return (struct tune_input){.range = timing_range_default(), .timing = *timing_profile(profile), .stood_ms = TUNE_FIRST_MS};
+    return (struct tune_input){
+        .range = timing_range_default(), .timing = *timing_profile(profile), .stood_ms = TUNE_FIRST_MS};
 }
 
-static void test_slower_at_once_faster_by_steps(void **state)
+static void test_timing_slows_down_at_once_and_speeds_up_in_steps(void **state)
 {
-    struct tune_input input = begin("default");
+    struct tune_input input = make_tune_input("default");
 
     (void)state;
-    assert_int_equal(decide(&input, 0, TUNE_FIRST_MS - 1), 0);
-    assert_int_equal(decide(&input, 0, TUNE_FIRST_MS), 50); /* none was too fast yet */
-    assert_int_equal(decide(&input, 0, TUNE_FIRST_MS), FAST);
-    assert_int_equal(decide(&input, 0, 100ull * TUNE_CALM_MS), 0); /* the bound */
-    assert_int_equal(decide(&input, 400, 0), WAN);
+    assert_int_equal(choose_interval_ms(&input, 0, TUNE_FIRST_MS - 1), 0);
+    /* A short time without delays is enough, because no timing has proved too fast yet. */
+    assert_int_equal(choose_interval_ms(&input, 0, TUNE_FIRST_MS), 50);
+    assert_int_equal(choose_interval_ms(&input, 0, TUNE_FIRST_MS), FAST_INTERVAL_MS);
+    /* The timing is already the fastest of the range. */
+    assert_int_equal(choose_interval_ms(&input, 0, 100ull * TUNE_CALM_MS), 0);
+    assert_int_equal(choose_interval_ms(&input, 400, 0), WAN_INTERVAL_MS);
     assert_int_equal(input.tuned.delay.ms, 400);
     assert_int_equal(input.tuned.delay.node, 2);
-    assert_int_equal(decide(&input, 400, TUNE_CALM_MS), 0);
-    assert_int_equal(decide(&input, 2900, 0), 0); /* nothing is slower */
-    assert_int_equal(decide(&input, 0, TUNE_CALM_MS - 1), 0);
-    assert_int_equal(decide(&input, 0, TUNE_CALM_MS), 200);
-    assert_int_equal(input.tuned.delay.ms, 400); /* still why it is not faster */
+    assert_int_equal(choose_interval_ms(&input, 400, TUNE_CALM_MS), 0);
+    assert_int_equal(choose_interval_ms(&input, 2900, 0), 0); /* There is no slower timing. */
+    assert_int_equal(choose_interval_ms(&input, 0, TUNE_CALM_MS - 1), 0);
+    assert_int_equal(choose_interval_ms(&input, 0, TUNE_CALM_MS), 200);
+    /* The delay is still recorded as the reason why the timing is not faster. */
+    assert_int_equal(input.tuned.delay.ms, 400);
 }
 
-static void test_within_the_bounds(void **state)
+static void test_timing_stays_within_the_configured_range(void **state)
 {
-    struct tune_input input = begin("wan");
+    struct tune_input input = make_tune_input("wan");
 
     (void)state;
-    input.range = (struct timing_range){5, DEFAULT};
-    assert_int_equal(decide(&input, 0, 0), DEFAULT);
-    assert_int_equal(decide(&input, 2000, 0), 0);
+    input.range = (struct timing_range){5, DEFAULT_INTERVAL_MS};
+    assert_int_equal(choose_interval_ms(&input, 0, 0), DEFAULT_INTERVAL_MS);
+    assert_int_equal(choose_interval_ms(&input, 2000, 0), 0);
     for (uint32_t interval = 50; interval >= 5; interval = interval == 50 ? 20 : interval / 2) {
-        assert_int_equal(decide(&input, 0, TUNE_CALM_MS), interval);
+        assert_int_equal(choose_interval_ms(&input, 0, TUNE_CALM_MS), interval);
     }
-    input.timing = (struct timing){100, 1200, 1500, 20, 1300}; /* set by hand before */
-    assert_int_equal(decide(&input, 0, 0), DEFAULT);
+    /* An administrator had set this timing, which is none of the steps. */
+    input.timing = (struct timing){100, 1200, 1500, 20, 1300};
+    assert_int_equal(choose_interval_ms(&input, 0, 0), DEFAULT_INTERVAL_MS);
     assert_int_equal(input.timing.suspect_ms, 400);
 }
 
-/* A host stands still for 200 ms every two minutes, for a day: the timing does not go up and down for ever. */
-static void test_it_does_not_oscillate(void **state)
+/* A host stalls for 200 ms every two minutes, for a day. The timing must not keep changing back and forth. */
+static void test_timing_does_not_oscillate_with_periodic_stalls(void **state)
 {
-    struct tune_input input = begin("default");
-    uint64_t since = 0, calm = 0;
-    unsigned changes = 0, late = 0;
+    struct tune_input input = make_tune_input("default");
+    uint64_t since = 0;
+    uint64_t calm = 0;
+    unsigned changes = 0;
+    unsigned late = 0;
 
     (void)state;
     for (uint64_t s = 1; s < 86400; s++) {
-        bool hiccup = s % 120 < 30; /* for so long it is remembered */
+        bool hiccup = s % 120 < 30; /* A stall is remembered for 30 seconds. */
         uint32_t faster = timing_bears_ms(timing_step(timing_step_of(input.timing.interval_ms) - 1));
-        late += s % 120 == 0 && timing_bears_ms(&input.timing) < 200;
+        if (s % 120 == 0 && timing_bears_ms(&input.timing) < 200) {
+            late++;
+        }
         calm = hiccup && faster < 200 ? s : calm;
         input.stood_ms = (s - since) * 1000;
-        if (decide(&input, hiccup ? 200 : 0, (s - calm) * 1000) != 0) {
+        if (choose_interval_ms(&input, hiccup ? 200 : 0, (s - calm) * 1000) != 0) {
             changes++;
             since = s;
         }
     }
     assert_in_range(changes, 1, 60);
-    assert_in_range(late, 0, 40); /* of 720 */
+    /* Of the 720 stalls, only a few may meet a timing that is too fast. */
+    assert_in_range(late, 0, 40);
 }
 
-/* What the leader has proposed so far is committed. */
-static void settle(struct bed *bed)
+/* Commits everything that the leader has proposed so far. */
+static void commit_proposals(struct bed *bed)
 {
     while (bed->proposals > 0) {
         bed->proposals = 0;
@@ -103,7 +117,7 @@ static void settle(struct bed *bed)
     }
 }
 
-static void set_auto(struct bed *bed)
+static void enable_auto_timing(struct bed *bed)
 {
     struct command command = {.type = COMMAND_SETTINGS, .format = 2, .settings = bed->table->settings};
 
@@ -113,7 +127,7 @@ static void set_auto(struct bed *bed)
     bed_applied(bed);
 }
 
-static struct delay longest(struct bed *bed)
+static struct delay get_longest_delay(struct bed *bed)
 {
     struct delay delay;
 
@@ -121,7 +135,7 @@ static struct delay longest(struct bed *bed)
     return delay;
 }
 
-static void serve(struct bed *bed, unsigned beats)
+static void run_timer_steps(struct bed *bed, unsigned beats)
 {
     for (unsigned i = 0; i < beats; i++) {
         bed->now = bed->core->deadline < bed->now + 20 * MS ? bed->core->deadline : bed->now + 20 * MS;
@@ -135,60 +149,64 @@ static void serve(struct bed *bed, unsigned beats)
     }
 }
 
-static void test_what_is_measured(void **state)
+static void test_stalls_of_peers_and_of_the_event_loop_are_measured(void **state)
 {
     struct bed *bed = *state;
 
-    serve(bed, 50);
+    run_timer_steps(bed, 50);
     assert_true(bed->core->agent.running);
-    assert_in_range(longest(bed).ms, 0, 20);
+    assert_in_range(get_longest_delay(bed).ms, 0, 20);
 
     bed_heard(bed, 2);
-    for (int i = 0; i < 15; i++) { /* node c is silent for 300 ms and has lost no heartbeat: it stood still */
-        serve(bed, 1);
+    /* Node c is silent for 300 ms without a gap in its sequence numbers, which means that it has stalled. */
+    for (int i = 0; i < 15; i++) {
+        run_timer_steps(bed, 1);
         bed_heard(bed, 1);
-        bed->seq[2] -= i % 5 == 0;
+        if (i % 5 == 0) {
+            bed->seq[2]--;
+        }
     }
     bed->seq[2] = bed->core->hearing[2].last.seq;
     bed->now += 10 * MS;
     time_ns silent = bed->now - bed->core->hearing[2].heard;
     bed_heard(bed, 2);
-    serve(bed, 10);
-    assert_true(silent > 100 * MS || longest(bed).cause != DELAY_SILENCE);
+    run_timer_steps(bed, 10);
+    assert_true(silent > 100 * MS || get_longest_delay(bed).cause != DELAY_SILENCE);
 
-    bed->now = bed->core->deadline + 350 * MS; /* this node stands still: that is longer, and nobody else's fault */
+    /* This node stalls. That is the longest delay, and must not be attributed to a peer. */
+    bed->now = bed->core->deadline + 350 * MS;
     bed_step(bed, (struct event){.type = EV_TIMER});
     bed_heard(bed, 2);
-    serve(bed, 10);
-    assert_int_equal(longest(bed).cause, DELAY_LOOP);
-    assert_int_equal(longest(bed).node, 0);
-    assert_in_range(longest(bed).ms, 350, 360);
+    run_timer_steps(bed, 10);
+    assert_int_equal(get_longest_delay(bed).cause, DELAY_LOOP);
+    assert_int_equal(get_longest_delay(bed).node, 0);
+    assert_in_range(get_longest_delay(bed).ms, 350, 360);
 }
 
-static void stand_still(struct bed *bed, time_ns how_long)
+static void stall_event_loop(struct bed *bed, time_ns how_long)
 {
     bed->now = bed->core->deadline + how_long;
     bed_step(bed, (struct event){.type = EV_TIMER});
-    serve(bed, 10);
+    run_timer_steps(bed, 10);
 }
 
 static void test_a_single_pause_is_remembered_for_days(void **state)
 {
     struct bed *bed = *state;
 
-    serve(bed, 20);
-    set_auto(bed);
-    stand_still(bed, 30000 * MS);
-    assert_in_range(longest(bed).ms, 30000, 30020);
+    run_timer_steps(bed, 20);
+    enable_auto_timing(bed);
+    stall_event_loop(bed, 30000 * MS);
+    assert_in_range(get_longest_delay(bed).ms, 30000, 30020);
     assert_int_equal(core_pause(bed->core, bed->now).cause, DELAY_LOOP);
     assert_true(bed->core->delays.pause_until > bed->now + 2 * 86400000ull * MS);
 
-    serve(bed, 4000);
-    assert_in_range(longest(bed).ms, 0, 100);
+    run_timer_steps(bed, 4000);
+    assert_in_range(get_longest_delay(bed).ms, 0, 100);
     assert_in_range(core_pause(bed->core, bed->now).ms, 30000, 30020);
 
     bed->core->delays.pause_until = bed->now;
-    serve(bed, 20);
+    run_timer_steps(bed, 20);
     assert_int_equal(core_pause(bed->core, bed->now).cause, DELAY_NONE);
 }
 
@@ -197,83 +215,93 @@ static void test_a_remembered_pause_slows_the_timing(void **state)
     struct bed *bed = *state;
 
     bed_lead(bed);
-    serve(bed, 20);
-    set_auto(bed);
-    serve(bed, 5);
-    settle(bed);
+    run_timer_steps(bed, 20);
+    enable_auto_timing(bed);
+    run_timer_steps(bed, 5);
+    commit_proposals(bed);
     struct heartbeat beat = bed_beat(bed, 2);
     beat.pause = (struct delay){.ms = 1500, .cause = DELAY_SILENCE, .node = 1};
     bed_hear(bed, &beat);
     assert_int_equal(bed->command.type, COMMAND_TUNE);
-    assert_int_equal(bed->command.tune.timing.interval_ms, WAN);
+    assert_int_equal(bed->command.tune.timing.interval_ms, WAN_INTERVAL_MS);
 }
 
-static void test_the_leader_changes_it(void **state)
+static void test_leader_changes_the_timing_only_while_it_is_auto(void **state)
 {
     struct bed *bed = *state;
 
     bed_lead(bed);
-    serve(bed, 20);
-    set_auto(bed);
-    serve(bed, 5);
-    settle(bed);
+    run_timer_steps(bed, 20);
+    enable_auto_timing(bed);
+    run_timer_steps(bed, 5);
+    commit_proposals(bed);
     struct heartbeat beat = bed_beat(bed, 2);
     beat.own_delay = (struct delay){700, DELAY_LOOP, 2, 1};
     bed_hear(bed, &beat);
     assert_int_equal(bed->proposals, 1);
     assert_int_equal(bed->command.type, COMMAND_TUNE);
-    assert_int_equal(bed->command.tune.timing.interval_ms, WAN);
+    assert_int_equal(bed->command.tune.timing.interval_ms, WAN_INTERVAL_MS);
     assert_int_equal(bed->command.tune.tuned.delay.node, 2);
     struct command tune = bed->command;
     uint64_t revision = bed->table->revision;
     bed_commit(bed, &tune);
-    assert_int_equal(bed->table->timing.interval_ms, WAN);
-    assert_int_equal(bed->table->revision, revision); /* the document says `auto`, as before */
-    assert_int_equal(bed_apply(bed, &tune), OUTCOME_STALE); /* L0 */
+    assert_int_equal(bed->table->timing.interval_ms, WAN_INTERVAL_MS);
+    /* The cluster document is unchanged, as it still has `timing: auto`. */
+    assert_int_equal(bed->table->revision, revision);
+    /* The same command is stale when it is applied again (rule L0). */
+    assert_int_equal(bed_apply(bed, &tune), OUTCOME_STALE);
 
     struct command hand = {.type = COMMAND_SETTINGS, .format = 2, .settings = bed->table->settings};
     hand.settings.range = (struct timing_range){0, 0};
     hand.settings.timing = *timing_profile("default");
     bed_commit(bed, &hand);
     tune.tune.index = bed->table->timing_change.index;
-    assert_int_equal(bed_apply(bed, &tune), OUTCOME_STALE); /* it is no longer the leader's */
-    assert_int_equal(bed->table->timing.interval_ms, DEFAULT);
+    /* The leader may not change a timing that an administrator has set. */
+    assert_int_equal(bed_apply(bed, &tune), OUTCOME_STALE);
+    assert_int_equal(bed->table->timing.interval_ms, DEFAULT_INTERVAL_MS);
     assert_int_equal(bed->table->tuned.delay.cause, DELAY_NONE);
 }
 
-/* The leader serves until the timing has that interval, and hears of no delay but `late_ms` at first. How long that takes. */
-static uint64_t ms_until(struct bed *bed, uint32_t interval_ms, uint32_t late_ms)
+/* Reports one delay of `late_ms` to the leader, and runs the cluster until the timing has the given
+ * heartbeat interval. Returns how many milliseconds that took. */
+static uint64_t measure_ms_until_interval(struct bed *bed, uint32_t interval_ms, uint32_t late_ms)
 {
     time_ns begin = bed->now;
     struct heartbeat beat = bed_beat(bed, 2);
 
     beat.own_delay = late_ms == 0 ? (struct delay){0} : (struct delay){late_ms, DELAY_LOOP, 2, 1};
     bed_hear(bed, &beat);
-    for (settle(bed); bed->table->timing.interval_ms != interval_ms && bed->now < begin + 10ull * TUNE_CALM_MS * MS; settle(bed)) {
-        serve(bed, 1);
+    commit_proposals(bed);
+    while (bed->table->timing.interval_ms != interval_ms && bed->now < begin + 10ull * TUNE_CALM_MS * MS) {
+        run_timer_steps(bed, 1);
+        commit_proposals(bed);
     }
     return (bed->now - begin) / MS;
 }
 
-static void test_one_calm_is_for_all_steps(void **state)
+static void test_one_period_without_delays_allows_several_faster_steps(void **state)
 {
     struct bed *bed = *state;
 
     bed_lead(bed);
-    serve(bed, 20);
-    set_auto(bed);
-    assert_in_range(ms_until(bed, FAST, 0), 2 * TUNE_FIRST_MS, 3 * TUNE_FIRST_MS);
-    assert_in_range(ms_until(bed, DEFAULT, 100), 0, 100); /* a host gets slower and slower */
-    assert_in_range(ms_until(bed, 200, 200), 0, 100);
-    assert_in_range(ms_until(bed, WAN, 400), 0, 100);
-    assert_in_range(ms_until(bed, FAST, 0), TUNE_CALM_MS + 3 * TUNE_FIRST_MS, TUNE_CALM_MS + 4 * TUNE_FIRST_MS);
-    assert_in_range(ms_until(bed, WAN, 400), 0, 100);
-    assert_in_range(ms_until(bed, FAST, 0), 2 * TUNE_CALM_MS, 2 * TUNE_CALM_MS + 4 * TUNE_FIRST_MS);
+    run_timer_steps(bed, 20);
+    enable_auto_timing(bed);
+    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_FIRST_MS,
+                    3 * TUNE_FIRST_MS);
+    /* The delays of a host grow step by step. */
+    assert_in_range(measure_ms_until_interval(bed, DEFAULT_INTERVAL_MS, 100), 0, 100);
+    assert_in_range(measure_ms_until_interval(bed, 200, 200), 0, 100);
+    assert_in_range(measure_ms_until_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
+    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), TUNE_CALM_MS + 3 * TUNE_FIRST_MS,
+                    TUNE_CALM_MS + 4 * TUNE_FIRST_MS);
+    assert_in_range(measure_ms_until_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
+    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_CALM_MS,
+                    2 * TUNE_CALM_MS + 4 * TUNE_FIRST_MS);
 }
 
-static void test_the_steps(void **state)
+static void test_timing_steps_are_valid_ordered_and_named(void **state)
 {
-    char why[192];
+    char why[MESSAGE_SIZE];
 
     (void)state;
     for (int i = 0; i < TIMING_STEPS_N; i++) {
@@ -283,16 +311,17 @@ static void test_the_steps(void **state)
         assert_true(i == 0 || timing_bears_ms(step) > timing_bears_ms(timing_step(i - 1)));
         assert_non_null(strstr(TIMING_STEP_NAMES, timing_step_name(step->interval_ms)));
     }
-    assert_int_equal(timing_step_named("20ms"), FAST);
+    assert_int_equal(timing_step_named("20ms"), FAST_INTERVAL_MS);
     assert_int_equal(timing_step_named("30ms"), 0);
-    assert_false(timing_range_is_possible(&(struct timing_range){DEFAULT, FAST}, why));
+    assert_false(
+        timing_range_is_possible(&(struct timing_range){DEFAULT_INTERVAL_MS, FAST_INTERVAL_MS}, why));
     assert_non_null(strstr(why, "fastest is default"));
-    assert_false(timing_range_is_possible(&(struct timing_range){0, FAST}, why));
-    assert_false(timing_range_is_possible(&(struct timing_range){21, WAN}, why));
-    assert_true(timing_range_is_possible(&(struct timing_range){FAST, FAST}, why));
+    assert_false(timing_range_is_possible(&(struct timing_range){0, FAST_INTERVAL_MS}, why));
+    assert_false(timing_range_is_possible(&(struct timing_range){21, WAN_INTERVAL_MS}, why));
+    assert_true(timing_range_is_possible(&(struct timing_range){FAST_INTERVAL_MS, FAST_INTERVAL_MS}, why));
 }
 
-static int setup(void **state)
+static int set_up_three_voters(void **state)
 {
     struct bed *bed = bed_open_up(3);
 
@@ -301,7 +330,7 @@ static int setup(void **state)
     return 0;
 }
 
-static int teardown(void **state)
+static int tear_down_core(void **state)
 {
     bed_close(*state);
     return 0;
@@ -310,15 +339,20 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_slower_at_once_faster_by_steps),
-        cmocka_unit_test(test_within_the_bounds),
-        cmocka_unit_test(test_it_does_not_oscillate),
-        cmocka_unit_test_setup_teardown(test_what_is_measured, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_single_pause_is_remembered_for_days, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_remembered_pause_slows_the_timing, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_the_leader_changes_it, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_one_calm_is_for_all_steps, setup, teardown),
-        cmocka_unit_test(test_the_steps),
+        cmocka_unit_test(test_timing_slows_down_at_once_and_speeds_up_in_steps),
+        cmocka_unit_test(test_timing_stays_within_the_configured_range),
+        cmocka_unit_test(test_timing_does_not_oscillate_with_periodic_stalls),
+        cmocka_unit_test_setup_teardown(test_stalls_of_peers_and_of_the_event_loop_are_measured,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_single_pause_is_remembered_for_days, set_up_three_voters,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_remembered_pause_slows_the_timing, set_up_three_voters,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_leader_changes_the_timing_only_while_it_is_auto,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_one_period_without_delays_allows_several_faster_steps,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test(test_timing_steps_are_valid_ordered_and_named),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
