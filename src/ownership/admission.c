@@ -21,7 +21,7 @@ static bool missed_by_majority(const struct core *core, int node, time_ns now)
 static bool long_silent(const struct core *core, int node, time_ns now)
 {
     const struct hearing *h = &core->hearing[node];
-    return now > MAX(h->heard, h->since) + 2 * pace_suspect(core, node);
+    return now > MAX(h->heard, h->since) + 2 * pace_get_suspect_timeout(core, node);
 }
 
 static bool must_fence(const struct core *core, int i, time_ns now)
@@ -33,13 +33,13 @@ static bool must_fence(const struct core *core, int i, time_ns now)
         return true;
     }
     if (RULE(L1_RELEASE) && core->lead.unreleased[i].index != NEVER &&
-        now > core->lead.unreleased[i].since + pace_release(core, now)) {
+        now > core->lead.unreleased[i].since + pace_get_release_timeout(core, now)) {
         return true;
     }
     if (!RULE(L1_DEAF) || !core->lead.lacking[i].since) {
         return false;
     }
-    return now >= core_given_up_at(core, i) || now > core->lead.lacking[i].since + overview_patience(core, i);
+    return now >= core_get_give_up_deadline(core, i) || now > core->lead.lacking[i].since + overview_patience(core, i);
 }
 
 /* Whether each VIP of the node is given to another one by the moves. */
@@ -146,7 +146,7 @@ bool admission_clear_or_admit(struct core *core, time_ns now, struct actions *ac
 {
     FOR_MEMBERS_OF(i, n, core) {
         bool admit = may_admit(core, i, now, actions);
-        if (admit || (n->status == NODE_FENCED && core_runout(core, i) <= now)) {
+        if (admit || (n->status == NODE_FENCED && core_get_promise_expiry(core, i) <= now)) {
             struct command *command = leader_command(core, admit ? COMMAND_ADMIT : COMMAND_CLEAR);
             command->node.node = (int8_t)i;
             command->node.fence = n->fence;

@@ -44,7 +44,7 @@ static void update_gate(struct core *core, time_ns now, struct actions *actions)
     if (running != core->agent.running) {
         core->agent.running = running;
         core->agent.dirty = core->agent.beat_now = core->lead.plan_dirty = true;
-        outage_lease(core, running, now);
+        outage_record_lease_change(core, running, now);
         core_log(actions, running ? LOG_LEASE_GAINED : LOG_LEASE_LOST, core->slot, SLOT_NONE, 0);
     }
     time_ns gate = running && !(core->agent.foreign && RULE(N6_GATE)) ? core->agent.lease_end : 0;
@@ -105,13 +105,13 @@ void agent_caught_up(struct core *core, const struct addr *earlier, uint32_t n)
         bit_put(core->agent.present, (unsigned)vip, true);
         bit_put(core->agent.silent, (unsigned)vip, true);
         core->agent.adopted[vip] = right_denied(core, (unsigned)vip) ? 0 : core->table->vips[vip].moved;
-        core->agent.adopt_by = core->started + pace_longest_lease(core);
+        core->agent.adopt_by = core->started + pace_get_longest_lease(core);
     }
 }
 
 static void begin_hold(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
-    outage_ends(core, (int)vip, now);
+    outage_end_on_hold(core, (int)vip, now);
     bit_put(core->agent.silent, vip, false);
     core_act(actions, ACT_ANNOUNCE, 0)->vip = (uint16_t)vip;
     core_log(actions, LOG_HOLD, core->slot, (int)vip, 0);
@@ -176,7 +176,7 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
         if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
             continue;
         }
-        if (handover_waits(core, vip, now)) {
+        if (handover_waits_for_next_owner(core, vip, now)) {
             continue;
         }
         if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
@@ -234,7 +234,7 @@ static void add_permitted(struct core *core, time_ns now, struct actions *action
         if (!right_permitted(core, (unsigned)vip, now)) {
             continue;
         }
-        outage_released(core, vip, now);
+        outage_start_on_release(core, vip, now);
         if (bit_get(core->agent.failed, (unsigned)vip) && now < core->agent.retry_at) {
             core_deadline(actions, core->agent.retry_at);
             continue;
@@ -355,7 +355,7 @@ static void settle_deadline(struct core *core, time_ns now, struct actions *acti
 {
     FOR_MEMBERS_OF(i, n, core) {
         if (n->status == NODE_FENCED) {
-            time_ns at = core_runout(core, i);
+            time_ns at = core_get_promise_expiry(core, i);
             if (at != NEVER && at > now) {
                 core_deadline(actions, at);
             } else if (at != NEVER && core->waiters[i]) {

@@ -142,8 +142,8 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     time_ns rest = rest_of(core);
     beat.rests = rest && now < core->agent.supported + rest + 9 * core_interval(core) / 4;
     beat.seq = ++core->agent.seq;
-    reach_tell(core, &beat);
-    delay_tell(core, &beat);
+    reach_fill_heartbeat(core, &beat);
+    delay_fill_heartbeat(core, &beat);
     send_time_noted(core, now);
     if (!beat.rests) {
         core->agent.rests_since = 0;
@@ -156,7 +156,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     core->agent.beat_last = now;
     core->agent.beat_at = in_phase(core, now + core_interval(core) + known_rest(core));
     core->hearing[core->slot].last = beat;
-    uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0) | handover_previous_owners(core);
+    uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0) | handover_get_previous_owners(core);
     for (int i = 0; i < core->nodes_end; i++) {
         if (in_set(to, i) && i != core->slot && core->table->nodes[i].used) {
             struct heartbeat *told = &core_act(actions, ACT_HEARTBEAT, core->table->nodes[i].id)->heartbeat;

@@ -58,7 +58,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     }
     pace_table_changed(core, now);
     /* V2: whatever an earlier run of this voter promised has run out by then */
-    time_ns earlier = RULE(V2_PROMISE) ? core->started + pace_longest(core) : 0;
+    time_ns earlier = RULE(V2_PROMISE) ? core->started + pace_get_longest_promise(core) : 0;
     for (int i = 0; i < NODES_MAX; i++) {
         uint64_t id = table->nodes[i].used ? table->nodes[i].id : 0;
         if (core->hearing[i].id != id) {
@@ -112,7 +112,7 @@ static void notice_stall(struct core *core, time_ns now)
     }
     time_ns due = core->more ? core->last_now : core->deadline;
     core->last_now = now;
-    delay_loop(core, now > due ? now - due : 0);
+    delay_record_loop_lag(core, now > due ? now - due : 0);
 }
 
 static void missing_changed(struct core *core, time_ns now, struct actions *actions)
@@ -138,11 +138,11 @@ static void missing_changed(struct core *core, time_ns now, struct actions *acti
         time_ns from = MAX(h->heard, h->since);
         if (missed) {
             missing |= 1ull << i;
-            if (now <= from + 2 * pace_suspect(core, i)) {
-                core_deadline(actions, from + 2 * pace_suspect(core, i) + 1); /* then the leader fences it alone */
+            if (now <= from + 2 * pace_get_suspect_timeout(core, i)) {
+                core_deadline(actions, from + 2 * pace_get_suspect_timeout(core, i) + 1); /* then the leader fences it alone */
             }
         } else {
-            core_deadline(actions, from + pace_suspect(core, i) + 1);
+            core_deadline(actions, from + pace_get_suspect_timeout(core, i) + 1);
         }
     }
     if (missing != core->agent.missing) {
@@ -213,7 +213,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         election_reached(core, event);
         return;
     case EV_ASKED:
-        reach_asked(core, event);
+        reach_queue_probe_results(core, event);
         return;
     case EV_SHUTDOWN:
         core->agent.shutdown = core->agent.dirty = true;

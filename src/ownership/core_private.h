@@ -18,38 +18,38 @@ time_ns core_suspect(const struct core *core);
 time_ns core_interval(const struct core *core); /* from one own heartbeat to the next */
 time_ns core_promise(const struct core *core);
 time_ns core_lease(const struct core *core); /* N1's `lease`, of a clock that is not slewed */
-time_ns pace_suspect(const struct core *core, int node);  /* of that node, which may rest, or have yet to learn of a change */
-time_ns pace_promise(const struct core *core, int node, time_ns now); /* V1: to that node */
-time_ns pace_lease(const struct core *core, time_ns promise); /* that such an ack is good for */
-time_ns pace_longest(const struct core *core); /* promise that may still run, of this node or another one (V2) */
-time_ns pace_longest_lease(const struct core *core); /* that an earlier run of this node may have had (N4, V4) */
-time_ns pace_release(const struct core *core, time_ns now); /* L1: that a node has for it; a hook may have begun before the change */
+time_ns pace_get_suspect_timeout(const struct core *core, int node);  /* of that node, which may rest, or have yet to learn of a change */
+time_ns pace_get_promise_length(const struct core *core, int node, time_ns now); /* V1: to that node */
+time_ns pace_lease_for_promise(const struct core *core, time_ns promise); /* that such an ack is good for */
+time_ns pace_get_longest_promise(const struct core *core); /* promise that may still run, of this node or another one (V2) */
+time_ns pace_get_longest_lease(const struct core *core); /* that an earlier run of this node may have had (N4, V4) */
+time_ns pace_get_release_timeout(const struct core *core, time_ns now); /* L1: that a node has for it; a hook may have begun before the change */
 void pace_table_changed(struct core *core, time_ns now);
-bool pace_lead(struct core *core, time_ns now, struct actions *actions); /* the leader ends a change; whether something was proposed */
+bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *actions); /* the leader ends a change; whether something was proposed */
 
 /* delay.c: how late the step is that begins; a heartbeat, before it is kept; the newest send time that a majority has acked was `before` */
-void delay_loop(struct core *core, time_ns late);
-void delay_heard(struct core *core, int node, const struct heartbeat *heartbeat);
-void delay_acked(struct core *core, time_ns before, time_ns acked);
-void delay_tell(const struct core *core, struct heartbeat *beat);
+void delay_record_loop_lag(struct core *core, time_ns late);
+void delay_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat);
+void delay_record_majority_ack(struct core *core, time_ns before, time_ns acked);
+void delay_fill_heartbeat(const struct core *core, struct heartbeat *beat);
 /* tune.c: the leader chooses the timing; whether something was proposed */
-bool tune_lead(struct core *core, time_ns now, struct actions *actions);
+bool tune_propose_timing(struct core *core, time_ns now, struct actions *actions);
 
 /* Whether a majority of the voters, this node among them if it is one, was heard within `suspect`. */
 bool core_hears_majority(const struct core *core, time_ns now);
 bool core_silent(const struct core *core, int node, time_ns now); /* not heard for `suspect` */
 /* By its own word the voter hears no majority of the voters: as a leader it can commit nothing, nor keep a lease. */
-bool core_deaf(const struct core *core, int node);
+bool core_peer_misses_majority(const struct core *core, int node);
 /* When a node that says that it has been served by nobody for `suspect` is believed: by then it would have heard this node. NEVER: it is
  * served. */
-time_ns core_unserved_at(const struct core *core, int node);
+time_ns core_get_no_acks_deadline(const struct core *core, int node);
 /* When it is given up: it has returned the promises, and who hears asks for new ones within a round trip. NEVER: it has not. */
-time_ns core_given_up_at(const struct core *core, int node);
+time_ns core_get_give_up_deadline(const struct core *core, int node);
 
 /* When the promises of some majority of the voters to fenced `node` have run out (V3, L2, N2); NEVER = not known yet. */
-time_ns core_runout(const struct core *core, int node);
+time_ns core_get_promise_expiry(const struct core *core, int node);
 /* Whether the last move of the VIP is settled as far as this node knows (N2, L3). */
-bool core_settled_move(const struct core *core, int vip, time_ns now);
+bool core_previous_owner_has_released(const struct core *core, int vip, time_ns now);
 
 /* standing.c: notes which voters this node cannot reach. */
 void standing_update(struct core *core, uint64_t unconnected, time_ns now);
@@ -84,21 +84,21 @@ bool disk_excuses(const struct core *core, int node, time_ns since, time_ns now)
 #define HANDOVER_FORMAT 6         /* An older leader would fence a node that waits. */
 #define HANDOVER_MAX (12000 * MS) /* two syncs of the slowest disk that is supported, and a margin */
 /* Returns whether this node keeps the VIP because its next owner has not applied the move yet. */
-bool handover_waits(const struct core *core, unsigned vip, time_ns now);
+bool handover_waits_for_next_owner(const struct core *core, unsigned vip, time_ns now);
 /* Decides which moves wait. Must be called before hook_look(). */
 void handover_update(struct core *core, time_ns now);
 /* Returns the set of nodes that may be waiting for this node to apply a move. */
-uint64_t handover_previous_owners(const struct core *core);
+uint64_t handover_get_previous_owners(const struct core *core);
 
 /* restart.c */
 /* Returns whether the node's last heartbeat announces a restart. */
 bool restart_is_announced(const struct core *core, int node);
 /* Proposes a longer lease for a node that has announced its restart. Returns whether something was proposed. */
-bool restart_lead(struct core *core, time_ns now, struct actions *actions);
+bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions *actions);
 /* Starts or ends the node's grace period. */
 void restart_note_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now);
 /* Returns how long the node may be silent after its last heartbeat because of an announced restart, or 0. */
-time_ns restart_grace(const struct core *core, int node);
+time_ns restart_get_grace_period(const struct core *core, int node);
 
 /* voter.c */
 void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_ns now, struct actions *actions);
@@ -129,11 +129,11 @@ void lease_return_promises(struct core *core, time_ns now);
 void beat_step(struct core *core, time_ns now, struct actions *actions);
 
 /* reach.c: what this node found out; what it says of that in a heartbeat; what one says */
-void reach_asked(struct core *core, const struct event *event);
-void reach_tell(struct core *core, struct heartbeat *beat);
-void reach_hear(struct core *core, int node, const struct heartbeat *heartbeat);
+void reach_queue_probe_results(struct core *core, const struct event *event);
+void reach_fill_heartbeat(struct core *core, struct heartbeat *beat);
+void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat);
 /* The leader: brings into the table what is and is not reached; whether something was proposed. */
-bool reach_lead(struct core *core, time_ns now, struct actions *actions);
+bool reach_propose_changes(struct core *core, time_ns now, struct actions *actions);
 
 /* report.c */
 void report_send(struct core *core, time_ns now, struct actions *actions);
@@ -179,12 +179,12 @@ bool health_lead(struct core *core, time_ns now, struct actions *actions);
 
 /* outage.c: what bears on how long VIPs are without a holder, as this node learns of it. */
 void outage_table_changed(struct core *core, time_ns now);
-void outage_released(struct core *core, int vip, time_ns now); /* this node is to have it, and the one before has it no more */
-void outage_ends(struct core *core, int vip, time_ns now);     /* this node has it */
-void outage_lease(struct core *core, bool running, time_ns now); /* this node's own has begun, or ended */
-void outage_led(struct core *core); /* by another node: it knows more */
+void outage_start_on_release(struct core *core, int vip, time_ns now); /* this node is to have it, and the one before has it no more */
+void outage_end_on_hold(struct core *core, int vip, time_ns now);     /* this node has it */
+void outage_record_lease_change(struct core *core, bool running, time_ns now); /* this node's own has begun, or ended */
+void outage_defer_to_other_leader(struct core *core); /* by another node: it knows more */
 /* The leader: has it written down when nobody held VIPs, once that is over; whether something was proposed. */
-bool outage_lead(struct core *core, time_ns now, struct actions *actions);
+bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions);
 
 /* stages.c */
 void stages_table_changed(struct core *core, time_ns now);
@@ -206,8 +206,8 @@ bool overview_moving(const struct core *core, bool patient);
 time_ns overview_patience(const struct core *core, int node); /* with a node that does not hold what it could */
 void overview_plan_input(const struct core *core, time_ns now, struct plan_input *ret);
 /* fitness.c: looks who could hold VIPs now; a leader begins */
-void fitness_step(struct core *core, const struct plan_input *input, time_ns now);
-void fitness_begin(struct core *core);
+void fitness_update_all(struct core *core, const struct plan_input *input, time_ns now);
+void fitness_reset_all(struct core *core);
 /* homes.c: a leader begins; it goes on; it is about to propose the first n of its moves; it leads no more */
 void homes_begin(struct core *core, time_ns now);
 void homes_forget(struct core *core);
@@ -241,7 +241,7 @@ bool roster_step(struct core *core, time_ns now, struct actions *actions);
 enum outcome_code roster_refuses(const struct core *core, const struct command *command, bool force, time_ns now,
                                  char ret_why[192]);
 /* upgrade.c; whether it decided something */
-bool upgrade_step(struct core *core, time_ns now, struct actions *actions);
+bool upgrade_propose_format(struct core *core, time_ns now, struct actions *actions);
 /* election.c */
 void election_step(struct core *core, time_ns now, struct actions *actions);
 void election_reached(struct core *core, const struct event *event); /* a new connection to a node */

@@ -101,7 +101,7 @@ static void record_delay(struct core *core, struct delay windows[2], time_ns dur
 
 /* Records by how much this node's event loop is late for the step that begins, and forgets an expired
  * pause. */
-void delay_loop(struct core *core, time_ns late)
+void delay_record_loop_lag(struct core *core, time_ns late)
 {
     if (core->last_now >= core->delays.pause_until || !timing_is_auto(&core->table->settings)) {
         core->delays.pause = (struct delay){0};
@@ -116,7 +116,7 @@ void delay_loop(struct core *core, time_ns late)
 }
 
 /* Records how late a heartbeat of `node` arrives. Must be called before the heartbeat is stored. */
-void delay_heard(struct core *core, int node, const struct heartbeat *heartbeat)
+void delay_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat)
 {
     const struct hearing *h = &core->hearing[node];
     time_ns now = core->last_now;
@@ -133,7 +133,7 @@ void delay_heard(struct core *core, int node, const struct heartbeat *heartbeat)
 
 /* Records the delay of the network when a majority has acked a newer heartbeat. `acked` is the send time
  * of that heartbeat, and `before` the send time of the one that a majority had acked previously. */
-void delay_acked(struct core *core, time_ns before, time_ns acked)
+void delay_record_majority_ack(struct core *core, time_ns before, time_ns acked)
 {
     bool was_idle = core->agent.rested || core->agent.told.rests;
     time_ns interval = core_interval(core) * (was_idle ? REST_INTERVALS : 1);
@@ -163,7 +163,7 @@ static struct delay combine_delay_windows(const struct delay windows[2])
 }
 
 /* Puts this node's longest delays and its remembered pause into an outgoing heartbeat. */
-void delay_tell(const struct core *core, struct heartbeat *beat)
+void delay_fill_heartbeat(const struct core *core, struct heartbeat *beat)
 {
     beat->own_delay = combine_delay_windows(core->delays.own);
     beat->seen_delay = combine_delay_windows(core->delays.seen);

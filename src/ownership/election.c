@@ -20,8 +20,8 @@ static bool better(const struct heartbeat *a, const struct heartbeat *b)
 /* Raft's messages go over connections, which one direction alone does not keep alive; heartbeats still come. */
 static bool is_deaf(const struct core *core, int leader, time_ns now, struct actions *actions)
 {
-    time_ns at = core_unserved_at(core, leader);
-    if (at == NEVER || !core_deaf(core, leader) || core_silent(core, leader, now) || !core_hears_majority(core, now)) {
+    time_ns at = core_get_no_acks_deadline(core, leader);
+    if (at == NEVER || !core_peer_misses_majority(core, leader) || core_silent(core, leader, now) || !core_hears_majority(core, now)) {
         return false;
     }
     core_deadline(actions, at > now ? at : NEVER);
@@ -68,7 +68,7 @@ void election_step(struct core *core, time_ns now, struct actions *actions)
         if (!late && disk_late(core, i, now)) {
             continue;
         }
-        if (told && core_deaf(core, i)) {
+        if (told && core_peer_misses_majority(core, i)) {
             continue;
         }
         if (!told && !in_set(h->last.missing, leader)) {

@@ -11,7 +11,7 @@
 #define SINCE_MS_MASK ((1ull << 48) - 1) /* the 48 bits of fitness.since_ms */
 
 /* Discards the fitness of all VIPs when this node becomes the leader. */
-void fitness_begin(struct core *core)
+void fitness_reset_all(struct core *core)
 {
     memset(core->lead.fit.known, 0, sizeof core->lead.fit.known);
     core->lead.fit.seen = 0;
@@ -63,7 +63,7 @@ static void update_vip_fitness(struct core *core, int vip, uint64_t could, time_
 }
 
 /* Updates the fitness of all VIPs if the table or the set of usable nodes has changed. Runs on the leader. */
-void fitness_step(struct core *core, const struct plan_input *input, time_ns now)
+void fitness_update_all(struct core *core, const struct plan_input *input, time_ns now)
 {
     uint64_t tracked_vips[BIT_WORDS];
     if (core->lead.fit.seen == core->table->changed && core->lead.fit.usable == input->usable) {

@@ -56,7 +56,7 @@ static bool next_owner_is_behind(const struct core *core, const struct vip *vip,
 /* A node reports its releases as one log index, `released`, for all VIPs. So while one move waits for its
  * next owner, no VIP of that move or a later one could be taken over, and they all wait. A move that
  * handover_update() has not seen yet waits, too. */
-bool handover_waits(const struct core *core, unsigned vip, time_ns now)
+bool handover_waits_for_next_owner(const struct core *core, unsigned vip, time_ns now)
 {
     return core->table->format >= HANDOVER_FORMAT && core->table->vips[vip].moved > core->handover.cleared &&
            serves_moved_vip(core, vip, now);
@@ -69,7 +69,8 @@ static uint64_t find_first_awaited_move(const struct core *core, time_ns now)
 
     FOR_VIP_BITS(slot, core, core->agent.present[w]) {
         const struct vip *vip = &core->table->vips[slot];
-        if (vip->moved < first && handover_waits(core, slot, now) && next_owner_is_behind(core, vip, now)) {
+        if (vip->moved < first && handover_waits_for_next_owner(core, slot, now) &&
+            next_owner_is_behind(core, vip, now)) {
             first = vip->moved;
         }
     }
@@ -108,7 +109,7 @@ void handover_update(struct core *core, time_ns now)
     core->handover.cleared = first - 1;
 }
 
-uint64_t handover_previous_owners(const struct core *core)
+uint64_t handover_get_previous_owners(const struct core *core)
 {
     uint64_t nodes = 0;
 

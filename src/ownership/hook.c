@@ -101,7 +101,7 @@ static bool runs_before_release(const struct core *core, unsigned vip, time_ns n
 {
     const struct vip *v = &core->table->vips[vip];
     const struct waiting *w = &core->hook.leaving[vip];
-    if (!planned(core, v, now) || handover_waits(core, vip, now)) {
+    if (!planned(core, v, now) || handover_waits_for_next_owner(core, vip, now)) {
         return false;
     }
     if (w->moved == v->moved) {

@@ -26,7 +26,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         core->lead.restarted = false;
     }
     if (event->role.leader != 0 && event->role.leader != core->self) {
-        outage_led(core);
+        outage_defer_to_other_leader(core);
     }
     if (won || lost) {
         homes_forget(core);
@@ -43,7 +43,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         core->lead.configuring = false;
         memset(core->lead.lost_since, 0, sizeof core->lead.lost_since);
         core->lead.plan_dirty = core->settle_dirty = true;
-        fitness_begin(core);
+        fitness_reset_all(core);
         core->lead.usable = 0; /* whoever is usable has been so from now on, as far as this leader knows */
         core->lead.ripe_at = core->lead.planned_by = core->lead.awaited_by = 0;
         core->lead.n_planned = 0;
@@ -110,7 +110,7 @@ static void hand_over(struct core *core, time_ns now, struct actions *actions)
     for (int i = 0; i < NODES_MAX; i++) {
         const struct node *n = &core->table->nodes[i];
         if (i == core->slot || !in_set(core->table->voters, i) || core_silent(core, i, now) || n->draining ||
-            n->leaving || !core->hearing[i].heard || core_deaf(core, i)) {
+            n->leaving || !core->hearing[i].heard || core_peer_misses_majority(core, i)) {
             continue;
         }
         if (best == SLOT_NONE || core->hearing[i].last.last_index > core->hearing[best].last.last_index) {
@@ -151,7 +151,7 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
     if (health_lead(core, now, actions)) {
         return true;
     }
-    if (reach_lead(core, now, actions)) {
+    if (reach_propose_changes(core, now, actions)) {
         return true;
     }
     if (admission_clear_or_admit(core, now, actions)) {
@@ -160,16 +160,16 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
     if (moves_step(core, now, actions)) {
         return true;
     }
-    if (upgrade_step(core, now, actions)) {
+    if (upgrade_propose_format(core, now, actions)) {
         return true;
     }
-    if (restart_lead(core, now, actions)) {
+    if (restart_propose_longer_lease(core, now, actions)) {
         return true;
     }
-    if (pace_lead(core, now, actions)) {
+    if (pace_propose_end_of_change(core, now, actions)) {
         return true;
     }
-    if (tune_lead(core, now, actions)) {
+    if (tune_propose_timing(core, now, actions)) {
         return true;
     }
     if (roster_step(core, now, actions)) {
@@ -178,7 +178,7 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
     if (maintenance_lead(core, now, actions)) {
         return true;
     }
-    return outage_lead(core, now, actions);
+    return outage_propose_history_entry(core, now, actions);
 }
 
 void leader_step(struct core *core, time_ns now, struct actions *actions)

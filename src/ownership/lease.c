@@ -9,7 +9,7 @@
 static time_ns granted_by(const struct core *core, uint32_t lease_us)
 {
     if (lease_us) {
-        time_ns lease = lease_us * 1000ull, longest = pace_longest_lease(core);
+        time_ns lease = lease_us * 1000ull, longest = pace_get_longest_lease(core);
         return MIN(lease, longest);
     }
     return core->table->timing_change.index ? 0 : core_lease(core);
@@ -153,7 +153,7 @@ void lease_update(struct core *core)
     if (!RULE(N1_NOW) && before > core->agent.lease_end) {
         core->agent.lease_end = before;
     }
-    delay_acked(core, core->agent.supported, acked);
+    delay_record_majority_ack(core, core->agent.supported, acked);
     core->agent.supported = acked;
     core->agent.supported_until = by_majority(core, full);
     if (core->agent.foreign && (acked > core->agent.foreign || !RULE(N6_LATER))) {
@@ -167,7 +167,7 @@ void lease_update(struct core *core)
 void lease_return_promises(struct core *core, time_ns now)
 {
     core->agent.leased = core->agent.leased || core->agent.running;
-    bool ended = core->agent.leased && now >= core->agent.lease_end && now >= core->started + pace_longest_lease(core);
+    bool ended = core->agent.leased && now >= core->agent.lease_end && now >= core->started + pace_get_longest_lease(core);
     if (core->slot == SLOT_NONE) {
         return;
     }

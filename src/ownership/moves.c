@@ -108,7 +108,7 @@ bool moves_step(struct core *core, time_ns now, struct actions *actions)
         return false;
     }
     overview_plan_input(core, now, &input);
-    fitness_step(core, &input, now);
+    fitness_update_all(core, &input, now);
     bool anew = update_plan_due(core, &input, now, actions);
     if (!anew && !core->lead.n_planned) {
         return false;

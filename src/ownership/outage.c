@@ -96,7 +96,7 @@ void outage_table_changed(struct core *core, time_ns now)
 }
 
 /* Starts the outage of a VIP that this node is to hold, now that its previous owner has released it. */
-void outage_released(struct core *core, int vip, time_ns now)
+void outage_start_on_release(struct core *core, int vip, time_ns now)
 {
     if (core->outage.since[vip] == RELEASE_PENDING) {
         core->outage.since[vip] = now;
@@ -104,7 +104,7 @@ void outage_released(struct core *core, int vip, time_ns now)
 }
 
 /* Ends the outage of a VIP that this node now holds, and adds its length to the histogram. */
-void outage_ends(struct core *core, int vip, time_ns now)
+void outage_end_on_hold(struct core *core, int vip, time_ns now)
 {
     time_ns since = core->outage.since[vip];
 
@@ -116,7 +116,7 @@ void outage_ends(struct core *core, int vip, time_ns now)
 
 /* Records that this node's lease has begun or ended. The outage of its VIPs starts when the lease ended in
  * the kernel, which may be long ago if the process was stopped. */
-void outage_lease(struct core *core, bool running, time_ns now)
+void outage_record_lease_change(struct core *core, bool running, time_ns now)
 {
     time_ns end = core->agent.gate != 0 && core->agent.gate < now ? core->agent.gate : now;
 
@@ -155,7 +155,7 @@ void core_lived(struct core *core, int64_t alive_ms)
 }
 
 /* Forgets since when this node has had no majority, because another node leads and will record any outage. */
-void outage_led(struct core *core)
+void outage_defer_to_other_leader(struct core *core)
 {
     core->outage.alone_ms = 0;
 }
@@ -265,7 +265,7 @@ static bool is_outage_in_table(const struct core *core)
 
 /* Proposes a history entry for a long outage once it is over. Runs on the leader. Returns whether it
  * proposed a command. */
-bool outage_lead(struct core *core, time_ns now, struct actions *actions)
+bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->outage.term != core->lead.term || core->outage.alone_ms != 0) {
         start_tracking_outages(core);

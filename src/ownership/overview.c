@@ -59,7 +59,7 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
     uint64_t before = core->lead.any_unsettled;
     core->lead.any_unsettled = 0;
     FOR_USED_VIPS(i, v, core->table) {
-        if (v->prev == SLOT_NONE || core_settled_move(core, i, now)) {
+        if (v->prev == SLOT_NONE || core_previous_owner_has_released(core, i, now)) {
             continue;
         }
         bit_put(core->lead.unsettled, (unsigned)i, RULE(L3));
@@ -80,7 +80,7 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
             lag->excused = true;
         }
         if (least[i] != NEVER && core->table->nodes[i].status == NODE_ADMITTED) {
-            core_deadline(actions, lag->since + pace_release(core, now) + 1);
+            core_deadline(actions, lag->since + pace_get_release_timeout(core, now) + 1);
         }
     }
 }
@@ -161,7 +161,7 @@ void overview_lacking(struct core *core, time_ns now, struct actions *actions)
         }
         follow(core, i, lag, lacks, !lag->since || core->hearing[i].last.n_held > lag->n_held, TAKES_LATE, now);
         core_deadline(actions, lag->since + overview_patience(core, i) + 1);
-        core_deadline(actions, core_given_up_at(core, i) > now ? core_given_up_at(core, i) : NEVER);
+        core_deadline(actions, core_get_give_up_deadline(core, i) > now ? core_get_give_up_deadline(core, i) : NEVER);
     }
 }
 

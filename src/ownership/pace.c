@@ -46,7 +46,7 @@ time_ns core_promise(const struct core *core)
 }
 
 /* Returns the length of the lease that a promise of the given length supports (rule N1). */
-time_ns pace_lease(const struct core *core, time_ns promise)
+time_ns pace_lease_for_promise(const struct core *core, time_ns promise)
 {
     if (!RULE(N1_LENGTH)) {
         return promise;
@@ -58,20 +58,20 @@ time_ns pace_lease(const struct core *core, time_ns promise)
 /* Returns the length of a lease in the current timing, on a clock that is not slewed. */
 time_ns core_lease(const struct core *core)
 {
-    return pace_lease(core, core_promise(core));
+    return pace_lease_for_promise(core, core_promise(core));
 }
 
 /* Returns the length of the longest promise that any voter may still be bound by (rule V2). */
-time_ns pace_longest(const struct core *core)
+time_ns pace_get_longest_promise(const struct core *core)
 {
     return RULE(V2_LONGEST) ? timing_in_transit(core->table).promise_ms * MS : core_promise(core);
 }
 
 /* Returns an upper bound for the length of any lease that this node may have had, also before it was
  * restarted (rules N4 and V4). */
-time_ns pace_longest_lease(const struct core *core)
+time_ns pace_get_longest_lease(const struct core *core)
 {
-    return get_timing_change(core)->open ? pace_longest(core) : core_lease(core);
+    return get_timing_change(core)->open ? pace_get_longest_promise(core) : core_lease(core);
 }
 
 /* Returns whether the node's last heartbeat shows that it has not applied the open change of the timing. */
@@ -85,7 +85,7 @@ static bool uses_previous_timing(const struct core *core, int node)
 
 /* Returns the `suspect` timeout for one node. The timeout is longer if the node is an idle standby, still
  * uses the previous timing, or has announced a restart. */
-time_ns pace_suspect(const struct core *core, int node)
+time_ns pace_get_suspect_timeout(const struct core *core, int node)
 {
     time_ns suspect = uses_previous_timing(core, node) ? get_timing_change(core)->lenient.suspect_ms * MS
                                                        : core_suspect(core);
@@ -93,11 +93,11 @@ time_ns pace_suspect(const struct core *core, int node)
         /* An idle standby sends heartbeats less often, and may lose as many of them as any other node. */
         suspect *= REST_INTERVALS;
     }
-    return MAX(suspect, restart_grace(core, node));
+    return MAX(suspect, restart_get_grace_period(core, node));
 }
 
 /* Returns the length of the promise that this voter makes to `node` now (rule V1). */
-time_ns pace_promise(const struct core *core, int node, time_ns now)
+time_ns pace_get_promise_length(const struct core *core, int node, time_ns now)
 {
     bool restarts = get_timing_change(core)->open && restart_is_announced(core, node);
     bool lenient = now < core->pace.lenient_by && (uses_previous_timing(core, node) || restarts);
@@ -106,9 +106,9 @@ time_ns pace_promise(const struct core *core, int node, time_ns now)
 
 /* Returns how long a node may take to release a VIP before the leader fences it (rule L1). Just after a
  * change of the timing the longer limit applies, because a user hook may have started before the change. */
-time_ns pace_release(const struct core *core, time_ns now)
+time_ns pace_get_release_timeout(const struct core *core, time_ns now)
 {
-    return now < core->pace.lenient_by ? pace_longest_lease(core) : core_lease(core);
+    return now < core->pace.lenient_by ? pace_get_longest_lease(core) : core_lease(core);
 }
 
 /* Starts the transition periods when the table has a new change of the timing. A daemon that finds the
@@ -143,7 +143,7 @@ uint64_t core_timing_awaits(const struct core *core)
 
 /* Proposes the end of a change of the timing, once every member has applied it and all longer promises
  * have expired (rule L7). Runs on the leader. Returns whether it proposed a command. */
-bool pace_lead(struct core *core, time_ns now, struct actions *actions)
+bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *actions)
 {
     const struct timing_change *change = get_timing_change(core);
     if (!change->open || (core_timing_awaits(core) && RULE(L7))) {

@@ -9,7 +9,8 @@ bool core_silent(const struct core *core, int node, time_ns now)
 {
     const struct hearing *h = &core->hearing[node];
     time_ns silent_since = MAX(h->heard, h->since);
-    return node != core->slot && now > silent_since && now - silent_since > pace_suspect(core, node);
+    return node != core->slot && now > silent_since &&
+           now - silent_since > pace_get_suspect_timeout(core, node);
 }
 
 /* Returns whether this node receives heartbeats from a majority of the voters. It counts itself if it votes.
@@ -27,7 +28,7 @@ bool core_hears_majority(const struct core *core, time_ns now)
 
 /* Returns whether the last heartbeat of `node` reports that it does not receive from a majority of the
  * voters. */
-bool core_deaf(const struct core *core, int node)
+bool core_peer_misses_majority(const struct core *core, int node)
 {
     uint64_t received_from = core->table->voters & ~core->hearing[node].last.missing;
     return __builtin_popcountll(received_from) < majority_of(core->table->voters);
@@ -35,7 +36,7 @@ bool core_deaf(const struct core *core, int node)
 
 /* Returns the time from which a node that reports no acks from a majority is believed, which is one
  * heartbeat interval after its first such report. Returns NEVER if the node gets acks. */
-time_ns core_unserved_at(const struct core *core, int node)
+time_ns core_get_no_acks_deadline(const struct core *core, int node)
 {
     return core->hearing[node].unserved ? core->hearing[node].unserved + core_interval(core) : NEVER;
 }
@@ -43,10 +44,10 @@ time_ns core_unserved_at(const struct core *core, int node)
 /* Returns the time at which the leader gives up on a node that gets no acks and has returned its promises,
  * or NEVER if the node is not in that state. A node that can receive would request new promises within one
  * round trip. */
-time_ns core_given_up_at(const struct core *core, int node)
+time_ns core_get_give_up_deadline(const struct core *core, int node)
 {
     time_ns returned = core->hearing[node].returned;
-    time_ns at = core_unserved_at(core, node);
+    time_ns at = core_get_no_acks_deadline(core, node);
     if (!returned || at == NEVER) {
         return NEVER;
     }
@@ -56,7 +57,7 @@ time_ns core_given_up_at(const struct core *core, int node)
 
 /* Returns the time at which the promises of a majority of the voters to the fenced `node` have expired, or
  * NEVER if that is not known yet (rules V3, L2 and N2 in docs/safety.md). */
-time_ns core_runout(const struct core *core, int node)
+time_ns core_get_promise_expiry(const struct core *core, int node)
 {
     const struct node *fenced = &core->table->nodes[node];
     time_ns at[VOTERS_MAX + 1]; /* expiry times that voters have reported, in ascending order */
@@ -82,7 +83,7 @@ time_ns core_runout(const struct core *core, int node)
 /* Returns whether the previous owner of the VIP certainly does not hold it any more: that node has
  * reported the release, or it is cleared, or its promises have expired (rules N2 and L3 in
  * docs/safety.md). */
-bool core_settled_move(const struct core *core, int vip, time_ns now)
+bool core_previous_owner_has_released(const struct core *core, int vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];
     if (v->prev == SLOT_NONE || v->prev == v->owner) {
@@ -96,5 +97,5 @@ bool core_settled_move(const struct core *core, int vip, time_ns now)
     if (prev->status == NODE_CLEARED) {
         return true;
     }
-    return prev->status == NODE_FENCED && core_runout(core, v->prev) <= now;
+    return prev->status == NODE_FENCED && core_get_promise_expiry(core, v->prev) <= now;
 }

@@ -94,7 +94,7 @@ enum reach reach_judge(const struct silence *silence)
 
 /* Queues this node's probe results for its next heartbeats. Results that do not fit are dropped, as their
  * VIPs will be probed again. */
-void reach_asked(struct core *core, const struct event *event)
+void reach_queue_probe_results(struct core *core, const struct event *event)
 {
     for (unsigned i = 0; i < event->asked.n && core->reach.n < REACH_QUEUE; i++) {
         core->reach.queue[(core->reach.head + core->reach.n) % REACH_QUEUE] = event->asked.list[i];
@@ -135,7 +135,7 @@ static enum reach downgrade_probe_result(uint32_t format, enum reach reach)
 
 /* Moves queued probe results into an outgoing heartbeat, and records them locally. Results from before the
  * last move of their VIP are dropped. */
-void reach_tell(struct core *core, struct heartbeat *beat)
+void reach_fill_heartbeat(struct core *core, struct heartbeat *beat)
 {
     while (core->reach.n > 0 && beat->n_reaches < REACHES_MAX) {
         const struct asked_vip *asked = &core->reach.queue[core->reach.head];
@@ -148,7 +148,7 @@ void reach_tell(struct core *core, struct heartbeat *beat)
             beat->n_reaches++;
         }
     }
-    reach_hear(core, core->slot, beat);
+    reach_record_heartbeat(core, core->slot, beat);
 }
 
 /* Replaces the previous result of the prober `node` for one VIP with its new result. */
@@ -242,7 +242,7 @@ static bool may_be_unreachable(const struct reach_known *known)
 }
 
 /* Records the probe results in a heartbeat of `node`, which may be this node. */
-void reach_hear(struct core *core, int node, const struct heartbeat *heartbeat)
+void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat)
 {
     FOR_FIRST(item, heartbeat->reaches, heartbeat->n_reaches) {
         const struct vip *vip = &core->table->vips[item->vip];
@@ -472,7 +472,7 @@ static void evaluate_vip_reachability(struct core *core, int vip, time_ns now, s
 
 /* Proposes a command for the VIPs whose reachability differs from what the table records. Runs on the
  * leader. Returns whether it proposed a command. */
-bool reach_lead(struct core *core, time_ns now, struct actions *actions)
+bool reach_propose_changes(struct core *core, time_ns now, struct actions *actions)
 {
     uint32_t n = 0;
 

@@ -153,7 +153,7 @@ static bool refused(struct core *core, const struct event *event, time_ns now, s
     for (uint32_t i = 0; i < n; i++) {
         /* deleting is a move: L3; the caller tries again when the table has changed */
         int vip = deletes[i].vip;
-        if (!leader_ready(core) || (RULE(L3) && !core_settled_move(core, vip, now))) {
+        if (!leader_ready(core) || (RULE(L3) && !core_previous_owner_has_released(core, vip, now))) {
             TEXT_PRINT(detail, "VIP %.63s is moving", core->table->vips[vip].name);
             reply(actions, event->request.token, OUTCOME_STALE, detail);
             return true;

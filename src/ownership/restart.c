@@ -52,7 +52,7 @@ static bool needs_longer_lease(const struct core *core, int node, time_ns now)
     return in_set(core->owners, node) && !has_slow_disk(core, core->table->voters | 1ull << node, now);
 }
 
-bool restart_lead(struct core *core, time_ns now, struct actions *actions)
+bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions *actions)
 {
     FOR_MEMBERS_OF(node, member, core) {
         struct hearing *hearing = &core->hearing[node];
@@ -104,7 +104,7 @@ void restart_note_heartbeat(struct core *core, int node, const struct heartbeat 
     }
 }
 
-time_ns restart_grace(const struct core *core, int node)
+time_ns restart_get_grace_period(const struct core *core, int node)
 {
     const struct hearing *hearing = &core->hearing[node];
 

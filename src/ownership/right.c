@@ -25,7 +25,7 @@ bool right_permitted(const struct core *core, unsigned vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];
     return (core->caught_up || !RULE(N2_CATCH)) && right_admitted(core) && v->used &&
-           (v->owner == core->slot || !RULE(N2_OWNER)) && (adopted(core, vip) || core_settled_move(core, (int)vip, now) || !RULE(N2_PREV));
+           (v->owner == core->slot || !RULE(N2_OWNER)) && (adopted(core, vip) || core_previous_owner_has_released(core, (int)vip, now) || !RULE(N2_PREV));
 }
 
 bool right_allowed(const struct core *core, unsigned vip, time_ns now)
@@ -48,5 +48,5 @@ bool core_may_hold(const struct core *core, int vip, time_ns now)
     if (vip < 0 || !core_is_leased(core, now) || now >= core->agent.gate) {
         return false;
     }
-    return right_allowed(core, (unsigned)vip, now) || handover_waits(core, (unsigned)vip, now);
+    return right_allowed(core, (unsigned)vip, now) || handover_waits_for_next_owner(core, (unsigned)vip, now);
 }

@@ -59,7 +59,7 @@ time_ns slew_lease(const struct core *core)
 
 time_ns slew_wait(const struct core *core)
 {
-    return RULE(V1_SLEW) ? (pace_longest(core) * worse(core->slew.fast_ppm) + PPM - 1) / PPM : 0;
+    return RULE(V1_SLEW) ? (pace_get_longest_promise(core) * worse(core->slew.fast_ppm) + PPM - 1) / PPM : 0;
 }
 
 time_ns slew_true(const struct core *core, time_ns own)
@@ -72,7 +72,7 @@ void slew_note(struct core *core, const struct slew *seen, time_ns now, struct a
 {
     bool turn = now >= core->slew.turn_at;
     if (turn) {
-        core->slew.turn_at = now + 2 * pace_longest(core);
+        core->slew.turn_at = now + 2 * pace_get_longest_promise(core);
     }
     take(core->slew.slow_ppm, seen->slow_ppm, turn);
     take(core->slew.fast_ppm, seen->fast_ppm, turn);

@@ -71,7 +71,7 @@ static bool look_at(const struct core *core, struct stage *stage, time_ns now)
     if (!v->used || v->moved != entry->index) {
         return true; /* overtaken */
     }
-    if (stage->first_ms == CORE_STAGE_UNKNOWN && entry->from != SLOT_NONE && core_settled_move(core, stage->vip, now)) {
+    if (stage->first_ms == CORE_STAGE_UNKNOWN && entry->from != SLOT_NONE && core_previous_owner_has_released(core, stage->vip, now)) {
         stage->first_ms = since(stage->at, now);
     }
     if (v->owner == SLOT_NONE) {

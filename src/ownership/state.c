@@ -50,7 +50,7 @@ uint64_t core_owners(const struct core *core)
 
 bool core_vip_settled(const struct core *core, int vip, time_ns now)
 {
-    return core_settled_move(core, vip, now);
+    return core_previous_owner_has_released(core, vip, now);
 }
 
 bool core_holds(uint64_t held, const struct lacks *lacks, int vip, uint64_t moved)
@@ -279,7 +279,7 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
                  owner->name, without == NULL ? "" : without->name);
         return VIP_UNHELD;
     }
-    if (!core_settled_move(core, vip, now)) {
+    if (!core_previous_owner_has_released(core, vip, now)) {
         snprintf(ret_why, 192, "waits until %.63s has certainly released it", core->table->nodes[v->prev].name);
         return VIP_MOVING;
     }
@@ -372,7 +372,7 @@ bool core_settled(const struct core *core, int vip, int node, time_ns now)
         if (vip_state_moves(state) || state == VIP_UNKNOWN || (state == VIP_UNHELD && v->settings.enabled)) {
             return false;
         }
-        if (state == VIP_DISABLED && !core_settled_move(core, i, now)) {
+        if (state == VIP_DISABLED && !core_previous_owner_has_released(core, i, now)) {
             return false;
         }
         if (v->settings.pinned != SLOT_NONE && v->settings.pinned != v->owner && v->settings.enabled &&

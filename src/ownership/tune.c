@@ -12,7 +12,7 @@
 /* Returns how long no excessive delay may occur before the next faster timing is tried. */
 static uint32_t get_required_calm_ms(const struct tuned *tuned)
 {
-    return tuned->calm_ms != 0 ? tuned->calm_ms : TUNE_FIRST_MS;
+    return tuned->calm_ms != 0 ? tuned->calm_ms : TUNE_STEP_MIN_MS;
 }
 
 /* Returns the time without delays that a faster timing will require, now that the current timing has
@@ -21,7 +21,7 @@ static uint32_t compute_next_calm_ms(const struct tune_input *input)
 {
     uint32_t calm = get_required_calm_ms(&input->tuned);
 
-    if (input->tuned.calm_ms == 0 || input->stood_ms >= (uint64_t)calm * TUNE_STOOD) {
+    if (input->tuned.calm_ms == 0 || input->timing_age_ms >= (uint64_t)calm * TUNE_PROVEN_FACTOR) {
         return TUNE_CALM_MS;
     }
     if (input->slowed) {
@@ -31,7 +31,7 @@ static uint32_t compute_next_calm_ms(const struct tune_input *input)
     return calm > TUNE_CALM_MAX_MS / 2 ? TUNE_CALM_MAX_MS : 2 * calm;
 }
 
-bool tune_decide(const struct tune_input *input, struct timing *ret_timing, struct tuned *ret_tuned)
+bool tune_choose_timing(const struct tune_input *input, struct timing *ret_timing, struct tuned *ret_tuned)
 {
     int first = timing_step_of(input->range.fastest_ms);
     int last = timing_step_of(input->range.slowest_ms);
@@ -47,7 +47,8 @@ bool tune_decide(const struct tune_input *input, struct timing *ret_timing, stru
         tuned.delay.times = 0;
         tuned.calm_ms = compute_next_calm_ms(input);
     } else if (to == current && to > first && input->calm_ms >= get_required_calm_ms(&tuned) &&
-               input->stood_ms >= TUNE_FIRST_MS && input->delay.ms <= timing_bears_ms(timing_step(to - 1))) {
+               input->timing_age_ms >= TUNE_STEP_MIN_MS &&
+               input->delay.ms <= timing_bears_ms(timing_step(to - 1))) {
         to--;
         if (to == first) {
             tuned.delay = (struct delay){0};
@@ -63,7 +64,7 @@ bool tune_decide(const struct tune_input *input, struct timing *ret_timing, stru
 
 /* Proposes another timing if `timing: auto` is set and the reported delays call for it. Runs on the
  * leader. Returns whether it proposed a command. */
-bool tune_lead(struct core *core, time_ns now, struct actions *actions)
+bool tune_propose_timing(struct core *core, time_ns now, struct actions *actions)
 {
     const struct table *table = core->table;
     struct tune_input input = {
@@ -94,9 +95,9 @@ bool tune_lead(struct core *core, time_ns now, struct actions *actions)
         }
     }
     input.slowed = core->tune.slowed;
-    input.stood_ms = (now - core->tune.since) / MS;
+    input.timing_age_ms = (now - core->tune.since) / MS;
     input.calm_ms = step > 0 ? (now - core->tune.calm[step - 1]) / MS : 0;
-    if (!tune_decide(&input, &timing, &tuned)) {
+    if (!tune_choose_timing(&input, &timing, &tuned)) {
         return false;
     }
     struct command *command = leader_command(core, COMMAND_TUNE);

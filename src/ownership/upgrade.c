@@ -22,7 +22,7 @@ static bool heartbeats_confirm_format(const struct core *core, uint32_t format, 
 
 /* Proposes the newest format that all nodes read, if the cluster uses an older one. Returns whether it
  * proposed a command. */
-bool upgrade_step(struct core *core, time_ns now, struct actions *actions)
+bool upgrade_propose_format(struct core *core, time_ns now, struct actions *actions)
 {
     int slot;
     uint32_t format = format_common(core->table, &slot);

@@ -14,11 +14,11 @@ time_ns voter_ack(struct core *core, int node, uint64_t gen, time_ns now)
     if (!armed(core) || !n->used || (RULE(V1_ADMIT) && n->status != NODE_ADMITTED) || (RULE(V1_GEN) && n->gen != gen)) {
         return 0;
     }
-    time_ns promise = pace_promise(core, node, now), until = now + promise;
+    time_ns promise = pace_get_promise_length(core, node, now), until = now + promise;
     if (RULE(V1_PROMISE) && until > core->voter.promised[node]) {
         core->voter.promised[node] = until;
     }
-    return pace_lease(core, promise);
+    return pace_lease_for_promise(core, promise);
 }
 
 /* V3: what is left of the promises to fenced nodes, as one snapshot with `applied`. */
@@ -72,7 +72,7 @@ static void fill_answer(const struct core *core, int to, time_ns now, struct ans
 static void hear(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
 {
     struct hearing *h = &core->hearing[node];
-    delay_heard(core, node, heartbeat);
+    delay_record_heartbeat(core, node, heartbeat);
     if (heartbeat->lease_ms * MS + core_suspect(core) > core_lease(core)) {
         h->unserved = 0;
     } else if (!h->unserved || core_silent(core, node, now)) {
@@ -148,7 +148,7 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
         return; /* V1: only a newer seq of the run counts */
     }
     hear(core, node, heartbeat, now);
-    reach_hear(core, node, heartbeat);
+    reach_record_heartbeat(core, node, heartbeat);
     if (heartbeat->ack.seq != 0 && in_set(core->table->voters, node)) {
         lease_ack(core, node, &heartbeat->ack, now);
     }

@@ -51,7 +51,7 @@ static int decode(struct scratch *scratch, const void *bytes, size_t len, struct
     if (format >= 2) {
         ret->answer = unpack_bytes(&unpacker, SESSIONS_ANSWERS_BYTES, &ret->answer_size);
     }
-    fields = command_fields(type);
+    fields = command_get_field_table(type);
     if (unpacker.failed) {
         return -EBADMSG;
     }
@@ -108,7 +108,7 @@ bool command_is_sound(const void *bytes, size_t len)
 int command_encode(const struct command *command, void *buf, size_t size, size_t *ret_len)
 {
     uint32_t format = command->format == 0 ? FORMAT_FIRST : command->format;
-    const struct field *fields = command_fields(command->type);
+    const struct field *fields = command_get_field_table(command->type);
     struct packer packer;
     size_t len;
 

@@ -93,7 +93,7 @@ static FIELDS(VOTING, PART(command, voting, VOTING_FIELDS));
 
 static FIELDS(MOVES, POINTER(command, move.moves, move.n_moves, VIPS_MAX, MOVE));
 
-static FIELDS(SPEC_ITEM, ITEM_OTHER(spec));
+static FIELDS(SPEC_ITEM, ITEM_OTHER(vip_spec));
 
 static FIELDS(VIP_ADD,
     POINTER(command, vip_add.vips, vip_add.n_vips, VIPS_MAX, SPEC_ITEM),
@@ -103,8 +103,8 @@ static FIELDS(VIP_ADD,
 static FIELDS(VIP_SET,
     VIP(command, vip_set.vip),
     TEXT(command, vip_set.name),
-    OTHER(command, vip_set.set, attributes),
-    OTHER(command, vip_set.spec, spec));
+    OTHER(command, vip_set.set, attribute_set),
+    OTHER(command, vip_set.spec, vip_spec));
 
 static FIELDS(VIP_DELETE, POINTER(command, vip_del.vips, vip_del.n_vips, VIPS_MAX, MOVE));
 
@@ -263,8 +263,8 @@ static FIELDS(APPLY_CHECK,
 
 static FIELDS(APPLY_VIP,
     VIP(vip_item, slot),
-    OTHER(vip_item, set, attributes),
-    OTHER(vip_item, spec, spec));
+    OTHER(vip_item, set, attribute_set),
+    OTHER(vip_item, spec, vip_spec));
 
 static FIELDS(APPLY_NODE,
     NODE(node_item, node),
@@ -320,7 +320,7 @@ static FIELDS(APPLY, PART(command, apply, APPLY_FIELDS));
 static FIELDS(MARK, TEXT(command, mark));
 #endif
 
-const struct field *command_fields(uint64_t type)
+const struct field *command_get_field_table(uint64_t type)
 {
     static const struct field *const FIELDS_BY_TYPE[] = {
         [COMMAND_FOUND] = FOUND,

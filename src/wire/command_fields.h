@@ -8,7 +8,7 @@
 
 /* Returns the field table for the members of struct command that belong to a command type, or NULL if the
  * type is unknown. */
-const struct field *command_fields(uint64_t type);
+const struct field *command_get_field_table(uint64_t type);
 
 /* This union is large enough for one item of any list in a command. */
 union command_item

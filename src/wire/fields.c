@@ -4,7 +4,7 @@
 
 #define ALIGNMENT _Alignof(max_align_t)
 
-uint32_t fields_n(const struct field *fields, uint32_t format)
+uint32_t fields_count_values(const struct field *fields, uint32_t format)
 {
     uint32_t n = 0;
 
@@ -18,10 +18,10 @@ uint32_t fields_n(const struct field *fields, uint32_t format)
             n += 2;
             break;
         case FIELD_PART:
-            n += fields_n(field->fields, format);
+            n += fields_count_values(field->fields, format);
             break;
         case FIELD_ARRAY:
-            n += (uint32_t)field->max * fields_n(field->fields, format);
+            n += (uint32_t)field->max * fields_count_values(field->fields, format);
             break;
         case FIELD_UINT:
         case FIELD_INT:
@@ -90,7 +90,7 @@ static void pack_counted_field(struct packer *packer, const struct field *field,
     if (field->type == FIELD_POINTER) {
         memcpy(&items, at, sizeof items);
     }
-    pack_array(packer, n * fields_n(field->fields, packer->format));
+    pack_array(packer, n * fields_count_values(field->fields, packer->format));
     pack_list_items(packer, field, items, n);
 }
 
@@ -146,7 +146,7 @@ void pack_fields(struct packer *packer, const struct field *fields, const void *
 
 void pack_struct(struct packer *packer, const struct field *fields, const void *from)
 {
-    pack_array(packer, fields_n(fields, packer->format));
+    pack_array(packer, fields_count_values(fields, packer->format));
     pack_fields(packer, fields, from);
 }
 
@@ -212,7 +212,7 @@ static void unpack_byte_array(struct unpacker *unpacker, const struct field *fie
 /* Reads a list into the member at `at`, and stores the number of its items in the struct `parent`. */
 static void unpack_list(struct unpacker *unpacker, const struct field *field, void *parent, char *at)
 {
-    uint32_t values_per_item = fields_n(field->fields, unpacker->format);
+    uint32_t values_per_item = fields_count_values(field->fields, unpacker->format);
     uint32_t n_values =
         unpack_array(unpacker, 0, (uint32_t)get_list_limit(field, unpacker->format) * values_per_item);
     uint32_t n_items = values_per_item > 0 ? n_values / values_per_item : 0;
@@ -290,7 +290,7 @@ void unpack_fields(struct unpacker *unpacker, const struct field *fields, void *
 
 void unpack_struct(struct unpacker *unpacker, const struct field *fields, void *ret)
 {
-    uint32_t n = fields_n(fields, unpacker->format);
+    uint32_t n = fields_count_values(fields, unpacker->format);
 
     (void)unpack_array(unpacker, n, n); /* Any other length fails the unpacker. */
     unpack_fields(unpacker, fields, ret);

@@ -126,10 +126,10 @@ uint64_t field_load(const void *at, size_t size);
 void field_store(void *at, size_t size, uint64_t value);
 
 /* Returns the number of MessagePack values that a field table produces in the given format. */
-uint32_t fields_n(const struct field *fields, uint32_t format);
+uint32_t fields_count_values(const struct field *fields, uint32_t format);
 
-/* Writes the members of the struct `from` as fields_n() values, without an array header. The packer fails if
- * a list exceeds its limit. */
+/* Writes the members of the struct `from` as fields_count_values() values, without an array header. The
+ * packer fails if a list exceeds its limit. */
 void pack_fields(struct packer *packer, const struct field *fields, const void *from);
 
 /* Reads the values that pack_fields() writes into the struct `ret`. An invalid value fails the unpacker. */

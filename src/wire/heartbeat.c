@@ -144,7 +144,7 @@ static FIELDS(ANSWER,
 
 static void pack_answer_head(struct packer *packer, const struct answer *answer)
 {
-    pack_array(packer, fields_n(ANSWER, packer->format));
+    pack_array(packer, fields_count_values(ANSWER, packer->format));
     pack_fields(packer, ANSWER_HEAD, answer);
 }
 
@@ -188,11 +188,11 @@ size_t answer_encode(const struct answer *answer, uint32_t format, uint64_t clus
     packer_init(&packer, ret + HEAD, DATAGRAM_SENT_MAX - HEAD);
     packer.format = format;
     pack_answer_head(&packer, answer);
-    pack_array(&packer, promises * fields_n(PROMISE, format));
+    pack_array(&packer, promises * fields_count_values(PROMISE, format));
     for (unsigned i = 0; i < promises; i++) {
         pack_fields(&packer, PROMISE, promise_at(answer, i));
     }
-    pack_array(&packer, released * fields_n(RELEASED, format));
+    pack_array(&packer, released * fields_count_values(RELEASED, format));
     for (unsigned i = 0; i < released; i++) {
         pack_fields(&packer, RELEASED, released_at(answer, i));
     }

@@ -98,7 +98,7 @@ int report_encode(const struct report *report, uint32_t format, uint8_t *buf, si
 
     packer_init(&packer, buf, size);
     packer.format = format;
-    pack_array(&packer, 1 + fields_n(REPORT, format));
+    pack_array(&packer, 1 + fields_count_values(REPORT, format));
     pack_uint(&packer, format);
     pack_fields(&packer, REPORT, report);
     return packer_done(&packer, ret_len);
@@ -113,7 +113,7 @@ static void unpack_report(struct unpacker *unpacker, struct report *ret)
         unpacker->failed = true;
         return;
     }
-    if (values != 1 + fields_n(REPORT, (uint32_t)format)) {
+    if (values != 1 + fields_count_values(REPORT, (uint32_t)format)) {
         unpacker->failed = true;
         return;
     }

@@ -65,7 +65,7 @@ static void pack_backends(struct packer *packer, const void *from)
         return;
     }
     int n = service_n_known(service);
-    pack_array(packer, (size_t)n * fields_n(BACKEND_FIELDS, packer->format));
+    pack_array(packer, (size_t)n * fields_count_values(BACKEND_FIELDS, packer->format));
     for (int i = 0; i < n; i++) {
         pack_fields(packer, BACKEND_FIELDS, &service->backends[i]);
     }

@@ -21,7 +21,7 @@ static uint32_t parts_n(uint32_t format)
 /* A struct behind its slot, both in one array. */
 static void pack_slot(struct packer *packer, int slot, const struct field *fields, const void *from)
 {
-    pack_array(packer, 1 + fields_n(fields, packer->format));
+    pack_array(packer, 1 + fields_count_values(fields, packer->format));
     pack_uint(packer, (uint64_t)slot);
     pack_fields(packer, fields, from);
 }
@@ -29,7 +29,7 @@ static void pack_slot(struct packer *packer, int slot, const struct field *field
 /* The slot that such an array begins with: below `end`. */
 static uint32_t unpack_slot(struct unpacker *unpacker, const struct field *fields, uint32_t end)
 {
-    uint32_t values = 1 + fields_n(fields, unpacker->format);
+    uint32_t values = 1 + fields_count_values(fields, unpacker->format);
 
     (void)unpack_array(unpacker, values, values);
     return (uint32_t)unpack_uint(unpacker, end - 1);
@@ -210,7 +210,7 @@ static void unpack_receivers(struct unpacker *unpacker, struct table *ret)
 /* With the slot and the hooks. */
 static uint32_t vip_values(uint32_t format)
 {
-    return 2 + fields_n(SNAPSHOT_VIP, format) + fields_n(SNAPSHOT_VIP_STATE, format) + attributes_later(format);
+    return 2 + fields_count_values(SNAPSHOT_VIP, format) + fields_count_values(SNAPSHOT_VIP_STATE, format) + count_later_attributes(format);
 }
 
 static void pack_vips(struct packer *packer, const struct table *table)
@@ -261,12 +261,12 @@ static uint32_t history_head(uint32_t format)
 
 static uint32_t history_values(uint32_t format)
 {
-    return fields_n(SNAPSHOT_HISTORY, format) + 1 + fields_n(SNAPSHOT_HISTORY_NAMES, format);
+    return fields_count_values(SNAPSHOT_HISTORY, format) + 1 + fields_count_values(SNAPSHOT_HISTORY_NAMES, format);
 }
 
 static void pack_history(struct packer *packer, const struct table *table)
 {
-    size_t n = kept(table->n_history, HISTORY_MAX);
+    size_t n = count_ring_entries(table->n_history, HISTORY_MAX);
     uint32_t values = history_values(packer->format);
 
     pack_array(packer, history_head(packer->format) + n);
@@ -274,7 +274,7 @@ static void pack_history(struct packer *packer, const struct table *table)
     if (packer->format >= 2) {
         pack_uint(packer, table->n_events);
         pack_uint(packer, table->n_history_names);
-        pack_bytes(packer, table->history_names, kept(table->n_history_names, HISTORY_NAMES_BYTES));
+        pack_bytes(packer, table->history_names, count_ring_entries(table->n_history_names, HISTORY_NAMES_BYTES));
     }
     for (size_t i = 0; i < n; i++) {
         pack_array(packer, values);
@@ -291,7 +291,7 @@ static void unpack_history_names(struct unpacker *unpacker, struct table *ret)
     ret->n_events = unpack_uint(unpacker, UINT64_MAX);
     ret->n_history_names = unpack_uint(unpacker, UINT64_MAX);
     const void *names = unpack_bytes(unpacker, HISTORY_NAMES_BYTES, &len);
-    if (len != kept(ret->n_history_names, HISTORY_NAMES_BYTES)) {
+    if (len != count_ring_entries(ret->n_history_names, HISTORY_NAMES_BYTES)) {
         unpacker->failed = true;
         return;
     }
@@ -309,7 +309,7 @@ static void unpack_history(struct unpacker *unpacker, struct table *ret)
     if (unpacker->failed) {
         return;
     }
-    if (kept(ret->n_history, HISTORY_MAX) != n - head) {
+    if (count_ring_entries(ret->n_history, HISTORY_MAX) != n - head) {
         unpacker->failed = true;
         return;
     }
@@ -340,7 +340,7 @@ static void unpack_history(struct unpacker *unpacker, struct table *ret)
 
 static void pack_ring(struct packer *packer, uint64_t written, size_t size, const struct field *fields, const void *entries, size_t entry_size)
 {
-    size_t n = kept(written, size);
+    size_t n = count_ring_entries(written, size);
 
     pack_array(packer, 1 + n);
     pack_uint(packer, written);
@@ -354,7 +354,7 @@ static uint64_t unpack_ring(struct unpacker *unpacker, size_t size, const struct
     uint32_t n = unpack_array(unpacker, 1, 1 + (uint32_t)size);
     uint64_t written = unpack_uint(unpacker, UINT64_MAX);
 
-    if (kept(written, size) != n - 1) {
+    if (count_ring_entries(written, size) != n - 1) {
         unpacker->failed = true;
     }
     for (uint32_t i = 0; !unpacker->failed && i < n - 1; i++) {
@@ -453,7 +453,7 @@ static int decode_and_validate(const void *bytes, size_t len, struct table *ret)
         return err;
     }
     table_index(ret);
-    if (!snapshot_sound(ret)) {
+    if (!snapshot_references_are_valid(ret)) {
         return -EBADMSG;
     }
     if (!table_valid(ret, why)) {

@@ -121,7 +121,7 @@ FIELDS(SNAPSHOT_HISTORY,
     TEXT(history, who),
     OTHER(history, mac, mac),
     UINT(history, took_ms),
-    OTHER(history, set, attributes),
+    OTHER(history, set, attribute_set),
     BOOL(history, enabled),
     UINT(history, missed, .since = 3),
     BOOL(history, no_majority, .since = 3));

@@ -30,13 +30,13 @@ void snapshot_pack_sessions(struct packer *packer, const struct sessions *sessio
 void snapshot_unpack_sessions(struct unpacker *unpacker, struct sessions *ret);
 
 /* Returns how many entries a ring buffer of `size` entries contains after `n` were written to it. */
-static inline size_t kept(uint64_t n, size_t size)
+static inline size_t count_ring_entries(uint64_t n, size_t size)
 {
     return n < size ? (size_t)n : size;
 }
 
 /* Returns whether all references within a table that was read from a snapshot are valid. The table's
  * indexes must have been built. */
-bool snapshot_sound(const struct table *table);
+bool snapshot_references_are_valid(const struct table *table);
 
 #endif

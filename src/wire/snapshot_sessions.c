@@ -32,7 +32,7 @@ static void pack_reply_ring(struct packer *packer, const struct sessions *sessio
 
 void snapshot_pack_sessions(struct packer *packer, const struct sessions *sessions)
 {
-    pack_array(packer, HEADER_VALUES + (size_t)sessions->n * fields_n(SESSION, packer->format));
+    pack_array(packer, HEADER_VALUES + (size_t)sessions->n * fields_count_values(SESSION, packer->format));
     pack_uint(packer, sessions->forgotten);
     pack_uint(packer, sessions->answered);
     pack_reply_ring(packer, sessions);
@@ -53,7 +53,7 @@ static void unpack_reply_ring(struct unpacker *unpacker, struct sessions *sessio
         return;
     }
     uint64_t total_size = (uint64_t)size[0] + size[1];
-    if (total_size != kept(sessions->answered, SESSIONS_ANSWERS_BYTES)) {
+    if (total_size != count_ring_entries(sessions->answered, SESSIONS_ANSWERS_BYTES)) {
         unpacker->failed = true;
         return;
     }
@@ -89,7 +89,7 @@ static bool unpack_session(struct unpacker *unpacker, struct sessions *sessions)
 
 void snapshot_unpack_sessions(struct unpacker *unpacker, struct sessions *ret)
 {
-    uint32_t values_per_session = fields_n(SESSION, unpacker->format);
+    uint32_t values_per_session = fields_count_values(SESSION, unpacker->format);
     uint32_t n_values =
         unpack_array(unpacker, HEADER_VALUES, HEADER_VALUES + SESSIONS_MAX * values_per_session);
 

@@ -108,7 +108,7 @@ static bool receivers_sound(const struct table *table)
     return true;
 }
 
-bool snapshot_sound(const struct table *table)
+bool snapshot_references_are_valid(const struct table *table)
 {
     uint64_t nodes = 0;
 

@@ -240,12 +240,12 @@ void unpack_hooks(struct unpacker *unpacker, void *ret)
     }
 }
 
-void pack_attributes(struct packer *packer, const void *from)
+void pack_attribute_set(struct packer *packer, const void *from)
 {
     pack_uint(packer, *(const uint32_t *)from);
 }
 
-void unpack_attributes(struct unpacker *unpacker, void *ret)
+void unpack_attribute_set(struct unpacker *unpacker, void *ret)
 {
     uint32_t set = (uint32_t)unpack_uint(unpacker, UINT32_MAX);
 
@@ -261,7 +261,7 @@ static bool is_later_attribute(const struct attribute *attribute, uint32_t forma
     return attribute->since > 1 && attribute->since <= format;
 }
 
-uint32_t attributes_later(uint32_t format)
+uint32_t count_later_attributes(uint32_t format)
 {
     uint32_t n = 0;
 
@@ -335,18 +335,20 @@ static FIELDS(SPEC_FIELDS,
     LIST(vip_spec, settings.apart, settings.n_apart, APART_MAX, VIP_SLOT_FIELDS));
 /* clang-format on */
 
-void pack_spec(struct packer *packer, const void *from)
+void pack_vip_spec(struct packer *packer, const void *from)
 {
     const struct vip_spec *spec = from;
 
-    pack_array(packer, fields_n(SPEC_FIELDS, packer->format) + attributes_later(packer->format));
+    pack_array(packer,
+               fields_count_values(SPEC_FIELDS, packer->format) + count_later_attributes(packer->format));
     pack_fields(packer, SPEC_FIELDS, spec);
     pack_later_attributes(packer, &spec->settings, &spec->texts);
 }
 
-void unpack_spec(struct unpacker *unpacker, void *ret)
+void unpack_vip_spec(struct unpacker *unpacker, void *ret)
 {
-    uint32_t values = fields_n(SPEC_FIELDS, unpacker->format) + attributes_later(unpacker->format);
+    uint32_t values =
+        fields_count_values(SPEC_FIELDS, unpacker->format) + count_later_attributes(unpacker->format);
     struct vip_spec *spec = ret;
 
     (void)unpack_array(unpacker, values, values); /* Any other length fails the unpacker. */

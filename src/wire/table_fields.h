@@ -46,16 +46,16 @@ void unpack_hooks(struct unpacker *unpacker, void *ret);
 
 /* These functions write and read a set of VIP attributes, a uint32_t with bits of enum vip_set. Reading
  * rejects attributes that the format does not have. */
-void pack_attributes(struct packer *packer, const void *from);
-void unpack_attributes(struct unpacker *unpacker, void *ret);
+void pack_attribute_set(struct packer *packer, const void *from);
+void unpack_attribute_set(struct unpacker *unpacker, void *ret);
 
 /* These functions write and read a struct vip_spec as one array. */
-void pack_spec(struct packer *packer, const void *from);
-void unpack_spec(struct unpacker *unpacker, void *ret);
+void pack_vip_spec(struct packer *packer, const void *from);
+void unpack_vip_spec(struct unpacker *unpacker, void *ret);
 
 /* Returns the number of VIP attributes that were introduced after the first format, up to `format`. Each
  * of them is encoded as one value. */
-uint32_t attributes_later(uint32_t format);
+uint32_t count_later_attributes(uint32_t format);
 
 /* Writes the VIP attributes that were introduced after the first format, in the order of VIP_ATTRIBUTES. */
 void pack_later_attributes(struct packer *packer, const struct vip_settings *settings,

@@ -149,7 +149,7 @@ void act_links(struct sim_node *node)
     node->report.links[0].n_prefixes = 1;
     node->report.links[0].prefixes[0] =
         (struct prefix){.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(node->slot + 1)}}, .len = 24};
-    prober_look(node, &node->report.links[0]);
+    prober_update_link_isolation(node, &node->report.links[0]);
     node_event(node, &event);
 }
 

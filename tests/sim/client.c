@@ -267,7 +267,7 @@ static void done(int s, const struct outcome *outcome)
     }
     world.stats->changes++;
     if (client.sessions[s].kind != OP_TRANSFER) {
-        reader_told(client.sessions[s].request, outcome);
+        reader_check_change_reply(client.sessions[s].request, outcome);
     }
     switch (client.sessions[s].kind) {
     case OP_ADD:

@@ -30,7 +30,7 @@ static struct
 } replays[REPLAY_SLOTS];
 
 /* Makes the last member the faulty one. If the cluster has members that do not vote, it is one of them. */
-void faulty_open(void)
+void faulty_choose_member(void)
 {
     int members = 0;
 
@@ -45,7 +45,7 @@ void faulty_open(void)
 
 /* Returns whether the seed must end because the faulty member has been promoted to a voter while other
  * faults are active, which no guarantee covers. */
-bool faulty_over(void)
+bool faulty_member_became_voter(void)
 {
     if (world.faulty < 0 || world.faulty_votes) {
         return false;
@@ -212,14 +212,15 @@ static size_t falsify_report(const void *data, size_t len, uint8_t ret[FAULTY_BY
 
 /* Returns whether the Raft message is a reply to a candidate, in a seed in which the faulty member grants
  * every vote. */
-bool faulty_votes_for(const void *frame, size_t len)
+bool faulty_should_grant_vote(const void *frame, size_t len)
 {
     return world.faulty_elects && len > RAFT_FLAGS_OFFSET &&
            ((const uint8_t *)frame)[RAFT_TYPE_OFFSET] == RAFT_REQUEST_VOTE_RESULT;
 }
 
 /* Writes the false message that the faulty member sends in place of `data`. Returns its length. */
-size_t faulty_send(int from, enum input_kind kind, const void *data, size_t len, uint8_t ret[FAULTY_BYTES])
+size_t faulty_falsify_message(int from, enum input_kind kind, const void *data, size_t len,
+                              uint8_t ret[FAULTY_BYTES])
 {
     const struct sim_node *node = &world.nodes[from];
 

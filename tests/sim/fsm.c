@@ -22,7 +22,7 @@ static void table_moved(struct sim_node *node)
     if (node->consensus != NULL) {
         consensus_set_reads(node->consensus, node->table->format >= 2);
     }
-    reader_look(node);
+    reader_reply_to_pending_reads(node);
     if (!node->applied_queued) {
         struct event event = {.type = EV_APPLIED};
         node->applied_queued = true;
@@ -100,7 +100,7 @@ static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, 
     uint64_t request = command.request;
     command.request = RULE(REPEAT_ONCE) ? request : 0;
     table_apply(node->table, index, &command, &outcome);
-    reader_applied(index, request, &outcome);
+    reader_check_applied_request(index, request, &outcome);
     outcome.index = RULE(REPEAT_INDEX) || outcome.index == 0 ? outcome.index : index;
     if (!world.scripted && node->replica.caught_up && outcome.code == OUTCOME_DONE &&
         (node->table->timing_change.index == index || command.type == COMMAND_TIMING_DONE)) {
@@ -284,7 +284,7 @@ static bool on_known(void *ud, uint64_t id)
 
 static void on_confirmed(void *ud, uint64_t round)
 {
-    reader_confirmed(ud, round);
+    reader_confirm_round(ud, round);
 }
 
 static void on_fatal(void *ud, int error, const char *what)

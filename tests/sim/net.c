@@ -185,8 +185,8 @@ void net_send(int from, int to, enum input_kind kind, const void *data, size_t l
 {
     static uint8_t wrong[FAULTY_BYTES];
 
-    if (from == world.faulty && (kind != INPUT_FRAME || faulty_votes_for(data, len))) {
-        len = faulty_send(from, kind, data, len, wrong);
+    if (from == world.faulty && (kind != INPUT_FRAME || faulty_should_grant_vote(data, len))) {
+        len = faulty_falsify_message(from, kind, data, len, wrong);
         data = wrong;
     }
     world.stats->messages.sent++;

@@ -114,7 +114,7 @@ static void step(struct sim_node *node, struct event *event)
         kernel_adopt_take(node, event);
     }
     core_set_disk(node->core, (struct core_disk){.sync_ms = disk_sync_ms(node), .error = node->disk_error});
-    event->unconnected = world.survival ? survival_unconnected(node) : 0;
+    event->unconnected = world.survival ? survival_get_unconnected_nodes(node) : 0;
     foreign_step(node, event);
     core_step(node->core, event, node->actions);
     node->next_action = 0;
@@ -324,7 +324,7 @@ static void on_input(struct sim_node *node)
         client_request(node, &input);
         break;
     case INPUT_READ:
-        reader_request(node, &input);
+        reader_handle_read(node, &input);
         break;
     case INPUT_TERM:
         if (node->leaving || !core_caught_up(node->core)) {

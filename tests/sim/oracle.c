@@ -42,7 +42,7 @@ void oracle_applied(const struct sim_node *node)
     }
     world.newest = index > world.newest ? index : world.newest;
     keeper_check(node);
-    prober_check(node);
+    prober_check_unreachable_vips(node);
     if (index % 4 != 0) {
         return; /* a table that differs goes on to differ: a digest costs as much as all else about an entry */
     }

@@ -32,7 +32,7 @@ static struct
     struct asked_vip results[SIM_NODES][VIPS_MAX];
 } subnet;
 
-void prober_open(void)
+void prober_start_mode(void)
 {
     memset(&subnet, 0, sizeof subnet);
     if (world.reach) {
@@ -133,7 +133,7 @@ static void probe_all_vips(struct sim_node *node)
 
 /* Sets whether any host replies to the node on its interface. After the daemon has started or the
  * interface has come up, a reply is seen at once, but isolation only after some seconds. */
-void prober_look(const struct sim_node *node, struct link *link)
+void prober_update_link_isolation(const struct sim_node *node, struct link *link)
 {
     uint64_t *since = &subnet.link_up_since[node->slot];
     uint64_t up_for_ns = world.now - *since;
@@ -153,13 +153,13 @@ static void report_changed_isolation(struct sim_node *node)
 {
     struct link now = node->report.links[0];
 
-    prober_look(node, &now);
+    prober_update_link_isolation(node, &now);
     if (now.answered != node->report.links[0].answered || now.alone_ms != node->report.links[0].alone_ms) {
         act_links(node);
     }
 }
 
-void prober_timer(void)
+void prober_run_probes(void)
 {
     if (world.calm) {
         subnet.change_at = UINT64_MAX;
@@ -191,7 +191,7 @@ void prober_timer(void)
 
 /* Checks that the entries which the node has just applied mark a VIP as unreachable only on hosts that
  * recently had a fault. */
-void prober_check(const struct sim_node *node)
+void prober_check_unreachable_vips(const struct sim_node *node)
 {
     if (!world.reach || node->table->applied <= subnet.applied) {
         /* The mode is off, or these entries were checked when another node applied them. */

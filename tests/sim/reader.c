@@ -12,8 +12,9 @@
 #include "sim.h"
 
 #define PENDING_READS_MAX 16 /* the limit for each node */
-#define REQUEST_SLOTS 16384  /* the size of the hash table of executed requests; far more than a seed needs  \
-                              */
+#define REQUEST_SLOTS                                                                                        \
+    16384 /* the size of the hash table of executed requests; far more than a seed needs                     \
+           */
 
 struct pending_read
 {
@@ -38,7 +39,7 @@ static struct
     } done[REQUEST_SLOTS];
 } history;
 
-void reader_open(void)
+void reader_start_mode(void)
 {
     if (world.answers) {
         memset(&history, 0, sizeof history);
@@ -47,7 +48,7 @@ void reader_open(void)
 }
 
 /* Sends a read to a random one of the nodes that believe they are the leader, and schedules the next read. */
-void reader_timer(void)
+void reader_send_read(void)
 {
     int leaders[SIM_NODES];
     int n = 0;
@@ -78,7 +79,7 @@ static void check_and_reply_to_read(const struct sim_node *node, uint64_t min_in
     history.newest_known_index = MAX(applied, history.newest_known_index);
 }
 
-void reader_request(struct sim_node *node, const struct input *input)
+void reader_handle_read(struct sim_node *node, const struct input *input)
 {
     struct pending_read pending_read = {.min_index = input->request, .epoch = node->epoch, .open = true};
 
@@ -100,19 +101,19 @@ void reader_request(struct sim_node *node, const struct input *input)
             break;
         }
     }
-    reader_look(node);
+    reader_reply_to_pending_reads(node);
 }
 
-void reader_confirmed(struct sim_node *node, uint64_t round)
+void reader_confirm_round(struct sim_node *node, uint64_t round)
 {
     history.confirmed[node->slot].round = round;
     history.confirmed[node->slot].epoch = node->epoch;
-    reader_look(node);
+    reader_reply_to_pending_reads(node);
 }
 
 /* Replies to the node's pending reads whose round is confirmed and whose index is applied. Drops them if
  * the node is no longer the leader. */
-void reader_look(struct sim_node *node)
+void reader_reply_to_pending_reads(struct sim_node *node)
 {
     uint64_t confirmed =
         history.confirmed[node->slot].epoch == node->epoch ? history.confirmed[node->slot].round : 0;
@@ -148,7 +149,7 @@ static uint64_t *find_request_index(uint64_t request)
 }
 
 /* Checks that a request which a node has just executed was not executed at another log index before. */
-void reader_applied(uint64_t index, uint64_t request, const struct outcome *outcome)
+void reader_check_applied_request(uint64_t index, uint64_t request, const struct outcome *outcome)
 {
     if (!world.answers || request == 0 || outcome->code != OUTCOME_DONE || outcome->index != index) {
         return;
@@ -162,7 +163,7 @@ void reader_applied(uint64_t index, uint64_t request, const struct outcome *outc
 }
 
 /* Checks that the reply to a client's change has the log index at which the change was executed. */
-void reader_told(uint64_t request, const struct outcome *outcome)
+void reader_check_change_reply(uint64_t request, const struct outcome *outcome)
 {
     if (!world.answers || outcome->code != OUTCOME_DONE) {
         return;

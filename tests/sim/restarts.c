@@ -10,7 +10,7 @@
 
 static struct chance chance;
 
-void restarts_open(void)
+void restarts_start_mode(void)
 {
     chance = (struct chance){world.seed * 139 + 3};
     world_at(world.now + world.unit, TIMER_RESTART, -1);
@@ -37,7 +37,7 @@ static void end_announcement(struct sim_node *node)
     faults_restart(node, chance_below(&chance, 3000 * MS));
 }
 
-void restarts_timer(int host)
+void restarts_handle_timer(int host)
 {
     if (host >= 0) {
         end_announcement(&world.nodes[host]);

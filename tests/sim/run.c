@@ -147,19 +147,19 @@ static void dispatch(struct timer *timer)
         members_timer(node);
         break;
     case TIMER_PROBER:
-        prober_timer();
+        prober_run_probes();
         break;
     case TIMER_READER:
-        reader_timer();
+        reader_send_read();
         break;
     case TIMER_RESTART:
-        restarts_timer(timer->node);
+        restarts_handle_timer(timer->node);
         break;
     case TIMER_SCRIPT:
         if (world.survival) {
-            survival_timer();
+            survival_handle_timer();
         } else {
-            slow_disks_timer();
+            slow_disks_handle_timer();
         }
         break;
     case TIMER_STRANGER:
@@ -235,7 +235,7 @@ static void loop(uint64_t calm_at, bool no_calm)
 
     while (world.violation == VIOLATION_NONE && !world.script_done && world_take(&timer)) {
         world.stats->events++;
-        if (!world.calm && (world.now >= calm_at || faulty_over())) {
+        if (!world.calm && (world.now >= calm_at || faulty_member_became_voter())) {
             if (no_calm) {
                 free(timer.input.data);
                 return;
@@ -280,7 +280,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     choose_timing(&c);
     choose_nodes(&c);
     if (options->faulty) {
-        faulty_open();
+        faulty_choose_member();
     }
     plan_of_run = world.schedule = schedule;
     if (world.all_live) {
@@ -301,20 +301,20 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     }
     if (world.scripted) {
         calm_at = UINT64_MAX;
-        script_open();
+        script_reset_state();
     }
     if (world.survival) {
-        survival_open();
+        survival_start_mode();
     } else if (world.slow_disks) {
-        slow_disks_open();
+        slow_disks_start_mode();
     } else {
         client_open();
     }
     if (options->restarts) {
-        restarts_open();
+        restarts_start_mode();
     }
-    prober_open();
-    reader_open();
+    prober_start_mode();
+    reader_start_mode();
     world_say(-1, "seed %llu: %d nodes, interval %u suspect %u promise %u margin %u election %u",
               (unsigned long long)seed, world.n, world.timing.interval_ms, world.timing.suspect_ms,
               world.timing.promise_ms, world.timing.margin_ms, world.timing.election_ms);

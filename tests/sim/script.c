@@ -10,12 +10,12 @@ static struct
     struct vip_spec spec;
 } state;
 
-void script_open(void)
+void script_reset_state(void)
 {
     state.request_at = 0;
 }
 
-void script_send(const struct sim_node *leader, const struct command *command, struct chance *chance)
+void script_send_command(const struct sim_node *leader, const struct command *command, struct chance *chance)
 {
     struct sim_node *node = &world.nodes[leader->slot];
     struct event event = {.type = EV_REQUEST,
@@ -40,7 +40,7 @@ void script_add_vip(const struct sim_node *leader, int address, uint64_t nodes, 
     snprintf(state.spec.name, sizeof state.spec.name, "v%d", address);
     struct command command = {
         .type = COMMAND_VIP_ADD, .who = "sim", .vip_add = {.n_vips = 1, .vips = &state.spec}};
-    script_send(leader, &command, chance);
+    script_send_command(leader, &command, chance);
 }
 
 int script_find_holder(int address)

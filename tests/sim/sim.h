@@ -529,24 +529,24 @@ void disk_crash(struct sim_node *node);
 uint32_t disk_sync_ms(const struct sim_node *node);
 
 /* restarts.c */
-void restarts_open(void);
-void restarts_timer(int host); /* host -1: the next announcement */
+void restarts_start_mode(void);
+void restarts_handle_timer(int host); /* host -1: the next announcement */
 
 /* script.c */
-void script_open(void);
+void script_reset_state(void);
 /* Sends the command to the leader, unless an earlier request may still be under way. */
-void script_send(const struct sim_node *leader, const struct command *command, struct chance *chance);
+void script_send_command(const struct sim_node *leader, const struct command *command, struct chance *chance);
 void script_add_vip(const struct sim_node *leader, int address, uint64_t nodes, struct chance *chance); /* nodes 0: any */
 int script_find_holder(int address); /* Returns the host that holds the address, or -1. */
 
 /* survival.c */
-void survival_open(void);
-void survival_timer(void);
-uint64_t survival_unconnected(const struct sim_node *node); /* Returns the nodes with which it has no connection. */
+void survival_start_mode(void);
+void survival_handle_timer(void);
+uint64_t survival_get_unconnected_nodes(const struct sim_node *node); /* Returns the nodes with which it has no connection. */
 
 /* slow_disks.c */
-void slow_disks_open(void);
-void slow_disks_timer(void);
+void slow_disks_start_mode(void);
+void slow_disks_handle_timer(void);
 /* Reports a violation if the host is fenced though it was not killed. */
 void slow_disks_check_fence(int host);
 
@@ -613,25 +613,25 @@ void keeper_check(const struct sim_node *node); /* what its node has just applie
 bool keeper_over(void); /* calm: nothing is under way any more */
 
 /* reader.c */
-void reader_open(void);
-void reader_timer(void);
-void reader_request(struct sim_node *node, const struct input *input);
-void reader_confirmed(struct sim_node *node, uint64_t round);
-void reader_look(struct sim_node *node); /* whether something can be answered now */
-void reader_applied(uint64_t index, uint64_t request, const struct outcome *outcome);
-void reader_told(uint64_t request, const struct outcome *outcome);
+void reader_start_mode(void);
+void reader_send_read(void);
+void reader_handle_read(struct sim_node *node, const struct input *input);
+void reader_confirm_round(struct sim_node *node, uint64_t round);
+void reader_reply_to_pending_reads(struct sim_node *node); /* whether something can be answered now */
+void reader_check_applied_request(uint64_t index, uint64_t request, const struct outcome *outcome);
+void reader_check_change_reply(uint64_t request, const struct outcome *outcome);
 
 /* faulty.c */
-void faulty_open(void);
-bool faulty_over(void);
-bool faulty_votes_for(const void *frame, size_t len); /* it is its answer to a candidate */
-size_t faulty_send(int from, enum input_kind kind, const void *data, size_t len, uint8_t ret[FAULTY_BYTES]); /* what it says instead */
+void faulty_choose_member(void);
+bool faulty_member_became_voter(void);
+bool faulty_should_grant_vote(const void *frame, size_t len); /* it is its answer to a candidate */
+size_t faulty_falsify_message(int from, enum input_kind kind, const void *data, size_t len, uint8_t ret[FAULTY_BYTES]); /* what it says instead */
 
 /* prober.c */
-void prober_open(void);
-void prober_timer(void);
-void prober_check(const struct sim_node *node); /* what its node has just applied */
-void prober_look(const struct sim_node *node, struct link *link); /* whether anybody answers it there */
+void prober_start_mode(void);
+void prober_run_probes(void);
+void prober_check_unreachable_vips(const struct sim_node *node); /* what its node has just applied */
+void prober_update_link_isolation(const struct sim_node *node, struct link *link); /* whether anybody answers it there */
 
 /* faults.c */
 void faults_plan(struct schedule *schedule, uint64_t seed, unsigned n, int nodes, uint64_t unit);

@@ -89,7 +89,7 @@ static void choose_disk_latencies(void)
     }
 }
 
-void slow_disks_open(void)
+void slow_disks_start_mode(void)
 {
     memset(&state, 0, sizeof state);
     state.chance = (struct chance){world.seed * 131 + 5};
@@ -118,7 +118,7 @@ static bool ensure_victim_drain_state(const struct sim_node *leader, bool on)
     }
     struct command command = {
         .type = COMMAND_DRAIN, .who = "sim", .drain = {.node = (int8_t)slot, .id = node->id, .on = on}};
-    script_send(leader, &command, &state.chance);
+    script_send_command(leader, &command, &state.chance);
     return false;
 }
 
@@ -331,7 +331,7 @@ static void poll_recovering_phase(const struct sim_node *leader)
     enter_phase(PHASE_SETTLING);
 }
 
-void slow_disks_timer(void)
+void slow_disks_handle_timer(void)
 {
     const struct sim_node *leader = oracle_leader();
 

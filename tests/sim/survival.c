@@ -51,7 +51,7 @@ static struct
     uint64_t all_held_since;
 } state;
 
-void survival_open(void)
+void survival_start_mode(void)
 {
     memset(&state, 0, sizeof state);
     state.chance = (struct chance){world.seed * 137 + 11};
@@ -60,7 +60,7 @@ void survival_open(void)
 }
 
 /* Returns the set of nodes with which `node` has no TCP connection. */
-uint64_t survival_unconnected(const struct sim_node *node)
+uint64_t survival_get_unconnected_nodes(const struct sim_node *node)
 {
     uint64_t unconnected = 0;
 
@@ -272,7 +272,7 @@ static void poll_recovering_phase(void)
     }
 }
 
-void survival_timer(void)
+void survival_handle_timer(void)
 {
     const struct sim_node *leader = oracle_leader();
 

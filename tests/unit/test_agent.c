@@ -134,7 +134,7 @@ static void test_promise_reports(void **state)
     bed_answer(bed, &answer);
     assert_int_equal(runout->fence, fence + 1);
     assert_int_equal(runout->at, bed->now + 500 * MS);
-    assert_true(core_runout(bed->core, 2) == NEVER);
+    assert_true(core_get_promise_expiry(bed->core, 2) == NEVER);
 }
 
 static void test_released_reports(void **state)

@@ -164,17 +164,17 @@ static void test_runout(void **state)
     bed_applied(bed);
     fence = bed->table->nodes[4].fence;
     assert_int_equal(bed->core->runout[4][0].at, bed->start + 515 * MS); /* its own, as a voter */
-    assert_true(core_runout(bed->core, 4) == NEVER);
+    assert_true(core_get_promise_expiry(bed->core, 4) == NEVER);
     bed->core->runout[4][1] = (struct runout){fence, bed->start + 100 * MS};
-    assert_true(core_runout(bed->core, 4) == NEVER);
+    assert_true(core_get_promise_expiry(bed->core, 4) == NEVER);
     bed->core->runout[4][2] = (struct runout){fence - 1, bed->start + 200 * MS}; /* about another fence */
-    assert_true(core_runout(bed->core, 4) == NEVER);
+    assert_true(core_get_promise_expiry(bed->core, 4) == NEVER);
     bed->core->runout[4][2].fence = fence;
-    assert_int_equal(core_runout(bed->core, 4), bed->start + 515 * MS);
+    assert_int_equal(core_get_promise_expiry(bed->core, 4), bed->start + 515 * MS);
     bed->core->runout[4][3] = (struct runout){fence, bed->start + 300 * MS};
-    assert_int_equal(core_runout(bed->core, 4), bed->start + 300 * MS);
+    assert_int_equal(core_get_promise_expiry(bed->core, 4), bed->start + 300 * MS);
     bed->table->voters &= ~(1ull << 3); /* no voter: three of four are needed, and there are three */
-    assert_int_equal(core_runout(bed->core, 4), bed->start + 515 * MS);
+    assert_int_equal(core_get_promise_expiry(bed->core, 4), bed->start + 515 * MS);
     bed_close(bed);
 }
 
@@ -184,23 +184,23 @@ static void test_settled(void **state)
     int vip = bed_vip(bed, 0);
     struct vip *v = &bed->table->vips[vip];
 
-    assert_true(core_settled_move(bed->core, vip, bed->now)); /* of nobody */
+    assert_true(core_previous_owner_has_released(bed->core, vip, bed->now)); /* of nobody */
     bed_move(bed, vip, 1);
     bed_heard(bed, 1);
     bed_move(bed, vip, 0);
     bed_applied(bed);
-    assert_false(core_settled_move(bed->core, vip, bed->now));
+    assert_false(core_previous_owner_has_released(bed->core, vip, bed->now));
     bed->core->hearing[1].released = v->moved - 1;
-    assert_false(core_settled_move(bed->core, vip, bed->now));
+    assert_false(core_previous_owner_has_released(bed->core, vip, bed->now));
     bed->core->hearing[1].released = v->moved;
-    assert_true(core_settled_move(bed->core, vip, bed->now));
+    assert_true(core_previous_owner_has_released(bed->core, vip, bed->now));
     bed->core->hearing[1].id = 99; /* somebody else's word */
-    assert_false(core_settled_move(bed->core, vip, bed->now));
+    assert_false(core_previous_owner_has_released(bed->core, vip, bed->now));
     bed->table->nodes[1].status = NODE_CLEARED;
-    assert_true(core_settled_move(bed->core, vip, bed->now));
+    assert_true(core_previous_owner_has_released(bed->core, vip, bed->now));
     bed->table->nodes[1].status = NODE_ADMITTED;
     v->prev = v->owner;
-    assert_true(core_settled_move(bed->core, vip, bed->now));
+    assert_true(core_previous_owner_has_released(bed->core, vip, bed->now));
 }
 
 /* A node that its own table does not know (removed, or not added yet) is silent and holds nothing. */

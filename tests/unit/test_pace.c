@@ -103,10 +103,10 @@ static void test_release_keeps_the_longer_limit_just_after_a_change(void **state
     struct bed *bed = *state;
 
     change_timing_profile(bed, "fast");
-    assert_true(pace_release(bed->core, bed->now) >= 499 * MS);
+    assert_true(pace_get_release_timeout(bed->core, bed->now) >= 499 * MS);
     bed_at(bed, 520);
     assert_true(bed->table->timing_change.open);
-    assert_int_equal(pace_release(bed->core, bed->now), core_lease(bed->core));
+    assert_int_equal(pace_get_release_timeout(bed->core, bed->now), core_lease(bed->core));
 }
 
 static void test_restarted_voter_assumes_the_longest_promise(void **state)
@@ -137,13 +137,13 @@ static void test_timing_change_ends_after_all_members_have_applied_it(void **sta
     assert_int_equal(core_timing_awaits(bed->core), 6);
     bed_heard(bed, 1);
     assert_int_equal(core_timing_awaits(bed->core), 4);
-    assert_false(pace_lead(bed->core, bed->now + 60000 * MS, bed->actions));
+    assert_false(pace_propose_end_of_change(bed->core, bed->now + 60000 * MS, bed->actions));
     bed_heard(bed, 2);
     assert_int_equal(core_timing_awaits(bed->core), 0);
     bed->actions->n = 0;
-    assert_false(pace_lead(bed->core, bed->now, bed->actions));
-    assert_false(pace_lead(bed->core, bed->now + 4 * 515 * MS - 1, bed->actions));
-    assert_true(pace_lead(bed->core, bed->now + 4 * 515 * MS, bed->actions));
+    assert_false(pace_propose_end_of_change(bed->core, bed->now, bed->actions));
+    assert_false(pace_propose_end_of_change(bed->core, bed->now + 4 * 515 * MS - 1, bed->actions));
+    assert_true(pace_propose_end_of_change(bed->core, bed->now + 4 * 515 * MS, bed->actions));
     assert_int_equal(bed->core->lead.command.timing_done.index, first);
 
     /* Another change is committed before the end of the first one, which makes that end stale. */

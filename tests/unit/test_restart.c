@@ -124,7 +124,7 @@ static void test_longer_promises_for_a_restart_end_after_the_grace_period(void *
     uint32_t usual_ms = request_lease_ms(bed, NODE_B, false);
 
     commit_restart_entry(bed);
-    assert_int_equal(pace_longest(bed->core), 2000 * MS);
+    assert_int_equal(pace_get_longest_promise(bed->core), 2000 * MS);
     bed_at(bed, 2001);
     assert_int_equal(request_lease_ms(bed, NODE_C, true), usual_ms);
 }

@@ -131,17 +131,17 @@ static void test_broken_clock(void **state)
     answer.n_promises = 1;
     answer.promises[0] = (struct promise_report){.node = 3, .fence = bed->table->nodes[2].fence, .left_us = 0};
     bed_answer(bed, &answer);
-    assert_true(core_runout(bed->core, 2) != NEVER);
+    assert_true(core_get_promise_expiry(bed->core, 2) != NEVER);
     slewed(bed, 0, SLEW_MAX_PPM);
     assert_false(slew_unfit(bed->core));
-    assert_true(core_runout(bed->core, 2) != NEVER);
+    assert_true(core_get_promise_expiry(bed->core, 2) != NEVER);
     slewed(bed, 0, SLEW_MAX_PPM + 1);
     assert_true(slew_unfit(bed->core));
     assert_int_equal(slew_lease(bed->core), 0);
     assert_true(bed_said(bed, LOG_CLOCK_UNFIT));
     assert_int_equal(bed_find(bed, ACT_LEASE)->lease_end, 0);
     assert_true(core_has_quorum(bed->core, bed->now)); /* it is not the majority that is missing */
-    assert_true(core_runout(bed->core, 2) == NEVER); /* it clears nobody */
+    assert_true(core_get_promise_expiry(bed->core, 2) == NEVER); /* it clears nobody */
     bed_heard(bed, 1);
     assert_false(bed->answer.acked); /* promises nothing */
     assert_int_equal(bed->answer.n_promises, 0);

@@ -18,7 +18,7 @@
 #define DEFAULT_INTERVAL_MS 100
 #define WAN_INTERVAL_MS 500
 
-/* Lets tune_decide() choose a timing, and makes that the current one in `input`. Returns its heartbeat
+/* Lets tune_choose_timing() choose a timing, and makes that the current one in `input`. Returns its heartbeat
  * interval, or 0 if the timing stays. */
 static uint32_t choose_interval_ms(struct tune_input *input, uint32_t delay_ms, uint64_t calm_ms)
 {
@@ -26,7 +26,7 @@ static uint32_t choose_interval_ms(struct tune_input *input, uint32_t delay_ms, 
 
     input->delay = delay_ms == 0 ? (struct delay){0} : (struct delay){delay_ms, DELAY_LOOP, 2, 1};
     input->calm_ms = calm_ms;
-    if (!tune_decide(input, &timing, &input->tuned)) {
+    if (!tune_choose_timing(input, &timing, &input->tuned)) {
         return 0;
     }
     input->timing = timing;
@@ -35,8 +35,9 @@ static uint32_t choose_interval_ms(struct tune_input *input, uint32_t delay_ms, 
 
 static struct tune_input make_tune_input(const char *profile)
 {
-    return (struct tune_input){
-        .range = timing_range_default(), .timing = *timing_profile(profile), .stood_ms = TUNE_FIRST_MS};
+    return (struct tune_input){.range = timing_range_default(),
+                               .timing = *timing_profile(profile),
+                               .timing_age_ms = TUNE_STEP_MIN_MS};
 }
 
 static void test_timing_slows_down_at_once_and_speeds_up_in_steps(void **state)
@@ -44,10 +45,10 @@ static void test_timing_slows_down_at_once_and_speeds_up_in_steps(void **state)
     struct tune_input input = make_tune_input("default");
 
     (void)state;
-    assert_int_equal(choose_interval_ms(&input, 0, TUNE_FIRST_MS - 1), 0);
+    assert_int_equal(choose_interval_ms(&input, 0, TUNE_STEP_MIN_MS - 1), 0);
     /* A short time without delays is enough, because no timing has proved too fast yet. */
-    assert_int_equal(choose_interval_ms(&input, 0, TUNE_FIRST_MS), 50);
-    assert_int_equal(choose_interval_ms(&input, 0, TUNE_FIRST_MS), FAST_INTERVAL_MS);
+    assert_int_equal(choose_interval_ms(&input, 0, TUNE_STEP_MIN_MS), 50);
+    assert_int_equal(choose_interval_ms(&input, 0, TUNE_STEP_MIN_MS), FAST_INTERVAL_MS);
     /* The timing is already the fastest of the range. */
     assert_int_equal(choose_interval_ms(&input, 0, 100ull * TUNE_CALM_MS), 0);
     assert_int_equal(choose_interval_ms(&input, 400, 0), WAN_INTERVAL_MS);
@@ -95,7 +96,7 @@ static void test_timing_does_not_oscillate_with_periodic_stalls(void **state)
             late++;
         }
         calm = hiccup && faster < 200 ? s : calm;
-        input.stood_ms = (s - since) * 1000;
+        input.timing_age_ms = (s - since) * 1000;
         if (choose_interval_ms(&input, hiccup ? 200 : 0, (s - calm) * 1000) != 0) {
             changes++;
             since = s;
@@ -286,17 +287,17 @@ static void test_one_period_without_delays_allows_several_faster_steps(void **st
     bed_lead(bed);
     run_timer_steps(bed, 20);
     enable_auto_timing(bed);
-    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_FIRST_MS,
-                    3 * TUNE_FIRST_MS);
+    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_STEP_MIN_MS,
+                    3 * TUNE_STEP_MIN_MS);
     /* The delays of a host grow step by step. */
     assert_in_range(measure_ms_until_interval(bed, DEFAULT_INTERVAL_MS, 100), 0, 100);
     assert_in_range(measure_ms_until_interval(bed, 200, 200), 0, 100);
     assert_in_range(measure_ms_until_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
-    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), TUNE_CALM_MS + 3 * TUNE_FIRST_MS,
-                    TUNE_CALM_MS + 4 * TUNE_FIRST_MS);
+    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), TUNE_CALM_MS + 3 * TUNE_STEP_MIN_MS,
+                    TUNE_CALM_MS + 4 * TUNE_STEP_MIN_MS);
     assert_in_range(measure_ms_until_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
     assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_CALM_MS,
-                    2 * TUNE_CALM_MS + 4 * TUNE_FIRST_MS);
+                    2 * TUNE_CALM_MS + 4 * TUNE_STEP_MIN_MS);
 }
 
 static void test_timing_steps_are_valid_ordered_and_named(void **state)
