@@ -221,15 +221,15 @@ static void unpack_list(struct unpacker *unpacker, const struct field *field, vo
 
     if (field->type == FIELD_POINTER) {
         items = allocate_scratch_items(unpacker->scratch, n_items, field->size);
+        if (items == NULL) {
+            unpacker->failed = true;
+        }
         if (unpacker->scratch->only_check) {
             stride = 0;
         }
         memcpy(at, &items, sizeof items);
     }
     if (n_items * values_per_item != n_values) {
-        unpacker->failed = true;
-    }
-    if (items == NULL) {
         unpacker->failed = true;
     }
     field_store((char *)parent + field->n_offset, field->n_size, n_items);
