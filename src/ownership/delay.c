@@ -14,8 +14,8 @@
 
 #include "ownership/core_private.h"
 
-/* The longest delays are kept for two measuring windows of this length: the current one and the previous one.
- */
+/* The longest delays are kept for two measuring windows of this length: the current one and the
+ * previous one. */
 #define DELAY_WINDOW_NS (30000 * MS)
 /* A longer delay of the network or of a peer is ignored, because no timing would tolerate it. */
 #define DELAY_MAX_NS (3000 * MS)

@@ -35,8 +35,8 @@ static void reset_vip_fitness(struct core *core, int vip)
     }
 }
 
-/* Records that `node` has become unable to hold the VIP, and marks a node that fails repeatedly as unsteady.
- */
+/* Records that `node` has become unable to hold the VIP, and marks a node that fails repeatedly
+ * as unsteady. */
 static void count_failure(struct core *core, int vip, int node, time_ns now)
 {
     struct fitness *fit = &core->lead.fit.of[vip][node];

@@ -13,8 +13,8 @@ bool core_silent(const struct core *core, int node, time_ns now)
            now - silent_since > pace_get_suspect_timeout(core, node);
 }
 
-/* Returns whether this node receives heartbeats from a majority of the voters. It counts itself if it votes.
- */
+/* Returns whether this node receives heartbeats from a majority of the voters. It counts itself if
+ * it votes. */
 bool core_hears_majority(const struct core *core, time_ns now)
 {
     int n_alive = 0;

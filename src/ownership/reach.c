@@ -422,8 +422,8 @@ static void update_hold_down(struct core *core, int vip, time_ns now, struct rea
     }
 }
 
-/* Computes what the table should record about the VIP: why it is unreachable, and which nodes it must avoid.
- */
+/* Computes what the table should record about the VIP: why it is unreachable, and which nodes it
+ * must avoid. */
 static void evaluate_vip_reachability(struct core *core, int vip, time_ns now, struct reached_item *ret)
 {
     const struct vip *v = &core->table->vips[vip];

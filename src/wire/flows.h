@@ -59,8 +59,8 @@ size_t flows_encode_mark(const struct flows_mark *mark, uint64_t cluster, uint8_
 /* Decodes a mark. Returns 0, or -EBADMSG if the datagram is no mark of this cluster and format. */
 NODISCARD int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct flows_mark *ret);
 
-/* Returns whether a datagram has the header of the flow synchronisation, as opposed to that of a heartbeat.
- */
+/* Returns whether a datagram has the header of the flow synchronisation, as opposed to that of
+ * a heartbeat. */
 bool flows_are(const void *bytes, size_t len);
 
 /* Decodes a datagram with flows, and stores their number in *ret_n. Returns 0, or -EBADMSG if the datagram

@@ -25,8 +25,8 @@ extern const struct field SNAPSHOT_MAINTENANCE[];
 /* Writes the clients' sessions, oldest first, and the replies that their ring buffer still contains. */
 void snapshot_pack_sessions(struct packer *packer, const struct sessions *sessions);
 
-/* Reads the clients' sessions into `ret`, which must be empty. The unpacker fails if they are inconsistent.
- */
+/* Reads the clients' sessions into `ret`, which must be empty. The unpacker fails if they
+ * are inconsistent. */
 void snapshot_unpack_sessions(struct unpacker *unpacker, struct sessions *ret);
 
 /* Returns how many entries a ring buffer of `size` entries contains after `n` were written to it. */

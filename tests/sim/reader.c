@@ -12,9 +12,8 @@
 #include "sim.h"
 
 #define PENDING_READS_MAX 16 /* the limit for each node */
-#define REQUEST_SLOTS                                                                                        \
-    16384 /* the size of the hash table of executed requests; far more than a seed needs                     \
-           */
+/* The hash table of executed requests has far more slots than a seed needs. */
+#define REQUEST_SLOTS 16384
 
 struct pending_read
 {
