@@ -263,7 +263,6 @@ int api_find_owner(const struct api_call *call, const char *name);
 
 /* member.c, for command.c and wait.c. */
 api_translate api_node_add, api_node_set, api_node_remove;
-bool api_member_is_so(const struct table *table, const struct command *command); /* it needs no entry */
 bool api_member_settled(const struct api_view *view, const struct value *args, int node, char *why, size_t size);
 /* check.c. "passes", "fails" or "unknown"; names of a set of checks; those of
  * the VIP's checks that fail on a node. */
@@ -368,6 +367,7 @@ const char *api_routed_in_subnet(const struct api_call *call, const struct vip *
 struct value *api_wait_for(struct value_arena *arena, const struct control_request *request);
 
 /* A text that lives as long as the answer; "" when the arena is full. */
+const char *api_vformat(const struct api_call *call, const char *format, va_list args) PRINTF(2, 0);
 #define api_phrase(call, ...) value_as_string(api_text(call, __VA_ARGS__), "")
 
 /* Refuse within a call. api_no() returns SLOT_NONE, api_deny() false, api_none() NULL. */

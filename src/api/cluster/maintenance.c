@@ -39,8 +39,11 @@ static bool read_turns(const struct api_call *call, struct turns *ret)
     }
     FOR_ITEMS(item, nodes) {
         int node = api_find_node(call, value_as_string(item, ""));
-        if (node == SLOT_NONE || has_bit(seen, node)) {
-            return node != SLOT_NONE && api_deny(call, CONTROL_USAGE, NULL, "node %s is named twice", call->table->nodes[node].name);
+        if (node == SLOT_NONE) {
+            return false;
+        }
+        if (has_bit(seen, node)) {
+            return api_deny(call, CONTROL_USAGE, NULL, "node %s is named twice", call->table->nodes[node].name);
         }
         seen |= 1ull << node;
         turns.nodes[turns.n++] = node;
@@ -139,7 +142,10 @@ static int64_t later(const struct maintenance_step *step, enum step_state from, 
 {
     int64_t at = step->at_ms[to], failed = step->at_ms[STEP_FAILED], begun = step->at_ms[from];
 
-    return at >= begun && at > 0 ? at : failed >= begun && step->state == STEP_FAILED ? failed : 0;
+    if (at >= begun && at > 0) {
+        return at;
+    }
+    return failed >= begun && step->state == STEP_FAILED ? failed : 0;
 }
 
 static struct value *step_row(const struct api_call *call, const struct maintenance_step *step)
@@ -162,7 +168,10 @@ static struct value *words_of(const struct api_call *call, const struct maintena
 {
     struct value *words = api_list(call);
 
-    for (uint32_t at = 0; call->view->admin && at < m->words_size; at += (uint32_t)strlen(m->words + at) + 1) {
+    if (!call->view->admin) {
+        return words;
+    }
+    for (uint32_t at = 0; at < m->words_size; at += (uint32_t)strlen(m->words + at) + 1) {
         api_say(call, words, "%s", m->words + at);
     }
     return words;
@@ -242,9 +251,9 @@ static bool read_words(const struct api_call *call, struct maintenance_command *
     }
     c->words_size = (uint16_t)used;
     if (used == 0 || c->words[0] == '\0') {
-        api_no(call, CONTROL_USAGE, "vipctl maintenance run --help has examples", "there is no command to run");
+        return api_deny(call, CONTROL_USAGE, "vipctl maintenance run --help has examples", "there is no command to run");
     }
-    return used > 0 && c->words[0] != '\0';
+    return true;
 }
 
 static bool read_time(const struct api_call *call, const char *key, uint64_t least, uint32_t *ret)
@@ -269,9 +278,19 @@ bool api_maintenance_begin(const struct api_call *call, struct command *command)
     c->runner = value_as_uint(api_arg(call, "runner"), 0);
     c->restart = value_as_bool(api_arg(call, "restart"), false);
     c->force = call->request->force;
-    if (!read_words(call, c) || !read_time(call, "settle_ms", 0, &c->settle_ms) ||
-        !read_time(call, "drain_ms", 1, &c->drain_ms) || !read_time(call, "return_ms", 1, &c->return_ms) ||
-        !read_turns(call, &turns)) {
+    if (!read_words(call, c)) {
+        return false;
+    }
+    if (!read_time(call, "settle_ms", 0, &c->settle_ms)) {
+        return false;
+    }
+    if (!read_time(call, "drain_ms", 1, &c->drain_ms)) {
+        return false;
+    }
+    if (!read_time(call, "return_ms", 1, &c->return_ms)) {
+        return false;
+    }
+    if (!read_turns(call, &turns)) {
         return false;
     }
     if (c->settle_ms >= c->return_ms) {
@@ -291,8 +310,11 @@ bool api_maintenance_begin(const struct api_call *call, struct command *command)
 static bool claim(const struct api_call *call, const struct maintenance *m, struct maintenance_command *c)
 {
     c->node_run = core_node_run(call->core, m->steps[m->at].node);
-    return !m->restart || c->node_run != 0 || /* a leader of a moment ago: a restart could not be told from none */
-           api_deny(call, CONTROL_CONFLICT, "try again in a moment", "%s has not been heard yet", m->steps[m->at].name);
+    if (m->restart && c->node_run == 0) {
+        /* This node has only just become the leader, and could not detect a restart of the node. */
+        return api_deny(call, CONTROL_CONFLICT, "try again in a moment", "%s has not been heard yet", m->steps[m->at].name);
+    }
+    return true;
 }
 
 static bool end(const struct api_call *call, struct maintenance_command *c)
@@ -302,15 +324,23 @@ static bool end(const struct api_call *call, struct maintenance_command *c)
     c->status = (int32_t)status;
     TEXT_COPY(c->why, value_as_string(api_arg(call, "why"), ""));
     TEXT_COPY(c->tail, value_as_string(api_arg(call, "tail"), ""));
-    return c->status == status || api_deny(call, CONTROL_USAGE, NULL, "the request has no status that a command can end with");
+    if (c->status != status) {
+        return api_deny(call, CONTROL_USAGE, NULL, "the request has no status that a command can end with");
+    }
+    return true;
 }
 
 static bool resume(const struct api_call *call, const struct maintenance *m, struct maintenance_command *c)
 {
     const char *again = api_arg_text(call, "again");
 
-    c->again = again == NULL ? AGAIN_PLAIN : streq(again, "retry") ? AGAIN_RETRY : AGAIN_DONE;
-    if (c->again == AGAIN_DONE && !streq(again, "done")) {
+    if (again == NULL) {
+        c->again = AGAIN_PLAIN;
+    } else if (streq(again, "retry")) {
+        c->again = AGAIN_RETRY;
+    } else if (streq(again, "done")) {
+        c->again = AGAIN_DONE;
+    } else {
         return api_deny(call, CONTROL_USAGE, "retry or done", "there is no \"%.100s\" of a command", again);
     }
     if (m->lost && c->again == AGAIN_PLAIN && m->at != SLOT_NONE && m->steps[m->at].state == STEP_RUNNING) {
@@ -350,9 +380,24 @@ bool api_maintenance_change(const struct api_call *call, struct command *command
         return api_deny(call, CONTROL_CONFLICT, "vipctl maintenance status shows whose it is",
                         "it is not that node's turn, or not any more");
     }
-    return c->op == MAINTENANCE_CLAIM ? claim(call, m, c)
-           : c->op == MAINTENANCE_END ? end(call, c)
-                                      : c->op != MAINTENANCE_RESUME || resume(call, m, c);
+    switch (c->op) {
+    case MAINTENANCE_CLAIM:
+        return claim(call, m, c);
+    case MAINTENANCE_END:
+        return end(call, c);
+    case MAINTENANCE_RESUME:
+        return resume(call, m, c);
+    case MAINTENANCE_BEAT:
+    case MAINTENANCE_PAUSE:
+    case MAINTENANCE_ABORT:
+        break; /* These operations have no further arguments. */
+    case MAINTENANCE_BEGIN:
+    case MAINTENANCE_STEP:
+    case MAINTENANCE_STOP:
+    case MAINTENANCE_LOST:
+        break; /* ops[] has no name for these operations. */
+    }
+    return true;
 }
 
 bool api_maintenance_settled(const struct api_view *view, char *why, size_t size)

@@ -29,7 +29,10 @@ static bool may_be_name(const struct api_call *call, const char *name)
     if (strcasecmp(name, "all") == 0) {
         return api_deny(call, CONTROL_USAGE, "it means every node", "\"%s\" is no name of a node", name);
     }
-    return strcasecmp(name, "none") != 0 || api_deny(call, CONTROL_USAGE, "it means that there is none", "\"%.20s\" is no name", name);
+    if (strcasecmp(name, "none") == 0) {
+        return api_deny(call, CONTROL_USAGE, "it means that there is none", "\"%.20s\" is no name", name);
+    }
+    return true;
 }
 
 /* That the node will have; without it stays zero. */
@@ -56,7 +59,10 @@ bool api_node_add(const struct api_call *call, struct command *command)
     }
     command->type = COMMAND_NODE_ADD;
     memcpy(command->node_add.name, name, strlen(name) + 1);
-    return read_credential(call, command->node_add.credential) && read_address(call, api_arg_text(call, "address"), &command->node_add.at);
+    if (!read_credential(call, command->node_add.credential)) {
+        return false;
+    }
+    return read_address(call, api_arg_text(call, "address"), &command->node_add.at);
 }
 
 bool api_node_remove(const struct api_call *call, struct command *command)
@@ -97,7 +103,10 @@ bool api_node_set(const struct api_call *call, struct command *command)
     command->type = COMMAND_NODE_SET;
     command->node_set.node = (int8_t)node;
     command->node_set.id = call->table->nodes[node].id;
-    if (name != NULL && (!may_be_name(call, name) || !api_has_format(call, 2, "a new name"))) {
+    if (name != NULL && !may_be_name(call, name)) {
+        return false;
+    }
+    if (name != NULL && !api_has_format(call, 2, "a new name")) {
         return false;
     }
     snprintf(command->node_set.name, NAME_SIZE, "%s", name != NULL ? name : "");
@@ -105,19 +114,13 @@ bool api_node_set(const struct api_call *call, struct command *command)
         (role != NULL ? NODE_SET_WISH : 0u) | (address != NULL ? NODE_SET_AT : 0u) | (name != NULL ? NODE_SET_NAME : 0u);
     command->node_set.at = call->table->nodes[node].at;
     command->node_set.wish = call->table->nodes[node].wish;
-    return (address == NULL || read_address(call, address, &command->node_set.at)) &&
-           (role == NULL || read_role(call, role, &command->node_set.wish));
-}
-
-bool api_member_is_so(const struct table *table, const struct command *command)
-{
-    if (command->type == COMMAND_NODE_REMOVE) {
-        return table->nodes[command->node_remove.node].removing;
+    if (address != NULL && !read_address(call, address, &command->node_set.at)) {
+        return false;
     }
-    if (command->type == COMMAND_NODE_SET) {
-        return command_node_is_so(&table->nodes[command->node_set.node], command);
+    if (role != NULL && !read_role(call, role, &command->node_set.wish)) {
+        return false;
     }
-    return false;
+    return true;
 }
 
 bool api_member_settled(const struct api_view *view, const struct value *args, int node, char *why, size_t size)
@@ -133,7 +136,10 @@ bool api_member_settled(const struct api_view *view, const struct value *args, i
     }
     if (streq(until, "node.set") && role != NULL) {
         snprintf(why, size, "%.63s is a %s", n->name, node_role_text(n->role));
-        return streq(role, "voter") ? n->role == ROLE_VOTER : !streq(role, "spare") || n->role == ROLE_SPARE;
+        if (streq(role, "voter")) {
+            return n->role == ROLE_VOTER;
+        }
+        return !streq(role, "spare") || n->role == ROLE_SPARE;
     }
     snprintf(why, size, "%.63s is not up yet: it has to be started", n->name);
     return api_node_state(view, node) == NODE_STATE_UP;

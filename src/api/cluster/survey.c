@@ -89,7 +89,11 @@ void api_put_survey(const struct api_call *call, struct value *result)
     struct value *losses = api_list(call);
     bool known = survey != NULL && survey->next == NODES_MAX && is_current(call->view, survey) && !call->view->local;
 
-    for (int node = 0; known && node < NODES_MAX; node++) {
+    if (!known) {
+        api_fill(call, result, "survives %p, losses %p", value_nil(call->arena), losses);
+        return;
+    }
+    for (int node = 0; node < NODES_MAX; node++) {
         if (!is_here(call->view, node)) {
             continue;
         }
@@ -99,5 +103,5 @@ void api_put_survey(const struct api_call *call, struct value *result)
         }
     }
     api_fill(call, result, "survives %p, losses %p",
-             known && losses != NULL ? value_bool(call->arena, losses->n == 0) : value_nil(call->arena), losses);
+             losses != NULL ? value_bool(call->arena, losses->n == 0) : value_nil(call->arena), losses);
 }

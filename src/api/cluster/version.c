@@ -28,7 +28,8 @@ const char *api_mixed_versions(const struct api_call *call)
             seen = call->table->nodes[before].used && streq(call->table->nodes[before].version, node->version);
         }
         if (!seen) {
-            text = api_phrase(call, "%s%s%s on %s", text, n++ > 0 ? "; " : "", node->version, nodes_of(call, node->version));
+            text = api_phrase(call, "%s%s%s on %s", text, n > 0 ? "; " : "", node->version, nodes_of(call, node->version));
+            n++;
         }
     }
     return n > 1 ? text : NULL;
@@ -36,7 +37,13 @@ const char *api_mixed_versions(const struct api_call *call)
 
 const char *api_reads(const struct api_call *call, uint32_t first, uint32_t last)
 {
-    return last == 0 ? "" : api_phrase(call, first == last ? "%u" : "%u to %u", first, last);
+    if (last == 0) {
+        return "";
+    }
+    if (first == last) {
+        return api_phrase(call, "%u", first);
+    }
+    return api_phrase(call, "%u to %u", first, last);
 }
 
 struct value *api_version(const struct api_call *call)

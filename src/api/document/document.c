@@ -27,9 +27,11 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
     if (note == NULL || note->document == NULL) {
         return api_deny(call, CONTROL_USAGE, NULL, "%s", note != NULL && note->error != NULL ? note->error : "the request has no document");
     }
-    int rv = cluster_read(&reader);
-    rv = rv != 0 ? rv : cluster_judge(&reader);
-    if (rv != 0) {
+    int err = cluster_read(&reader);
+    if (err == 0) {
+        err = cluster_judge(&reader);
+    }
+    if (err != 0) {
         api_no(call, reader.code, api_phrase(call, "%s", reader.hint), "%s", error);
         call->reply->retry = reader.retry;
         return false;
@@ -111,8 +113,10 @@ static struct value *wait_of(const struct api_call *call, const struct cluster_d
     if ((none ? document->n_vips : document->changes.n_vips + document->changes.n_deletes) > API_VIPS_MAX) {
         return wait;
     }
-    for (uint32_t i = 0; none && i < document->n_vips; i++) {
-        api_say(call, names, "%s", call->table->vips[document->vips[i].item.slot].name);
+    if (none) {
+        for (uint32_t i = 0; i < document->n_vips; i++) {
+            api_say(call, names, "%s", call->table->vips[document->vips[i].item.slot].name);
+        }
     }
     FOR_FIRST(item, document->items, document->changes.n_vips) {
         api_say(call, names, "%s", cluster_vip_name(call->table, document, item->slot));
@@ -159,7 +163,10 @@ bool api_apply(const struct api_call *call, struct command *command)
     char source[API_SOURCE_SIZE];
     size_t len;
 
-    if (!revision_is(call) || !judge(call, call->request->force, &document)) {
+    if (!revision_is(call)) {
+        return false;
+    }
+    if (!judge(call, call->request->force, &document)) {
         return false;
     }
     api_document_source(call->request, source);

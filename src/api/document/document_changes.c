@@ -24,11 +24,13 @@ static struct value *push(const struct api_call *call, struct value *list, const
                      api_row(call, "key %s, from %s, to %s", rows[i].name, from[0] != '\0' ? from : NULL, to[0] != '\0' ? to : NULL));
         }
     }
-    struct value *row = api_row(call, "what %s, name %s, change %s, attributes %p?", what, name,
-                                wanted == NULL ? "delete"
-                                : now == NULL  ? "add"
-                                               : "change",
-                                attributes);
+    const char *change = "change";
+    if (wanted == NULL) {
+        change = "delete";
+    } else if (now == NULL) {
+        change = "add";
+    }
+    struct value *row = api_row(call, "what %s, name %s, change %s, attributes %p?", what, name, change, attributes);
     api_push(call, list, row);
     return row;
 }
@@ -76,11 +78,12 @@ void api_document_changes(const struct api_call *call, const struct cluster_docu
     }
     for (uint32_t i = 0; i < document->changes.n_vips; i++) {
         added += !table->vips[document->items[i].slot].used;
-        if (n++ < CHANGES_MAX) {
+        if (n < CHANGES_MAX) {
             push_vip(call, rows, document, &document->items[i]);
+            n++;
         }
     }
-    for (uint32_t i = 0; i < document->changes.n_deletes && n++ < CHANGES_MAX; i++) {
+    for (uint32_t i = 0; i < document->changes.n_deletes && n < CHANGES_MAX; i++, n++) {
         const struct vip *vip = &table->vips[document->deletes[i].vip];
         api_fill(call, push(call, rows, NULL, "vip", vip->name, NULL, 0, vip, NULL), "address %s", PREFIX_TEXT(&vip->address));
     }

@@ -80,8 +80,13 @@ int api_document_text(const struct api_view *view, const struct control_request 
 {
     struct control_reply reply = { .code = CONTROL_FAILED };
     const struct api_call call = api_begin(view, request, arena, &reply);
-    char *text = streq(request->op, "rollback") ? kept_text(&call, ret_len) : join(&call, ret_len);
+    char *text;
 
+    if (streq(request->op, "rollback")) {
+        text = kept_text(&call, ret_len);
+    } else {
+        text = join(&call, ret_len);
+    }
     if (text == NULL) {
         *ret_reply = reply;
         return API_ANSWERED;

@@ -19,10 +19,14 @@ static struct value *changed_attributes(const struct api_call *call, const struc
 /* How long its stages took, as far as the answering node measured it. */
 static void put_stages(const struct api_call *call, struct value *row, uint64_t entry, enum history_kind kind)
 {
-    const char *first = kind == HISTORY_MOVE                             ? "released_ms"
-                        : kind == HISTORY_FENCE                            ? "silent_ms"
-                        : kind == HISTORY_CLEAR || kind == HISTORY_ADMIT   ? "fenced_ms"
-                                                                           : NULL;
+    /* The JSON key for the duration of the first stage. Other kinds of event have no stages. */
+    static const char *const FIRST_STAGE_KEYS[HISTORY_KINDS_N] = {
+        [HISTORY_MOVE] = "released_ms",
+        [HISTORY_FENCE] = "silent_ms",
+        [HISTORY_CLEAR] = "fenced_ms",
+        [HISTORY_ADMIT] = "fenced_ms",
+    };
+    const char *first = FIRST_STAGE_KEYS[kind];
     struct core_stages stages;
 
     core_stages(call->core, entry, &stages);

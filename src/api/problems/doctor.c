@@ -87,8 +87,13 @@ static void find_slow(const struct api_call *call, int slot)
     core_node_slew(call->core, slot, call->now, &clock);
     uint32_t ppm = MAX(clock.slow_ppm, clock.fast_ppm);
     if (ppm > 0) {
-        api_find(call, api_phrase(call, "node %s: its clock is slewed by %.1f%%: %s", name, ppm / 10000.0,
-                                  clock.unfit ? "it holds nothing while that lasts" : clock.slow_ppm > 0 ? "its lease is shortened" : "its promises last longer"),
+        const char *effect = "its promises last longer";
+        if (clock.unfit) {
+            effect = "it holds nothing while that lasts";
+        } else if (clock.slow_ppm > 0) {
+            effect = "its lease is shortened";
+        }
+        api_find(call, api_phrase(call, "node %s: its clock is slewed by %.1f%%: %s", name, ppm / 10000.0, effect),
                  "clock", .node = name, .command = "chronyc tracking, there",
                  .advice = "it passes when the time is set (chronyc tracking, timedatectl timesync-status); a lower maxslewrate of chrony shortens "
                            "leases less");
@@ -107,9 +112,10 @@ static void find_reported(const struct api_call *call, int asked)
 
             /* The leader knows better how another node stands with the rest. */
             if (slot == asked || (!ok && !streq(check, "quorum") && !streq(check, "node"))) {
-                api_find(call, slot == asked ? text : api_phrase(call, "node %s: %s", name, text), check, ok, name, value_get_string(row, "vip", NULL),
-                         value_get_int(row, "since_ms", 0), value_get_string(row, "effect", NULL), value_get_string(row, "command", NULL),
-                         value_get_string(row, "advice", NULL));
+                api_find(call, slot == asked ? text : api_phrase(call, "node %s: %s", name, text), check, .ok = ok, .node = name,
+                         .vip = value_get_string(row, "vip", NULL), .since_ms = value_get_int(row, "since_ms", 0),
+                         .effect = value_get_string(row, "effect", NULL), .command = value_get_string(row, "command", NULL),
+                         .advice = value_get_string(row, "advice", NULL));
             }
         }
     }
@@ -149,6 +155,26 @@ static void find_leader(const struct api_call *call)
     }
 }
 
+static const char *describe_conflict(const struct api_call *call, int slot, enum conflict_kind kind)
+{
+    if (core_vip_shares_mac(call->core, slot)) {
+        return "uses its virtual MAC address: --vmac gives it another number";
+    }
+    switch (kind) {
+    case CONFLICT_TAKEN:
+        return "has it: it is not taken";
+    case CONFLICT_DEFENDED:
+        return "announces it: it is defended";
+    case CONFLICT_YIELDED:
+    case CONFLICT_NONE:
+    case CONFLICT_REFUSED:
+    case CONFLICT_REFUSED_LONG:
+    case CONFLICT_ATTACHING:
+        break;
+    }
+    return "announces it: it was given up";
+}
+
 static void find_foreign(const struct api_call *call)
 {
     uint32_t n = 0;
@@ -157,12 +183,12 @@ static void find_foreign(const struct api_call *call)
     FOR_VIPS(slot, vip, call->table) {
         enum conflict_kind kind = core_vip_conflict(call->core, slot, mac);
 
-        if (kind != CONFLICT_NONE && n++ < FOREIGN_MAX) {
-            api_find(call, api_phrase(call, "VIP %s: another host, %s, %s%s", vip->name, mac,
-                                      core_vip_shares_mac(call->core, slot) ? "uses its virtual MAC address: --vmac gives it another number"
-                                      : kind == CONFLICT_TAKEN              ? "has it: it is not taken"
-                                      : kind == CONFLICT_DEFENDED           ? "announces it: it is defended"
-                                                                            : "announces it: it was given up",
+        if (kind == CONFLICT_NONE) {
+            continue;
+        }
+        n++;
+        if (n <= FOREIGN_MAX) {
+            api_find(call, api_phrase(call, "VIP %s: another host, %s, %s%s", vip->name, mac, describe_conflict(call, slot, kind),
                                       api_since(call, vip->conflict.at_ms)),
                      "foreign", .vip = vip->name, .since_ms = vip->conflict.at_ms, .command = api_phrase(call, "vipctl explain vip %s", vip->name));
         }
@@ -211,11 +237,18 @@ static const char *effect_of_check(const struct api_call *call, int check, uint6
         if (vip->owner != SLOT_NONE && has_bit(failing, vip->owner)) {
             return api_phrase(call, "VIP %s stays on its owner %s: no other node can have it", vip->name, table->nodes[vip->owner].name);
         }
-        first = n++ == 0 ? vip->name : first;
+        if (n == 0) {
+            first = vip->name;
+        }
+        n++;
     }
-    return n == 0   ? NULL
-           : n == 1 ? api_phrase(call, "%s may not go there", first)
-                    : api_phrase(call, "%s and %u more VIP%s may not go there", first, n - 1, plural(n - 1));
+    if (n == 0) {
+        return NULL;
+    }
+    if (n == 1) {
+        return api_phrase(call, "%s may not go there", first);
+    }
+    return api_phrase(call, "%s and %u more VIP%s may not go there", first, n - 1, plural(n - 1));
 }
 
 static void find_checks(const struct api_call *call)
@@ -253,8 +286,13 @@ static void find_unheld(const struct api_call *call)
 
     FOR_VIPS(slot, vip, call->table) {
         if (api_vip_state(call->view, slot, why) == VIP_UNHELD && (receiver == NULL || notice_wants_vip(call->table, receiver, slot))) {
-            names = n < NAMED ? api_phrase(call, "%s%s%s", names, n > 0 ? ", " : "", vip->name) : names;
-            first = n++ == 0 ? slot : first;
+            if (n < NAMED) {
+                names = api_phrase(call, "%s%s%s", names, n > 0 ? ", " : "", vip->name);
+            }
+            if (n == 0) {
+                first = slot;
+            }
+            n++;
         }
     }
     if (n == 0) {
@@ -267,9 +305,15 @@ static void find_unheld(const struct api_call *call)
     if (advice != NULL) {
         *advice = '\0';
     }
-    api_find(call, n == 1 ? api_phrase(call, "VIP %s is held by nobody%s: %s", name, api_since(call, since_ms), why)
-                          : api_phrase(call, "%u VIPs are held by nobody%s: %s%s", n, api_since(call, since_ms), names, n > NAMED ? ", ..." : ""),
-             "held", .vip = name, .since_ms = since_ms, .effect = n == 1 ? NULL : api_phrase(call, "%s: %s", name, why),
+    const char *text;
+    const char *effect = NULL;
+    if (n == 1) {
+        text = api_phrase(call, "VIP %s is held by nobody%s: %s", name, api_since(call, since_ms), why);
+    } else {
+        text = api_phrase(call, "%u VIPs are held by nobody%s: %s%s", n, api_since(call, since_ms), names, n > NAMED ? ", ..." : "");
+        effect = api_phrase(call, "%s: %s", name, why);
+    }
+    api_find(call, text, "held", .vip = name, .since_ms = since_ms, .effect = effect,
              .command = api_phrase(call, "vipctl explain vip %s", name));
 }
 
@@ -294,7 +338,10 @@ static void find_restless(const struct api_call *call)
             break;
         }
         if (slot != SLOT_NONE) {
-            n += ++moves[slot] == RESTLESS;
+            moves[slot]++;
+            if (moves[slot] == RESTLESS) {
+                n++;
+            }
             most = moves[slot] > moves[most] ? slot : most;
         }
     }
@@ -365,7 +412,10 @@ static void find_redundancy(const struct api_call *call)
     }
     const char *effect = api_phrase(call, "%s%s", (others & ~lost) == 0 ? "no other node may fail" : api_phrase(call, "%s may not fail", api_names(call, lost, NAMED)),
                                     quorum && vip != NULL ? api_phrase(call, ": nobody else can hold %s", vip) : "");
-    for (size_t i = 0; i < (quorum ? LENGTH(CAUSES) : 1); i++) { /* a node that is drained, or has no interface, votes */
+    for (size_t i = 0; i < LENGTH(CAUSES); i++) {
+        if (!quorum && !streq(CAUSES[i], "node")) {
+            continue; /* A node that is drained, or has no interface, still votes. */
+        }
         for (struct value *cause = api_found(call, CAUSES[i]); cause != NULL; cause = cause->next) {
             int node = table_node_by_name(table, value_get_string(cause, "node", ""));
 

@@ -18,6 +18,7 @@ static const struct
     [OUTCOME_NO_QUORUM] = { CONTROL_NO_QUORUM, "vipctl status and vipctl doctor show which nodes are missing" },
     [OUTCOME_TIMEOUT] = { CONTROL_TIMEOUT, NULL },
 };
+_Static_assert(LENGTH(OUTCOMES) == OUTCOME_FAILED + 1, "each outcome code has a row");
 
 /* The VIPs that a request named, as they are now. */
 static struct value *outcome_vips(const struct api_call *call)

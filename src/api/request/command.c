@@ -43,8 +43,11 @@ bool api_vip_add(const struct api_call *call, struct command *command)
 int api_begin_vip_set(const struct api_call *call, struct command *command)
 {
     const struct value *item = api_vips_argument(call, 1);
-    int slot = item == NULL ? SLOT_NONE : api_find_vip(call, value_as_string(item, ""));
 
+    if (item == NULL) {
+        return SLOT_NONE;
+    }
+    int slot = api_find_vip(call, value_as_string(item, ""));
     if (slot == SLOT_NONE) {
         return SLOT_NONE;
     }
@@ -111,7 +114,16 @@ bool api_vip_set(const struct api_call *call, struct command *command)
     bool good = api_given(call, command->vip_set.name, set, cluster_read_vip, &item);
     command->vip_set.spec = item.spec;
     command->vip_set.set = item.set;
-    return good && api_name_is_free(call, item.spec.name, slot) && keeps_apart(call, command) && keeps_a_place(call, command);
+    if (!good) {
+        return false;
+    }
+    if (!api_name_is_free(call, item.spec.name, slot)) {
+        return false;
+    }
+    if (!keeps_apart(call, command)) {
+        return false;
+    }
+    return keeps_a_place(call, command);
 }
 
 /* ----------------------------------------------------------------------------------------------------------- the rest */
@@ -220,22 +232,26 @@ int api_transfer(const struct api_view *view, const struct control_request *requ
     struct control_reply reply = { .code = CONTROL_FAILED };
     const struct api_call call = api_begin(view, request, arena, &reply);
     const char *name = api_arg_text(&call, "node");
-    int node = name == NULL ? SLOT_NONE : api_find_node(&call, name);
 
     if (name == NULL) {
         *ret_id = 0;
         return 0;
     }
-    if (node != SLOT_NONE && view->table->nodes[node].id == core_leader(view->core)) {
+    int node = api_find_node(&call, name);
+    if (node == SLOT_NONE) {
+        *ret_reply = reply;
+        return API_ANSWERED;
+    }
+    if (view->table->nodes[node].id == core_leader(view->core)) {
         struct outcome nothing = { .code = OUTCOME_DONE };
         api_outcome(view, request, &nothing, arena, &reply);
-    } else if (node != SLOT_NONE && !has_bit(view->table->voters, node)) {
+    } else if (!has_bit(view->table->voters, node)) {
         api_no(&call, CONTROL_USAGE, api_phrase(&call, "vipctl node promote %s makes it one", name), "node %s is no voter, so it cannot lead",
                name);
-    } else if (node != SLOT_NONE && !is_well(view, node)) {
+    } else if (!is_well(view, node)) {
         api_no(&call, CONTROL_UNSAFE, api_phrase(&call, "vipctl explain node %s says what it lacks", name),
                "node %s is not heard, or fenced, so it cannot lead now", name);
-    } else if (node != SLOT_NONE) {
+    } else {
         *ret_id = view->table->nodes[node].id;
         return 0;
     }

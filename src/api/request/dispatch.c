@@ -95,7 +95,13 @@ static bool is_so_already(const struct table *table, const struct command *comma
     if (command->type == COMMAND_NOTIFY_SET) {
         return api_notify_is_so(table, command);
     }
-    return api_member_is_so(table, command);
+    if (command->type == COMMAND_NODE_REMOVE) {
+        return table->nodes[command->node_remove.node].removing;
+    }
+    if (command->type == COMMAND_NODE_SET) {
+        return command_node_is_so(&table->nodes[command->node_set.node], command);
+    }
+    return false;
 }
 
 int api_command(const struct api_view *view, const struct control_request *request, const char *who,

@@ -17,7 +17,23 @@ struct vip_filter
 /* A word of a filter: NULL for what is not given and for `all`, "" for `none`. `known`: something has it for a name. */
 static const char *filter_word(const char *word, bool known)
 {
-    return word == NULL || (!known && strcasecmp(word, "all") == 0) ? NULL : !known && strcasecmp(word, "none") == 0 ? "" : word;
+    if (word == NULL || known) {
+        return word;
+    }
+    if (strcasecmp(word, "all") == 0) {
+        return NULL;
+    }
+    return strcasecmp(word, "none") == 0 ? "" : word;
+}
+
+static bool is_vip_state_name(const char *name)
+{
+    for (int state = 0; state < VIP_STATES_N; state++) {
+        if (streq(api_vip_state_text((enum vip_state)state), name)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool vip_filter(const struct api_call *call, struct vip_filter *ret)
@@ -27,18 +43,19 @@ static bool vip_filter(const struct api_call *call, struct vip_filter *ret)
     node = filter_word(node, node != NULL && table_node_by_name(call->table, node) != SLOT_NONE);
     state = state != NULL && strcasecmp(state, "all") == 0 ? NULL : state;
     group = filter_word(group, group != NULL && table_group_by_name(call->table, group) != SLOT_NONE);
-    int slot = node == NULL || node[0] == '\0' ? SLOT_NONE : api_find_node(call, node);
 
-    if (node != NULL && node[0] != '\0' && slot == SLOT_NONE) {
-        return false;
-    }
-    *ret = (struct vip_filter){ .nodes = slot != SLOT_NONE ? 1ull << slot : node == NULL ? UINT64_MAX : 0, .nobody = node == NULL || node[0] == '\0',
-                                .state = state, .group = group };
-    for (int i = VIP_HELD; state != NULL && !streq(api_vip_state_text((enum vip_state)i), state); i++) {
-        if (i == VIP_STATES_N - 1) {
-            return api_deny(call, CONTROL_USAGE, "held, moving, attaching, unheld, disabled or unknown", "there is no state \"%.100s\"",
-                         state);
+    *ret = (struct vip_filter){ .nobody = node == NULL || node[0] == '\0', .state = state, .group = group };
+    if (node == NULL) {
+        ret->nodes = UINT64_MAX;
+    } else if (node[0] != '\0') {
+        int slot = api_find_node(call, node);
+        if (slot == SLOT_NONE) {
+            return false;
         }
+        ret->nodes = 1ull << slot;
+    }
+    if (state != NULL && !is_vip_state_name(state)) {
+        return api_deny(call, CONTROL_USAGE, "held, moving, attaching, unheld, disabled or unknown", "there is no state \"%.100s\"", state);
     }
     return true;
 }
@@ -88,7 +105,10 @@ struct value *api_vip_show(const struct api_call *call)
 {
     int slot = api_find_vip(call, api_arg_text(call, "name"));
 
-    return slot == SLOT_NONE ? NULL : api_fill(call, api_vip_row(call, slot), "history %p", api_history_of(call, call->table->vips[slot].name, SHOWN_HISTORY));
+    if (slot == SLOT_NONE) {
+        return NULL;
+    }
+    return api_fill(call, api_vip_row(call, slot), "history %p", api_history_of(call, call->table->vips[slot].name, SHOWN_HISTORY));
 }
 
 /* This node asks its own kernel: when it is cut off, it cannot change the table. */
@@ -96,9 +116,10 @@ static struct value *links_of(const struct api_call *call, const struct node *no
 {
     const struct report *own = node->id == call->daemon->id && !api_has_quorum(call->view) ? core_report(call->core) : NULL;
     const struct link *first = own != NULL ? own->links : node->links;
+    unsigned n_links = own != NULL ? own->n_links : node->n_links;
     struct value *links = api_list(call);
 
-    FOR_FIRST(link, first, own != NULL ? own->n_links : node->n_links) {
+    FOR_FIRST(link, first, n_links) {
         struct value *prefixes = api_list(call), *gateways = api_list(call);
         FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
             api_say(call, prefixes, "%s", PREFIX_TEXT(prefix));

@@ -7,18 +7,38 @@
 
 const char *api_vip_state_text(enum vip_state state)
 {
-    static const char *const TEXTS[VIP_STATES_N] = { [VIP_HELD] = "held",         [VIP_MOVING] = "moving",   [VIP_UNHELD] = "unheld",
-                                                     [VIP_DISABLED] = "disabled", [VIP_UNKNOWN] = "unknown", [VIP_ATTACHING] = "attaching" };
-
-    return TEXTS[state];
+    switch (state) {
+    case VIP_HELD:
+        return "held";
+    case VIP_MOVING:
+        return "moving";
+    case VIP_UNHELD:
+        return "unheld";
+    case VIP_DISABLED:
+        return "disabled";
+    case VIP_UNKNOWN:
+        return "unknown";
+    case VIP_ATTACHING:
+        return "attaching";
+    }
+    return "unknown";
 }
 
 const char *api_node_state_text(enum node_state state)
 {
-    static const char *const TEXTS[] = { [NODE_STATE_UP] = "up",         [NODE_STATE_DRAINING] = "draining", [NODE_STATE_DRAINED] = "drained",
-                                         [NODE_STATE_FENCED] = "fenced", [NODE_STATE_DOWN] = "down" };
-
-    return TEXTS[state];
+    switch (state) {
+    case NODE_STATE_UP:
+        return "up";
+    case NODE_STATE_DRAINING:
+        return "draining";
+    case NODE_STATE_DRAINED:
+        return "drained";
+    case NODE_STATE_FENCED:
+        return "fenced";
+    case NODE_STATE_DOWN:
+        return "down";
+    }
+    return "unknown";
 }
 
 const char *api_refusal(const struct api_call *call, int slot)
@@ -56,20 +76,26 @@ int64_t api_vip_since(const struct api_call *call, int slot, enum vip_state stat
     const struct vip *vip = &call->table->vips[slot];
     int64_t since_ms = vip->moved_ms;
 
-    if (state == VIP_UNKNOWN) {
+    switch (state) {
+    case VIP_UNKNOWN:
         return call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now);
-    }
-    if (state == VIP_HELD) {
+    case VIP_HELD:
         return MAX(vip->held_ms, since_ms);
-    }
-    if (state == VIP_UNHELD && core_missing_ms(call->core, slot) != 0) {
-        return core_missing_ms(call->core, slot);
-    }
-    if (state == VIP_UNHELD && vip->conflict.kind != CONFLICT_NONE) {
-        return vip->conflict.at_ms;
-    }
-    if (state == VIP_UNHELD && vip->owner != SLOT_NONE && call->table->nodes[vip->owner].status != NODE_ADMITTED) {
-        return call->table->nodes[vip->owner].since_ms;
+    case VIP_UNHELD:
+        if (core_missing_ms(call->core, slot) != 0) {
+            return core_missing_ms(call->core, slot);
+        }
+        if (vip->conflict.kind != CONFLICT_NONE) {
+            return vip->conflict.at_ms;
+        }
+        if (vip->owner != SLOT_NONE && call->table->nodes[vip->owner].status != NODE_ADMITTED) {
+            return call->table->nodes[vip->owner].since_ms;
+        }
+        break;
+    case VIP_MOVING:
+    case VIP_DISABLED:
+    case VIP_ATTACHING:
+        break;
     }
     return since_ms;
 }
@@ -79,7 +105,29 @@ static const char *ago(const struct api_call *call, int64_t since_ms)
     int64_t s = (call->view->wall_ms - since_ms) / 1000;
 
     s = MAX(s, 0);
-    return api_phrase(call, s < 120 ? "%jds" : s < 7200 ? "%jdm" : "%jdh", s / (s < 120 ? 1 : s < 7200 ? 60 : 3600));
+    if (s < 120) {
+        return api_phrase(call, "%jds", s);
+    }
+    if (s < 7200) {
+        return api_phrase(call, "%jdm", s / 60);
+    }
+    return api_phrase(call, "%jdh", s / 3600);
+}
+
+static const char *describe_drain(const struct api_call *call, int slot)
+{
+    const struct node *node = &call->table->nodes[slot];
+
+    if (!node->draining) {
+        return "shuts down";
+    }
+    if (maintenance_has(&call->table->maintenance, slot)) {
+        return "under maintenance";
+    }
+    if (node->drained_by[0] != '\0') {
+        return api_phrase(call, "drained by %s", node->drained_by);
+    }
+    return "drained";
 }
 
 void api_node_trouble(const struct api_call *call, int slot, struct node_trouble *ret)
@@ -104,10 +152,7 @@ void api_node_trouble(const struct api_call *call, int slot, struct node_trouble
         ret->why = ret->since_ms > 0 ? api_phrase(call, "not heard for %s", ago(call, ret->since_ms)) : "not heard";
     } else if (state == NODE_STATE_DRAINING || state == NODE_STATE_DRAINED) {
         ret->since_ms = node->draining ? node->drained_ms : ret->since_ms;
-        ret->why = !node->draining                                  ? "shuts down"
-                   : maintenance_has(&call->table->maintenance, slot) ? "under maintenance"
-                   : node->drained_by[0] != '\0'                      ? api_phrase(call, "drained by %s", node->drained_by)
-                                                                      : "drained";
+        ret->why = describe_drain(call, slot);
     } else if (api_is_deaf(call->view, slot)) {
         ret->why = "heard, but hears no majority itself";
     } else if (node_faults_have_fence(&node->faults) && !node->witness) {

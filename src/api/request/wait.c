@@ -5,7 +5,6 @@
 #include "table/zone.h"
 
 #define WHY_SIZE 352
-#define not_yet(...) (snprintf(why, WHY_SIZE, __VA_ARGS__), false)
 
 /* Returns whether the request gives VIPs their routes and rules, so that it is not in effect while the kernel refuses those. */
 static bool changes_routes(const struct control_request *request)
@@ -86,7 +85,8 @@ static bool deleted_settled(const struct api_view *view, const char *name, char 
         return true;
     }
     const char *prev = api_node_name(view->table, view->table->vips[slot].prev);
-    return not_yet("%.60s is still being released by %.63s", name, prev != NULL ? prev : "its owner");
+    snprintf(why, WHY_SIZE, "%.60s is still being released by %.63s", name, prev != NULL ? prev : "its owner");
+    return false;
 }
 
 /* Whether some node could own it now, so that an owner that may not is about to change. */
@@ -113,14 +113,17 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
         return state == VIP_DISABLED && core_vip_settled(view->core, slot, view->now);
     }
     if (state != VIP_HELD) {
-        return not_yet("%.63s: %.120s", vip->name, state_why);
+        snprintf(why, WHY_SIZE, "%.63s: %.120s", vip->name, state_why);
+        return false;
     }
     if (to != SLOT_NONE && vip->owner != to) {
-        return not_yet("%.63s is still on %.63s", vip->name, api_node_name(view->table, vip->owner));
+        snprintf(why, WHY_SIZE, "%.63s is still on %.63s", vip->name, api_node_name(view->table, vip->owner));
+        return false;
     }
     if ((!table_may_own(view->table, vip->owner, vip) && has_candidate(view, vip)) ||
         (vip->settings.pinned != SLOT_NONE && !core_settled(view->core, slot, SLOT_NONE, view->now))) {
-        return not_yet("%.63s is about to move", vip->name);
+        snprintf(why, WHY_SIZE, "%.63s is about to move", vip->name);
+        return false;
     }
     return true;
 }
@@ -141,10 +144,12 @@ static bool routes_settled(const struct api_view *view, int slot, char why[WHY_S
         return true;
     }
     if (core_has_unreported_errors(view->core, vip->owner)) {
-        return not_yet("%.63s is held, but it is not known yet whether its routes and rules were accepted", vip->name);
+        snprintf(why, WHY_SIZE, "%.63s is held, but it is not known yet whether its routes and rules were accepted", vip->name);
+        return false;
     }
     if (error != NULL) {
-        return not_yet("%.63s is held, but the kernel of %.63s refuses %s", vip->name, api_node_name(view->table, vip->owner), error);
+        snprintf(why, WHY_SIZE, "%.63s is held, but the kernel of %.63s refuses %s", vip->name, api_node_name(view->table, vip->owner), error);
+        return false;
     }
     return true;
 }
@@ -165,9 +170,15 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
             if (!deleted_settled(view, name, why)) {
                 return false;
             }
-        } else if (!gone && (!vip_settled(view, slot, to, why) || !is_carried_out(view, until, value_get_uint(args, "index", 0), slot, why))) {
+            continue;
+        }
+        if (!gone && !vip_settled(view, slot, to, why)) {
             return false;
-        } else if (awaits_routes && !routes_settled(view, slot, why)) {
+        }
+        if (!gone && !is_carried_out(view, until, value_get_uint(args, "index", 0), slot, why)) {
+            return false;
+        }
+        if (awaits_routes && !routes_settled(view, slot, why)) {
             return false;
         }
     }
@@ -187,7 +198,8 @@ static bool all_settled(const struct api_view *view, char why[WHY_SIZE])
             return false;
         }
     }
-    return not_yet("VIPs are still being released");
+    snprintf(why, WHY_SIZE, "VIPs are still being released");
+    return false;
 }
 
 static bool node_settled(const struct api_view *view, const struct value *args, const char *name, char why[WHY_SIZE])
@@ -214,8 +226,12 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
     }
     uint32_t loads[NODES_MAX];
     api_loads(view->table, loads);
-    return loads[node] > 0 ? not_yet("%.63s still owns %u VIP%s", name, loads[node], plural(loads[node]))
-                           : not_yet("%.63s still releases its VIPs, or leads", name);
+    if (loads[node] > 0) {
+        snprintf(why, WHY_SIZE, "%.63s still owns %u VIP%s", name, loads[node], plural(loads[node]));
+        return false;
+    }
+    snprintf(why, WHY_SIZE, "%.63s still releases its VIPs, or leads", name);
+    return false;
 }
 
 /* A VIP that no node can hold does not count. */
@@ -237,10 +253,12 @@ static bool settled(const struct api_view *view, const struct control_request *r
     const char *node = value_get_string(request->args, "node", NULL), *until = value_get_string(request->args, "until", "");
 
     if (view->local) {
-        return not_yet("no quorum: there is no leader to ask");
+        snprintf(why, WHY_SIZE, "no quorum: there is no leader to ask");
+        return false;
     }
     if (view->table->applied < value_get_uint(request->args, "index", 0)) {
-        return not_yet("the answering node has not applied the change yet");
+        snprintf(why, WHY_SIZE, "the answering node has not applied the change yet");
+        return false;
     }
     if (vips != NULL) {
         return vips_settled(view, request->args, vips, why);

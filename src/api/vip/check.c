@@ -9,14 +9,23 @@ static const char *api_check_result(const struct api_call *call, int check, int 
     const struct check *at = &call->table->checks[check];
     bool member = call->table->nodes[node].status == NODE_ADMITTED; /* of others the last word is old */
 
-    return !member ? "unknown" : at->passing >> node & 1 ? "passes" : at->failing >> node & 1 ? "fails" : "unknown";
+    if (!member) {
+        return "unknown";
+    }
+    if (has_bit(at->passing, node)) {
+        return "passes";
+    }
+    return has_bit(at->failing, node) ? "fails" : "unknown";
 }
 
 uint64_t api_failing(const struct table *table, const struct vip *vip, int node)
 {
     uint64_t failing = 0;
 
-    FOR_BITS(check, node != SLOT_NONE ? table_checks_of(table, vip) : 0) {
+    if (node == SLOT_NONE) {
+        return 0;
+    }
+    FOR_BITS(check, table_checks_of(table, vip)) {
         failing |= (table->checks[check].failing >> node & 1) << check;
     }
     return failing;

@@ -24,10 +24,12 @@ static struct value *because(const struct api_call *call, int slot, const struct
     bool fails = candidate->step == PLAN_CHECK_FAILS || candidate->step == PLAN_ALL_FAILED;
     uint64_t checks = table_checks_of(table, vip) & table->required;
 
-    FOR_BITS(at, fails || candidate->step == PLAN_CHECK_UNKNOWN ? checks : 0) {
-        const struct check *check = &table->checks[at];
-        if (((fails ? check->failing : ~check->passing) >> candidate->node & 1) != 0) {
-            return api_text(call, "%s: %s", plan_step_text(candidate->step), check->spec.name);
+    if (fails || candidate->step == PLAN_CHECK_UNKNOWN) {
+        FOR_BITS(at, checks) {
+            const struct check *check = &table->checks[at];
+            if (has_bit(fails ? check->failing : ~check->passing, candidate->node)) {
+                return api_text(call, "%s: %s", plan_step_text(candidate->step), check->spec.name);
+            }
         }
     }
     char name[DEV_SIZE];
@@ -35,10 +37,12 @@ static struct value *because(const struct api_call *call, int slot, const struct
         track_fails(table, vip, candidate->node, candidate->step == PLAN_TRACK_DOWN, name)) {
         return api_text(call, "%s: %s", plan_step_text(candidate->step), name);
     }
-    for (unsigned i = 0; i < NEIGHBORS_MAX && candidate->step == PLAN_NO_ROUTER; i++) {
-        const char *missing = api_missing_session(call, candidate->node, i);
-        if (missing != NULL) {
-            return api_text(call, "%s", missing);
+    if (candidate->step == PLAN_NO_ROUTER) {
+        for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
+            const char *missing = api_missing_session(call, candidate->node, i);
+            if (missing != NULL) {
+                return api_text(call, "%s", missing);
+            }
         }
     }
     return value_string(call->arena, candidate->step == PLAN_UNREACHED && vip->settings.bgp ? "its router refused the route lately, or a firewall dropped its packets"
@@ -125,9 +129,11 @@ static struct value *about_hosts(const struct api_call *call, int slot)
     }
     if (vip->settings.bgp) {
         const char *by = api_names(call, bgp_announcers(call->table, vip), NODES_MAX);
-        return !vip_is_everywhere(vip) ? api_text(call, "routers send its clients to node %s, which announces it", by)
-                                         : api_text(call, "routers send its clients to each node that announces it: %s. All forward connections of its services in mode "
-                                                    "direct; the rest is for %s alone", by, owner);
+        if (!vip_is_everywhere(vip)) {
+            return api_text(call, "routers send its clients to node %s, which announces it", by);
+        }
+        return api_text(call, "routers send its clients to each node that announces it: %s. All forward connections of its services in mode "
+                              "direct; the rest is for %s alone", by, owner);
     }
     return api_text(call, "no other host has it%s; were one to announce it, it would be %s",
                         vip->settings.no_probe ? " (not asked for: --no-probe)" : "", vip->settings.yield ? "given up" : "defended");
@@ -147,8 +153,16 @@ static struct value *explain_vip(const struct api_call *call, const char *name)
     return api_fill(call, result, "hosts %p, asked %p", about_hosts(call, slot), api_explain_reached(call, slot));
 }
 
-/* One thing that it needs, and whether it has that. */
-#define check(call, rows, ok, ...) api_push(call, rows, api_row(call, "ok %d, text %p", ok, api_text(call, __VA_ARGS__)))
+/* Appends a row that describes one requirement for holding VIPs, and whether the node meets it. */
+static PRINTF(4, 5) void add_requirement(const struct api_call *call, struct value *rows, bool ok, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    const char *text = api_vformat(call, format, args);
+    va_end(args);
+    api_push(call, rows, api_row(call, "ok %d, text %s", ok, text));
+}
 
 /* What its health checks say; only what requires one is concerned. */
 static void explain_checks(const struct api_call *call, struct value *rows, int node)
@@ -156,10 +170,12 @@ static void explain_checks(const struct api_call *call, struct value *rows, int 
     FOR_FIRST(at, call->table->checks, CHECKS_MAX) {
         if (at->spec.name[0] != '\0' && ((at->passing | at->failing) >> node & 1) != 0) {
             bool fails = at->failing >> node & 1;
-            check(call, rows, !fails, "check %s %s%s", at->spec.name, fails ? "fails" : "passes",
-                  !fails                ? ""
-                  : at->spec.weight > 0 ? ": it is less preferred"
-                                        : ": nothing that requires it comes here");
+            if (fails) {
+                add_requirement(call, rows, false, "check %s fails: %s", at->spec.name,
+                                at->spec.weight > 0 ? "it is less preferred" : "nothing that requires it comes here");
+            } else {
+                add_requirement(call, rows, true, "check %s passes", at->spec.name);
+            }
         }
     }
 }
@@ -170,15 +186,22 @@ static void explain_membership(const struct api_call *call, struct value *rows, 
     uint32_t held_ms = core_hold_down_ms(call->core, slot, call->now);
 
     if (held_ms > 0) {
-        check(call, rows, false, "it came and went too often: it is held down for %u s more", (held_ms + 999) / 1000);
+        add_requirement(call, rows, false, "it came and went too often: it is held down for %u s more", (held_ms + 999) / 1000);
     } else {
-        check(call, rows, node->status == NODE_ADMITTED, "%s",
-              node->status == NODE_ADMITTED ? "it is in service"
-              : node->status == NODE_FENCED ? "it is fenced: it was not heard, or did not do what it had to"
-                                            : "it is out of service until it is heard and up to date");
+        switch (node->status) {
+        case NODE_ADMITTED:
+            add_requirement(call, rows, true, "it is in service");
+            break;
+        case NODE_FENCED:
+            add_requirement(call, rows, false, "it is fenced: it was not heard, or did not do what it had to");
+            break;
+        case NODE_CLEARED:
+            add_requirement(call, rows, false, "it is out of service until it is heard and up to date");
+            break;
+        }
     }
     if (node->removing) {
-        check(call, rows, false, "it is being removed from the cluster");
+        add_requirement(call, rows, false, "it is being removed from the cluster");
     }
 }
 
@@ -192,17 +215,21 @@ static void explain_usable(const struct api_call *call, struct value *rows, int 
     bool has_lease = lease_ms > 0 && state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
 
     if (has_lease && impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_ABSENT && impairment != IMPAIRMENT_FENCE) {
-        check(call, rows, false, "it %s", impairment_text(impairment));
+        add_requirement(call, rows, false, "it %s", impairment_text(impairment));
     } else if (usable || (has_lease && impairment != IMPAIRMENT_NONE)) {
-        check(call, rows, true, "it is heard, and has a lease for %u ms more", lease_ms);
+        add_requirement(call, rows, true, "it is heard, and has a lease for %u ms more", lease_ms);
     } else {
-        check(call, rows, false, "%s%s",
-              stuck                                                ? "it does not hold what it could"
-              : core_disk_late_ms(call->core, slot, call->now) > 0 ? "its disk hangs"
-              : state == NODE_STATE_DOWN                           ? "it is not heard"
-              : lease_ms == 0                                      ? "it has no lease: no majority supports it"
-                                                                   : "it is not heard, or fenced",
-              api_refusal(call, slot));
+        const char *why = "it is not heard, or fenced";
+        if (stuck) {
+            why = "it does not hold what it could";
+        } else if (core_disk_late_ms(call->core, slot, call->now) > 0) {
+            why = "its disk hangs";
+        } else if (state == NODE_STATE_DOWN) {
+            why = "it is not heard";
+        } else if (lease_ms == 0) {
+            why = "it has no lease: no majority supports it";
+        }
+        add_requirement(call, rows, false, "%s%s", why, api_refusal(call, slot));
     }
 }
 
@@ -216,28 +243,28 @@ static void explain_links(const struct api_call *call, struct value *rows, int s
     enum node_state state = api_node_state(call->view, slot);
 
     if (own == NULL && (state == NODE_STATE_DOWN || state == NODE_STATE_FENCED)) {
-        check(call, rows, false, "its interfaces are not known now: it is not heard");
+        add_requirement(call, rows, false, "its interfaces are not known now: it is not heard");
         return;
     }
     if (node_faults_have_fence(&node->faults)) {
-        check(call, rows, false, "%s", node->faults.fence);
+        add_requirement(call, rows, false, "%s", node->faults.fence);
         return;
     }
     if (node_faults_have_services(&node->faults)) {
-        check(call, rows, false, "it is the last choice for VIPs with services: %s", node->faults.services);
+        add_requirement(call, rows, false, "it is the last choice for VIPs with services: %s", node->faults.services);
     }
     for (unsigned i = 0; i < node->n_tracked; i++) {
-        check(call, rows, node->tracked[i].up, "interface %s, which VIPs track, is %s", node->tracked[i].name,
-              node->tracked[i].up ? "up" : "down or missing: these are not held here");
+        add_requirement(call, rows, node->tracked[i].up, "interface %s, which VIPs track, is %s", node->tracked[i].name,
+                        node->tracked[i].up ? "up" : "down or missing: these are not held here");
     }
     if (n_links == 0) {
-        check(call, rows, false, "it has no interface that may carry VIPs");
+        add_requirement(call, rows, false, "it has no interface that may carry VIPs");
     }
     FOR_FIRST(link, links, n_links) {
-        check(call, rows, link->up, "interface %s is %s%s", link->name, link->up ? "up" : "down",
-              link->no_ipv6 ? ", without IPv6" : "");
+        add_requirement(call, rows, link->up, "interface %s is %s%s", link->name, link->up ? "up" : "down",
+                        link->no_ipv6 ? ", without IPv6" : "");
         if (plan_link_is_dead(call->table, slot, link)) {
-            check(call, rows, false, "%s", api_dead_link(call, slot, link));
+            add_requirement(call, rows, false, "%s", api_dead_link(call, slot, link));
         }
     }
 }
@@ -255,25 +282,28 @@ static struct value *explain_node(const struct api_call *call, const char *name)
     struct value *rows = api_list(call);
     enum plan_step step = plan_on_node(&input, slot);
     bool up = api_has_link(node);
-    check(call, rows, !node->witness, "%s", node->witness ? "it is a witness: it votes and never holds a VIP" : "it is no witness");
+    add_requirement(call, rows, !node->witness, "%s", node->witness ? "it is a witness: it votes and never holds a VIP" : "it is no witness");
     explain_membership(call, rows, slot);
-    check(call, rows, !node->draining, "%s",
-          maintenance_has(&call->table->maintenance, slot) ? "it is under maintenance: vipctl maintenance status"
-          : node->draining                                       ? api_phrase(call, "it is drained: vipctl undrain %s ends that", node->name)
-                                                                 : "it is not drained");
-    check(call, rows, !node->leaving, "%s", node->leaving ? "it is shutting down" : "it is not shutting down");
+    if (maintenance_has(&call->table->maintenance, slot)) {
+        add_requirement(call, rows, !node->draining, "it is under maintenance: vipctl maintenance status");
+    } else if (node->draining) {
+        add_requirement(call, rows, false, "it is drained: vipctl undrain %s ends that", node->name);
+    } else {
+        add_requirement(call, rows, true, "it is not drained");
+    }
+    add_requirement(call, rows, !node->leaving, "%s", node->leaving ? "it is shutting down" : "it is not shutting down");
     explain_usable(call, rows, slot);
     explain_links(call, rows, slot);
     for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
         const char *missing = api_missing_session(call, slot, i);
         if (missing != NULL) {
-            check(call, rows, false, "it has %s", missing);
+            add_requirement(call, rows, false, "it has %s", missing);
         }
     }
     explain_checks(call, rows, slot);
     const char *slows = api_timing_of_node(call, slot);
     if (slows != NULL) {
-        check(call, rows, false, "%s", slows);
+        add_requirement(call, rows, false, "%s", slows);
     }
     struct value *result = api_row(call, "node %p, can_hold %d", api_node_row(call, slot), step == PLAN_CHOSEN && up);
     if (node_faults_have_fence(&node->faults) && (step == PLAN_CHOSEN || step == PLAN_NOT_USABLE)) {
@@ -281,8 +311,13 @@ static struct value *explain_node(const struct api_call *call, const char *name)
     } else if (step != PLAN_CHOSEN || !up) {
         struct node_trouble trouble;
         api_node_trouble(call, slot, &trouble);
-        api_fill(call, result, "because %s", step == PLAN_CHOSEN ? "no interface is up"
-                                             : step == PLAN_NOT_A_MEMBER && trouble.why != NULL ? trouble.why : plan_step_text(step));
+        const char *why = plan_step_text(step);
+        if (step == PLAN_CHOSEN) {
+            why = "no interface is up";
+        } else if (step == PLAN_NOT_A_MEMBER && trouble.why != NULL) {
+            why = trouble.why;
+        }
+        api_fill(call, result, "because %s", why);
     }
     return api_fill(call, result, "checks %p", rows);
 }
@@ -294,7 +329,13 @@ struct value *api_explain(const struct api_call *call)
     if (vip == NULL && node == NULL && service == NULL) {
         return api_none(call, CONTROL_USAGE, NULL, "the request names neither a VIP, a node nor a service");
     }
-    return vip != NULL ? explain_vip(call, vip) : node != NULL ? explain_node(call, node) : api_explain_service(call, service);
+    if (vip != NULL) {
+        return explain_vip(call, vip);
+    }
+    if (node != NULL) {
+        return explain_node(call, node);
+    }
+    return api_explain_service(call, service);
 }
 
 /* ------------------------------------------------------------------------------------------------------------- plan */
@@ -341,7 +382,10 @@ struct value *api_plan(const struct api_call *call)
 {
     struct plan_input input = api_plan_now(call->view);
 
-    if (!nodes_argument(call, "fail", &input.excluded) || !nodes_argument(call, "drain", &input.drained)) {
+    if (!nodes_argument(call, "fail", &input.excluded)) {
+        return NULL;
+    }
+    if (!nodes_argument(call, "drain", &input.drained)) {
         return NULL;
     }
     uint64_t failed = input.excluded;

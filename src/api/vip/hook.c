@@ -69,9 +69,11 @@ static bool may_hold(const struct table *table, int node, const struct vip *vip)
 /* Empty: none is run then. */
 static const char *program_of(const struct table *table, const struct vip *vip, enum hook_point point)
 {
-    const struct hook *hook = point < HOOK_POINTS_N ? table_hook(table, vip, point) : NULL;
-
-    return point >= HOOK_POINTS_N ? vip->settings.attach : hook != NULL ? hook->program : "";
+    if (point >= HOOK_POINTS_N) {
+        return vip->settings.attach;
+    }
+    const struct hook *hook = table_hook(table, vip, point);
+    return hook != NULL ? hook->program : "";
 }
 
 static void look_at_vip(const struct api_call *call,  struct seen *seen, int slot)

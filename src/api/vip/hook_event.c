@@ -36,8 +36,12 @@ void hook_describe(const struct table *table, uint16_t slot, const struct link *
     TEXT_COPY(event->name, vip->name);
     TEXT_COPY(event->group, vip->group != SLOT_NONE ? table->groups[vip->group].name : "");
     TEXT_COPY(event->dev, link ? link->name : vip->settings.dev);
-    const char *other = takes ? mover(table, event)
-                  : event->cause == HOOK_MOVED && vip->owner >= 0 ? table->nodes[vip->owner].name : NULL;
+    const char *other = NULL;
+    if (takes) {
+        other = mover(table, event);
+    } else if (event->cause == HOOK_MOVED && vip->owner >= 0) {
+        other = table->nodes[vip->owner].name;
+    }
     text_copy(takes ? event->from : event->to, NAME_SIZE, other ? other : "");
     text_copy(takes ? event->to : event->from, NAME_SIZE, node);
 }
@@ -52,8 +56,17 @@ static const char *or_null(const char *name)
 
 static const char *reason_of(const struct hook_event *event)
 {
-    static const char *const TEXTS[] = {[HOOK_AGAIN] = "again", [HOOK_LEASE] = "lease", [HOOK_FOREIGN] = "foreign"};
-    return event->cause == HOOK_MOVED ? reason_text(event->reason) : TEXTS[event->cause];
+    switch (event->cause) {
+    case HOOK_AGAIN:
+        return "again";
+    case HOOK_LEASE:
+        return "lease";
+    case HOOK_FOREIGN:
+        return "foreign";
+    case HOOK_MOVED:
+        break;
+    }
+    return reason_text(event->reason);
 }
 
 void hook_text(const struct hook_event *event, const char *node, const char *cluster, struct hook_text *ret)

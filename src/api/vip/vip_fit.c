@@ -137,8 +137,11 @@ void api_warn_of_links(const struct api_call *call, struct value *result)
     const struct value *track = value_get(vip, "track"), *first = value_is(track, VALUE_STRING) ? track : value_first(track);
     const char *names[NAMES_MAX];
     char hint[NEAR_HINT_SIZE];
-    unsigned n = daemon->interfaces == NULL || first == NULL ? 0 : daemon->interfaces(daemon->interfaces_ud, names, NAMES_MAX);
+    unsigned n = 0;
 
+    if (daemon->interfaces != NULL && first != NULL) {
+        n = daemon->interfaces(daemon->interfaces_ud, names, NAMES_MAX);
+    }
     for (const struct value *item = first; item != NULL; item = item == track ? NULL : item->next) {
         const char *dev = value_as_string(item, ""), *near = near_name(dev, names, n);
         if ((near == NULL || !streq(near, dev)) && !is_told_of(call->table, dev)) {
@@ -166,7 +169,10 @@ bool api_group_can_be(const struct api_call *call, const struct vip_spec *spec, 
 {
     int group = spec->group[0] == '\0' ? SLOT_NONE : table_group_by_name(call->table, spec->group);
 
-    for (int i = 0; group != SLOT_NONE && i < call->table->vips_end; i++) {
+    if (group == SLOT_NONE) {
+        return true;
+    }
+    for (int i = 0; i < call->table->vips_end; i++) {
         const struct vip *other = &call->table->vips[i];
 
         if (vip_is_there(other) && i != self && other->group == group &&
@@ -187,6 +193,17 @@ bool api_vip_spec(const struct api_call *call, const struct value *given, struct
     bool good = api_given(call, "", given, cluster_read_vip, &item);
 
     *spec = item.spec;
-    return good && address_is_free(call, spec) && api_name_is_free(call, spec->name, SLOT_NONE) &&
-           api_group_can_be(call, spec, SLOT_NONE) && api_place_is_there(call, spec);
+    if (!good) {
+        return false;
+    }
+    if (!address_is_free(call, spec)) {
+        return false;
+    }
+    if (!api_name_is_free(call, spec->name, SLOT_NONE)) {
+        return false;
+    }
+    if (!api_group_can_be(call, spec, SLOT_NONE)) {
+        return false;
+    }
+    return api_place_is_there(call, spec);
 }
