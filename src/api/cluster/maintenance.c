@@ -1,7 +1,17 @@
 /* A rolling maintenance, translated: its plan, its changes as commands of the log, what it is now. The runner's requests
  * (claim, beat, end) come from a vipctl, too. */
 
-#include "api/private.h"
+#include "api/cluster/maintenance.h"
+
+#include "api/api.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "api/vip/explain.h"
+#include "ownership/core.h"
+#include "placement/plan.h"
+#include "wire/value.h"
 
 /* ------------------------------------------------------------------------------------------------------------ turns */
 
@@ -29,21 +39,23 @@ static void all_by_name(const struct table *table, struct turns *turns)
 /* As named, else by name; the leader last, as the core will have it. False after the refusal. */
 static bool read_turns(const struct api_call *call, struct turns *ret)
 {
-    const struct value *nodes = api_arg(call, "nodes");
+    const struct value *nodes = api_get_arg(call, "nodes");
     uint64_t leader = core_leader(call->core);
     struct turns turns = { 0 };
     uint64_t seen = 0;
 
     if (nodes != NULL && (!value_is(nodes, VALUE_ARRAY) || nodes->n == 0 || nodes->n > NODES_MAX)) {
-        return api_deny(call, CONTROL_USAGE, NULL, "a maintenance is of 1 to %d nodes", NODES_MAX);
+        api_reject(call, CONTROL_USAGE, NULL, "a maintenance is of 1 to %d nodes", NODES_MAX);
+        return false;
     }
     FOR_ITEMS(item, nodes) {
-        int node = api_find_node(call, value_as_string(item, ""));
+        int node = api_resolve_node(call, value_as_string(item, ""));
         if (node == SLOT_NONE) {
             return false;
         }
         if (has_bit(seen, node)) {
-            return api_deny(call, CONTROL_USAGE, NULL, "node %s is named twice", call->table->nodes[node].name);
+            api_reject(call, CONTROL_USAGE, NULL, "node %s is named twice", call->table->nodes[node].name);
+            return false;
         }
         seen |= 1ull << node;
         turns.nodes[turns.n++] = node;
@@ -68,14 +80,14 @@ static bool read_turns(const struct api_call *call, struct turns *ret)
 static struct value *plan_stage(const struct api_call *call, const struct plan_input *input, uint32_t *room, uint32_t *ret_n)
 {
     struct api_scratch *scratch = call->scratch;
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
 
     *ret_n = plan_moves(input, &scratch->plan, scratch->moves, VIPS_MAX);
     FOR_FIRST(move, scratch->moves, *ret_n) {
         struct vip *vip = &scratch->sandbox.vips[move->vip];
         if (*room > 0) {
             --*room;
-            api_push(call, rows, api_move_row(call, &scratch->sandbox, move));
+            value_push(call->arena, rows, api_make_move_row(call, &scratch->sandbox, move));
         }
         vip->home = vip_home_after(vip, move, input->drained != 0);
         vip->owner = move->to;
@@ -94,20 +106,21 @@ static struct value *plan_node(const struct api_call *call, struct plan_input *i
     input->drained = 0;
     input->steady_ms[node] = 0; /* its time of being well begins anew */
     struct value *back_rows = plan_stage(call, input, room, &back);
-    return api_row(call, "name %s, leader %d, drained %d, rows %p, back_rows %p, moves %u, back %u", n->name,
-                   n->id == core_leader(call->core), n->draining, rows, back_rows, away, back);
+    return value_row(call->arena, "name %s, leader %d, drained %d, rows %p, back_rows %p, moves %u, back %u", n->name,
+                     n->id == core_leader(call->core), n->draining, rows, back_rows, away, back);
 }
 
-struct value *api_maintenance_plan(const struct api_call *call)
+struct value *api_plan_maintenance(const struct api_call *call)
 {
-    struct value *result = api_map(call), *rows = api_list(call);
-    struct plan_input input = { .table = &call->scratch->sandbox, .usable = api_usable(call->view) };
+    struct value *result = value_map(call->arena), *rows = value_array(call->arena);
+    struct plan_input input = { .table = &call->scratch->sandbox, .usable = api_get_usable_nodes(call->view) };
     uint32_t room = API_ROWS_MAX;
     struct turns turns;
     char why[192];
 
     if (maintenance_is_open(&call->table->maintenance)) {
-        return api_none(call, CONTROL_CONFLICT, "vipctl maintenance status", "a maintenance is under way");
+        api_reject(call, CONTROL_CONFLICT, "vipctl maintenance status", "a maintenance is under way");
+        return NULL;
     }
     if (!read_turns(call, &turns)) {
         return NULL;
@@ -116,16 +129,16 @@ struct value *api_maintenance_plan(const struct api_call *call)
     FOR_FIRST(node, turns.nodes, planned) {
         if (core_maintenance_unsafe(call->core, *node, call->now, &call->scratch->plan,
                                              call->scratch->moves, why)) {
-            api_fill(call, result, "unsafe %s", why);
+            value_fill(call->arena, result, "unsafe %s", why);
             break;
         }
     }
     table_copy(&call->scratch->sandbox, call->table);
     core_fitness(call->core, call->now, &input);
     for (int i = 0; i < planned; i++) {
-        api_push(call, rows, plan_node(call, &input, turns.nodes[i], &room));
+        value_push(call->arena, rows, plan_node(call, &input, turns.nodes[i], &room));
     }
-    return api_fill(call, result, "n %u, nodes %p", turns.n, rows);
+    return value_fill(call->arena, result, "n %u, nodes %p", turns.n, rows);
 }
 
 /* ------------------------------------------------------------------------------------------------------- what is now */
@@ -153,10 +166,10 @@ static struct value *step_row(const struct api_call *call, const struct maintena
     const struct node *node = &call->table->nodes[step->node];
     const int64_t *at = step->at_ms;
 
-    struct value *row = api_row(call, "name %s, state %s, since_ms %jd?, begun_ms %jd?, was_drained %d, failed %d?, left_drained %d?", step->name,
-                                step_state_text(step->state), at[step->state], at[STEP_DRAINING], step->was_drained,
-                                step->state == STEP_SKIPPED && at[STEP_FAILED] > 0 && at[STEP_FAILED] >= at[STEP_RUNNING],
-                                step->state == STEP_SKIPPED && step->begun && node->used && node->id == step->id && node->draining);
+    struct value *row = value_row(call->arena, "name %s, state %s, since_ms %jd?, begun_ms %jd?, was_drained %d, failed %d?, left_drained %d?", step->name,
+                                  step_state_text(step->state), at[step->state], at[STEP_DRAINING], step->was_drained,
+                                  step->state == STEP_SKIPPED && at[STEP_FAILED] > 0 && at[STEP_FAILED] >= at[STEP_RUNNING],
+                                  step->state == STEP_SKIPPED && step->begun && node->used && node->id == step->id && node->draining);
     put_took(call, row, "drain_ms", at[STEP_DRAINING], later(step, STEP_DRAINING, STEP_DRAINED));
     put_took(call, row, "command_ms", at[STEP_RUNNING], later(step, STEP_RUNNING, STEP_RETURNING));
     put_took(call, row, "return_ms", at[STEP_RETURNING], later(step, STEP_RETURNING, STEP_DONE));
@@ -166,13 +179,13 @@ static struct value *step_row(const struct api_call *call, const struct maintena
 /* They and the output may have passwords. */
 static struct value *words_of(const struct api_call *call, const struct maintenance *m)
 {
-    struct value *words = api_list(call);
+    struct value *words = value_array(call->arena);
 
     if (!call->view->admin) {
         return words;
     }
     for (uint32_t at = 0; at < m->words_size; at += (uint32_t)strlen(m->words + at) + 1) {
-        api_say(call, words, "%s", m->words + at);
+        value_say(call->arena, words, "%s", m->words + at);
     }
     return words;
 }
@@ -183,38 +196,38 @@ static void put_current(const struct api_call *call, struct value *row, const st
     const struct node *node = &call->table->nodes[step->node];
     char why[192];
 
-    api_fill(call, row, "node %s, address %s, step %s", step->name, ADDR_TEXT(&node->at.addr), step_state_text(step->state));
+    value_fill(call->arena, row, "node %s, address %s, step %s", step->name, ADDR_TEXT(&node->at.addr), step_state_text(step->state));
     if (core_maintenance_waits(call->core, call->now, why)) {
-        api_fill(call, row, "waits %s", why);
+        value_fill(call->arena, row, "waits %s", why);
     }
 }
 
-struct value *api_maintenance_row(const struct api_call *call)
+struct value *api_show_maintenance(const struct api_call *call)
 {
     const struct maintenance *m = &call->table->maintenance;
-    struct value *row = api_map(call), *steps = api_list(call);
+    struct value *row = value_map(call->arena), *steps = value_array(call->arena);
 
-    api_fill(call, row, "state %s", maintenance_state_text(m->state));
+    value_fill(call->arena, row, "state %s", maintenance_state_text(m->state));
     if (m->state == MAINTENANCE_NONE) {
         return row;
     }
-    api_fill(call, row,
-             "run %ju, who %s, begun_ms %jd, ended_ms %jd?, command %p, restart %d, settle_ms %u, drain_ms %u, return_ms %u, runner %ju, "
-             "lost %d, held %d, why %s?",
-             m->run, m->who, m->begun_ms, m->ended_ms, words_of(call, m), m->restart, m->settle_ms, m->drain_ms, m->return_ms, m->runner,
-             m->lost, m->held, m->why);
+    value_fill(call->arena, row,
+               "run %ju, who %s, begun_ms %jd, ended_ms %jd?, command %p, restart %d, settle_ms %u, drain_ms %u, return_ms %u, runner %ju, "
+               "lost %d, held %d, why %s?",
+               m->run, m->who, m->begun_ms, m->ended_ms, words_of(call, m), m->restart, m->settle_ms, m->drain_ms, m->return_ms, m->runner,
+               m->lost, m->held, m->why);
     if (maintenance_is_open(m) && m->at != SLOT_NONE) {
         put_current(call, row, m);
     }
-    api_fill(call, row, "status %jd, tail %s?", (int64_t)m->status, call->view->admin ? m->tail : "");
+    value_fill(call->arena, row, "status %jd, tail %s?", (int64_t)m->status, call->view->admin ? m->tail : "");
     FOR_FIRST(step, m->steps, m->n_steps) {
-        api_push(call, steps, step_row(call, step));
+        value_push(call->arena, steps, step_row(call, step));
     }
-    return api_fill(call, row, "nodes %p", steps);
+    return value_fill(call->arena, row, "nodes %p", steps);
 }
 
 /* One line for `status`, or NULL. */
-struct value *api_maintenance_line(const struct api_call *call)
+struct value *api_make_maintenance_summary(const struct api_call *call)
 {
     const struct maintenance *m = &call->table->maintenance;
     uint64_t over = 0;
@@ -225,13 +238,13 @@ struct value *api_maintenance_line(const struct api_call *call)
     FOR_FIRST(step, m->steps, m->n_steps) {
         over += step->state == STEP_DONE || step->state == STEP_SKIPPED;
     }
-    struct value *row = api_row(call, "state %s, who %s, begun_ms %jd, done %ju, n %u, lost %d", maintenance_state_text(m->state), m->who,
-                                m->begun_ms, over, m->n_steps, m->lost);
+    struct value *row = value_row(call->arena, "state %s, who %s, begun_ms %jd, done %ju, n %u, lost %d", maintenance_state_text(m->state), m->who,
+                                  m->begun_ms, over, m->n_steps, m->lost);
     if (m->at != SLOT_NONE) {
-        api_fill(call, row, "node %s, step %s, since_ms %jd", m->steps[m->at].name, step_state_text(m->steps[m->at].state),
-                 m->steps[m->at].at_ms[m->steps[m->at].state]);
+        value_fill(call->arena, row, "node %s, step %s, since_ms %jd", m->steps[m->at].name, step_state_text(m->steps[m->at].state),
+                   m->steps[m->at].at_ms[m->steps[m->at].state]);
     }
-    return api_fill(call, row, "why %s?", m->why);
+    return value_fill(call->arena, row, "why %s?", m->why);
 }
 
 /* --------------------------------------------------------------------------------------------------------- changes */
@@ -240,34 +253,37 @@ static bool read_words(const struct api_call *call, struct maintenance_command *
 {
     size_t used = 0;
 
-    FOR_ITEMS(item, api_arg(call, "command")) {
+    FOR_ITEMS(item, api_get_arg(call, "command")) {
         const char *word = value_as_string(item, NULL);
         size_t len = word == NULL ? 0 : strlen(word) + 1;
         if (word == NULL || len > sizeof c->words - used) {
-            return api_deny(call, CONTROL_USAGE, "put it into a script", "the command is longer than %d bytes", MAINTENANCE_WORDS_MAX);
+            api_reject(call, CONTROL_USAGE, "put it into a script", "the command is longer than %d bytes", MAINTENANCE_WORDS_MAX);
+            return false;
         }
         memcpy(c->words + used, word, len);
         used += len;
     }
     c->words_size = (uint16_t)used;
     if (used == 0 || c->words[0] == '\0') {
-        return api_deny(call, CONTROL_USAGE, "vipctl maintenance run --help has examples", "there is no command to run");
+        api_reject(call, CONTROL_USAGE, "vipctl maintenance run --help has examples", "there is no command to run");
+        return false;
     }
     return true;
 }
 
 static bool read_time(const struct api_call *call, const char *key, uint64_t least, uint32_t *ret)
 {
-    uint64_t ms = value_as_uint(api_arg(call, key), UINT64_MAX);
+    uint64_t ms = value_as_uint(api_get_arg(call, key), UINT64_MAX);
 
     if (ms < least || ms > MAINTENANCE_TIME_MAX_MS) {
-        return api_deny(call, CONTROL_USAGE, NULL, "%s is %u to %u ms", key, (unsigned)least, MAINTENANCE_TIME_MAX_MS);
+        api_reject(call, CONTROL_USAGE, NULL, "%s is %u to %u ms", key, (unsigned)least, MAINTENANCE_TIME_MAX_MS);
+        return false;
     }
     *ret = (uint32_t)ms;
     return true;
 }
 
-bool api_maintenance_begin(const struct api_call *call, struct command *command)
+bool api_begin_maintenance(const struct api_call *call, struct command *command)
 {
     struct maintenance_command *c = &command->maintenance;
     struct turns turns;
@@ -275,8 +291,8 @@ bool api_maintenance_begin(const struct api_call *call, struct command *command)
     command->type = COMMAND_MAINTENANCE;
     c->op = MAINTENANCE_BEGIN;
     c->run = call->table->maintenance.run;
-    c->runner = value_as_uint(api_arg(call, "runner"), 0);
-    c->restart = value_as_bool(api_arg(call, "restart"), false);
+    c->runner = value_as_uint(api_get_arg(call, "runner"), 0);
+    c->restart = value_as_bool(api_get_arg(call, "restart"), false);
     c->force = call->request->force;
     if (!read_words(call, c)) {
         return false;
@@ -294,10 +310,12 @@ bool api_maintenance_begin(const struct api_call *call, struct command *command)
         return false;
     }
     if (c->settle_ms >= c->return_ms) {
-        return api_deny(call, CONTROL_USAGE, NULL, "settling has to take less than what a node has to return");
+        api_reject(call, CONTROL_USAGE, NULL, "settling has to take less than what a node has to return");
+        return false;
     }
     if (c->runner == 0) {
-        return api_deny(call, CONTROL_USAGE, NULL, "the request has no runner");
+        api_reject(call, CONTROL_USAGE, NULL, "the request has no runner");
+        return false;
     }
     c->n_nodes = (uint8_t)turns.n;
     for (int i = 0; i < turns.n; i++) {
@@ -312,27 +330,29 @@ static bool claim(const struct api_call *call, const struct maintenance *m, stru
     c->node_run = core_node_run(call->core, m->steps[m->at].node);
     if (m->restart && c->node_run == 0) {
         /* This node has only just become the leader, and could not detect a restart of the node. */
-        return api_deny(call, CONTROL_CONFLICT, "try again in a moment", "%s has not been heard yet", m->steps[m->at].name);
+        api_reject(call, CONTROL_CONFLICT, "try again in a moment", "%s has not been heard yet", m->steps[m->at].name);
+        return false;
     }
     return true;
 }
 
 static bool end(const struct api_call *call, struct maintenance_command *c)
 {
-    int64_t status = value_as_int(api_arg(call, "status"), INT64_MAX);
+    int64_t status = value_as_int(api_get_arg(call, "status"), INT64_MAX);
 
     c->status = (int32_t)status;
-    TEXT_COPY(c->why, value_as_string(api_arg(call, "why"), ""));
-    TEXT_COPY(c->tail, value_as_string(api_arg(call, "tail"), ""));
+    TEXT_COPY(c->why, value_as_string(api_get_arg(call, "why"), ""));
+    TEXT_COPY(c->tail, value_as_string(api_get_arg(call, "tail"), ""));
     if (c->status != status) {
-        return api_deny(call, CONTROL_USAGE, NULL, "the request has no status that a command can end with");
+        api_reject(call, CONTROL_USAGE, NULL, "the request has no status that a command can end with");
+        return false;
     }
     return true;
 }
 
 static bool resume(const struct api_call *call, const struct maintenance *m, struct maintenance_command *c)
 {
-    const char *again = api_arg_text(call, "again");
+    const char *again = api_get_string_arg(call, "again");
 
     if (again == NULL) {
         c->again = AGAIN_PLAIN;
@@ -341,24 +361,26 @@ static bool resume(const struct api_call *call, const struct maintenance *m, str
     } else if (streq(again, "done")) {
         c->again = AGAIN_DONE;
     } else {
-        return api_deny(call, CONTROL_USAGE, "retry or done", "there is no \"%.100s\" of a command", again);
+        api_reject(call, CONTROL_USAGE, "retry or done", "there is no \"%.100s\" of a command", again);
+        return false;
     }
     if (m->lost && c->again == AGAIN_PLAIN && m->at != SLOT_NONE && m->steps[m->at].state == STEP_RUNNING) {
-        return api_deny(call, CONTROL_UNSAFE, "look there; then resume with --retry to run it again, or with --done if it has ended",
-                        "it is not known whether the command on %s has ended: the vipctl that ran it is gone", m->steps[m->at].name);
+        api_reject(call, CONTROL_UNSAFE, "look there; then resume with --retry to run it again, or with --done if it has ended",
+                   "it is not known whether the command on %s has ended: the vipctl that ran it is gone", m->steps[m->at].name);
+        return false;
     }
     return true;
 }
 
 /* Of the one that is under way. What the runner claims, and what it says of the end, is about the node whose turn it is. */
-bool api_maintenance_change(const struct api_call *call, struct command *command)
+bool api_change_maintenance(const struct api_call *call, struct command *command)
 {
     static const char *const ops[MAINTENANCE_OPS_N] = {
         [MAINTENANCE_CLAIM] = "claim", [MAINTENANCE_BEAT] = "beat",     [MAINTENANCE_END] = "end",
         [MAINTENANCE_PAUSE] = "pause", [MAINTENANCE_RESUME] = "resume", [MAINTENANCE_ABORT] = "abort"
     };
     const struct maintenance *m = &call->table->maintenance;
-    const char *node = api_arg_text(call, "node");
+    const char *node = api_get_string_arg(call, "node");
     struct maintenance_command *c = &command->maintenance;
 
     command->type = COMMAND_MAINTENANCE;
@@ -366,19 +388,22 @@ bool api_maintenance_change(const struct api_call *call, struct command *command
     while (!streq(ops[c->op], strchr(call->request->op, '.') + 1)) {
         c->op++;
     }
-    c->run = value_as_uint(api_arg(call, "run"), m->run);
-    c->runner = value_as_uint(api_arg(call, "runner"), 0);
+    c->run = value_as_uint(api_get_arg(call, "run"), m->run);
+    c->runner = value_as_uint(api_get_arg(call, "runner"), 0);
     c->step = (uint8_t)(m->at == SLOT_NONE ? 0 : m->at);
     if (!maintenance_is_open(m)) {
-        return api_deny(call, CONTROL_NOT_FOUND, "vipctl maintenance run begins one", "no maintenance is under way");
+        api_reject(call, CONTROL_NOT_FOUND, "vipctl maintenance run begins one", "no maintenance is under way");
+        return false;
     }
     if (c->run != m->run) {
-        return api_deny(call, CONTROL_CONFLICT, "vipctl maintenance status shows it", "that maintenance is over; another one is under way");
+        api_reject(call, CONTROL_CONFLICT, "vipctl maintenance status shows it", "that maintenance is over; another one is under way");
+        return false;
     }
     if ((c->op == MAINTENANCE_CLAIM || c->op == MAINTENANCE_END) &&
         (node == NULL || m->at == SLOT_NONE || !streq(m->steps[m->at].name, node))) {
-        return api_deny(call, CONTROL_CONFLICT, "vipctl maintenance status shows whose it is",
-                        "it is not that node's turn, or not any more");
+        api_reject(call, CONTROL_CONFLICT, "vipctl maintenance status shows whose it is",
+                   "it is not that node's turn, or not any more");
+        return false;
     }
     switch (c->op) {
     case MAINTENANCE_CLAIM:
@@ -400,7 +425,7 @@ bool api_maintenance_change(const struct api_call *call, struct command *command
     return true;
 }
 
-bool api_maintenance_settled(const struct api_view *view, char *why, size_t size)
+bool api_is_maintenance_change_in_effect(const struct api_view *view, char *why, size_t size)
 {
     const struct maintenance *m = &view->table->maintenance;
     enum step_state state = m->at == SLOT_NONE ? STEP_WAITING : m->steps[m->at].state;

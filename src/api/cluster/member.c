@@ -1,21 +1,32 @@
 /* Changes of the membership as commands of the log. */
 
-#include "api/private.h"
+#include "api/cluster/member.h"
+
+#include "api/api.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "api/request/rows.h"
 #include "table/upgrade.h"
+#include "wire/value.h"
 
 static bool read_address(const struct api_call *call, const char *text, struct endpoint *ret)
 {
     char meant[ENDPOINT_TEXT_MAX];
 
     if (text != NULL && endpoint_parse(text, ret) != 0 && endpoint_meant(text, meant) != NULL) {
-        return api_deny(call, CONTROL_USAGE, meant, "\"%.100s\" has no brackets around its address", text);
+        api_reject(call, CONTROL_USAGE, meant, "\"%.100s\" has no brackets around its address", text);
+        return false;
     }
     if (text == NULL || endpoint_parse(text, ret) != 0) {
-        return api_deny(call, CONTROL_USAGE, "ADDRESS:PORT, like 10.1.0.4:7400 or [2001:db8::4]:7400",
-                        "\"%.100s\" is not the address of a node", text == NULL ? "" : text);
+        api_reject(call, CONTROL_USAGE, "ADDRESS:PORT, like 10.1.0.4:7400 or [2001:db8::4]:7400",
+                   "\"%.100s\" is not the address of a node", text == NULL ? "" : text);
+        return false;
     }
     if (!config_is_reachable(&ret->addr)) {
-        return api_deny(call, CONTROL_USAGE, "the one that its file has in listen:", "no other node can reach a node at %.100s", text);
+        api_reject(call, CONTROL_USAGE, "the one that its file has in listen:", "no other node can reach a node at %.100s", text);
+        return false;
     }
     return true;
 }
@@ -23,14 +34,17 @@ static bool read_address(const struct api_call *call, const char *text, struct e
 static bool may_be_name(const struct api_call *call, const char *name)
 {
     if (name == NULL || !config_is_name(name)) {
-        return api_deny(call, CONTROL_USAGE, "it has to stand in the node's own file",
-                        "the name of a node has 1 to %d letters, digits, '.', '_' and '-', the first a letter or digit", NAME_MAX_LEN);
+        api_reject(call, CONTROL_USAGE, "it has to stand in the node's own file",
+                   "the name of a node has 1 to %d letters, digits, '.', '_' and '-', the first a letter or digit", NAME_MAX_LEN);
+        return false;
     }
     if (strcasecmp(name, "all") == 0) {
-        return api_deny(call, CONTROL_USAGE, "it means every node", "\"%s\" is no name of a node", name);
+        api_reject(call, CONTROL_USAGE, "it means every node", "\"%s\" is no name of a node", name);
+        return false;
     }
     if (strcasecmp(name, "none") == 0) {
-        return api_deny(call, CONTROL_USAGE, "it means that there is none", "\"%.20s\" is no name", name);
+        api_reject(call, CONTROL_USAGE, "it means that there is none", "\"%.20s\" is no name", name);
+        return false;
     }
     return true;
 }
@@ -38,21 +52,22 @@ static bool may_be_name(const struct api_call *call, const char *name)
 /* That the node will have; without it stays zero. */
 static bool read_credential(const struct api_call *call, uint8_t ret[CREDENTIAL_SIZE])
 {
-    const struct value *given = api_arg(call, "credential");
+    const struct value *given = api_get_arg(call, "credential");
 
     if (given == NULL) {
         return true;
     }
     if (value_as_bytes(given, ret, CREDENTIAL_SIZE) != CREDENTIAL_SIZE || (ret[0] != 2 && ret[0] != 3)) {
-        return api_deny(call, CONTROL_USAGE, "vipd --credential prints it, on the new node",
-                        "that is no node's credential, which has %d digits and begins with 02 or 03", 2 * CREDENTIAL_SIZE);
+        api_reject(call, CONTROL_USAGE, "vipd --credential prints it, on the new node",
+                   "that is no node's credential, which has %d digits and begins with 02 or 03", 2 * CREDENTIAL_SIZE);
+        return false;
     }
-    return api_has_format(call, 2, "a credential");
+    return api_require_format(call, 2, "a credential");
 }
 
-bool api_node_add(const struct api_call *call, struct command *command)
+bool api_add_node(const struct api_call *call, struct command *command)
 {
-    const char *name = api_arg_text(call, "node");
+    const char *name = api_get_string_arg(call, "node");
 
     if (!may_be_name(call, name)) {
         return false;
@@ -62,12 +77,12 @@ bool api_node_add(const struct api_call *call, struct command *command)
     if (!read_credential(call, command->node_add.credential)) {
         return false;
     }
-    return read_address(call, api_arg_text(call, "address"), &command->node_add.at);
+    return read_address(call, api_get_string_arg(call, "address"), &command->node_add.at);
 }
 
-bool api_node_remove(const struct api_call *call, struct command *command)
+bool api_remove_node(const struct api_call *call, struct command *command)
 {
-    int node = api_find_node(call, api_arg_text(call, "node"));
+    int node = api_resolve_node(call, api_get_string_arg(call, "node"));
 
     if (node == SLOT_NONE) {
         return false;
@@ -86,19 +101,21 @@ static bool read_role(const struct api_call *call, const char *role, enum node_w
             return true;
         }
     }
-    return api_deny(call, CONTROL_USAGE, "auto, voter or spare", "there is no role \"%.100s\" to ask for", role);
+    api_reject(call, CONTROL_USAGE, "auto, voter or spare", "there is no role \"%.100s\" to ask for", role);
+    return false;
 }
 
-bool api_node_set(const struct api_call *call, struct command *command)
+bool api_change_node(const struct api_call *call, struct command *command)
 {
-    const char *role = api_arg_text(call, "role"), *address = api_arg_text(call, "address"), *name = api_arg_text(call, "name");
-    int node = api_find_node(call, api_arg_text(call, "node"));
+    const char *role = api_get_string_arg(call, "role"), *address = api_get_string_arg(call, "address"), *name = api_get_string_arg(call, "name");
+    int node = api_resolve_node(call, api_get_string_arg(call, "node"));
 
     if (node == SLOT_NONE) {
         return false;
     }
     if (role == NULL && address == NULL && name == NULL) {
-        return api_deny(call, CONTROL_USAGE, "vipctl node set --help lists them", "nothing is to be changed");
+        api_reject(call, CONTROL_USAGE, "vipctl node set --help lists them", "nothing is to be changed");
+        return false;
     }
     command->type = COMMAND_NODE_SET;
     command->node_set.node = (int8_t)node;
@@ -106,7 +123,7 @@ bool api_node_set(const struct api_call *call, struct command *command)
     if (name != NULL && !may_be_name(call, name)) {
         return false;
     }
-    if (name != NULL && !api_has_format(call, 2, "a new name")) {
+    if (name != NULL && !api_require_format(call, 2, "a new name")) {
         return false;
     }
     snprintf(command->node_set.name, NAME_SIZE, "%s", name != NULL ? name : "");
@@ -123,14 +140,14 @@ bool api_node_set(const struct api_call *call, struct command *command)
     return true;
 }
 
-bool api_member_settled(const struct api_view *view, const struct value *args, int node, char *why, size_t size)
+bool api_is_node_change_in_effect(const struct api_view *view, const struct value *args, int node, char *why, size_t size)
 {
     const char *until = value_get_string(args, "until", "");
     const char *role = value_get_string(args, "role", NULL);
     const struct node *n = &view->table->nodes[node];
 
     if (streq(until, "node.remove")) {
-        snprintf(why, size, "%.63s is still being removed: it is %s, a %s", n->name, api_node_state_text(api_node_state(view, node)),
+        snprintf(why, size, "%.63s is still being removed: it is %s, a %s", n->name, api_node_state_to_string(api_get_node_state(view, node)),
                  node_role_text(n->role));
         return false; /* it is still there */
     }
@@ -142,5 +159,5 @@ bool api_member_settled(const struct api_view *view, const struct value *args, i
         return !streq(role, "spare") || n->role == ROLE_SPARE;
     }
     snprintf(why, size, "%.63s is not up yet: it has to be started", n->name);
-    return api_node_state(view, node) == NODE_STATE_UP;
+    return api_get_node_state(view, node) == NODE_STATE_UP;
 }

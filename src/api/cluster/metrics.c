@@ -1,7 +1,14 @@
 /* "metrics": what this node has counted, as families of samples. The client writes them as Prometheus reads them. */
 
-#include "api/private.h"
+#include "api/cluster/metrics.h"
+
+#include "api/api.h"
+#include "api/request/call.h"
+#include "api/service/service.h"
+#include "ownership/core.h"
+#include "table/history.h"
 #include "table/service_text.h"
+#include "wire/value.h"
 
 /* ---------------------------------------------------------------------------------------------------------- counting */
 
@@ -52,17 +59,17 @@ struct writing
 
 static void family(struct writing *to, const char *name, const char *type, const char *help)
 {
-    to->samples = api_list(to->call);
-    api_push(to->call, to->families, api_row(to->call, "name %s, type %s, help %s, samples %p", name, type, help, to->samples));
+    to->samples = value_array(to->call->arena);
+    value_push(to->call->arena, to->families, value_row(to->call->arena, "name %s, type %s, help %s, samples %p", name, type, help, to->samples));
 }
 
-/* Its labels are given as to api_row(). */
-#define sample(to, n, ...) api_push((to)->call, (to)->samples, api_row((to)->call, "value %ju, labels %p", n, api_row((to)->call, __VA_ARGS__)))
+/* Its labels are given as to value_row(). */
+#define sample(to, n, ...) value_push((to)->call->arena, (to)->samples, value_row((to)->call->arena, "value %ju, labels %p", n, value_row((to)->call->arena, __VA_ARGS__)))
 
 static void single(struct writing *to, const char *name, const char *type, const char *help, uint64_t n)
 {
     family(to, name, type, help);
-    api_push(to->call, to->samples, api_row(to->call, "value %ju, labels %p", n, api_map(to->call)));
+    value_push(to->call->arena, to->samples, value_row(to->call->arena, "value %ju, labels %p", n, value_map(to->call->arena)));
 }
 
 /* Bounds in microseconds, counts that include those of the lower bounds. */
@@ -73,8 +80,8 @@ static void histogram(struct writing *to, const char *name, const char *help, co
     family(to, name, "histogram", help);
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++) {
         n += histogram->counts[i];
-        api_push(to->call, to->samples, i < HISTOGRAM_BOUNDS ? api_row(to->call, "value %ju, le_us %ju", n, histogram_bound_us(i))
-                                                             : api_row(to->call, "value %ju, sum_us %ju", n, histogram->sum_us));
+        value_push(to->call->arena, to->samples, i < HISTOGRAM_BOUNDS ? value_row(to->call->arena, "value %ju, le_us %ju", n, histogram_bound_us(i))
+                                                               : value_row(to->call->arena, "value %ju, sum_us %ju", n, histogram->sum_us));
     }
 }
 
@@ -99,7 +106,7 @@ static void put_cluster(struct writing *to, const struct api_metrics *metrics)
     histogram(to, "loop_delay_seconds", "How late the event loop got to what was due.", &metrics->delays);
     histogram(to, "loop_work_seconds", "Processor time of the event loop between two times that it waits.", &metrics->work);
     family(to, "loop_work_longest_seconds", "gauge", "The longest of these times since the start.");
-    api_push(to->call, to->samples, api_row(to->call, "us %ju", metrics->work_longest_us));
+    value_push(to->call->arena, to->samples, value_row(to->call->arena, "us %ju", metrics->work_longest_us));
     histogram(to, "disk_sync_seconds", "How long writes to the data directory took, with their syncs.", &metrics->syncs);
     single(to, "disk_writable", "gauge", "Whether the last write to the data directory succeeded.", metrics->disk_error == 0);
     single(to, "announcements_total", "counter", "Announcements of VIPs, by ARP or neighbour advertisements.", metrics->announcements);
@@ -207,10 +214,10 @@ static void put_services(struct writing *to, const struct api_metrics *metrics)
            metrics->flows_forgotten);
 }
 
-struct value *api_metrics(const struct api_call *call)
+struct value *api_show_metrics(const struct api_call *call)
 {
     const struct api_metrics *metrics = call->daemon->metrics;
-    struct writing to = { .call = call, .families = api_list(call) };
+    struct writing to = { .call = call, .families = value_array(call->arena) };
 
     if (metrics != NULL) {
         put_cluster(&to, metrics);
@@ -220,5 +227,5 @@ struct value *api_metrics(const struct api_call *call)
             put_backends(&to);
         }
     }
-    return api_row(call, "families %p", to.families);
+    return value_row(call->arena, "families %p", to.families);
 }

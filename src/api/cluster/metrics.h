@@ -1,15 +1,21 @@
-#ifndef VIPD_API_METRICS_H
-#define VIPD_API_METRICS_H
+#ifndef VIPD_API_CLUSTER_METRICS_H
+#define VIPD_API_CLUSTER_METRICS_H
 
-/* What a node has counted since its daemon was started, for "metrics". Each thing that happens is counted by one node, so sums over all
- * nodes count it once: docs/monitoring.md says by which. */
+/* The counters behind the "metrics" operation, which start at 0 with the daemon.
+ *
+ * Exactly one node counts each event, so a sum over all nodes counts the event once. docs/monitoring.md says
+ * which node that is. */
 
 #include "base/histogram.h"
 #include "table/table.h"
 
-#define API_SLOW_SYNC_MS 100 /* `status` names disks whose syncs take this long. */
+/* `vipctl status` lists the disks whose syncs take at least this long. */
+#define API_SLOW_SYNC_MS 100
 
-/* Why the kernel dropped a packet of a service. */
+struct api_call;
+struct value;
+
+/* The reasons for which the kernel drops a packet of a service. */
 enum api_drop
 {
     API_DROP_NO_BACKEND = 0,
@@ -20,39 +26,60 @@ enum api_drop
     API_DROPS_N
 };
 
+/* The counters of one health check on this node. */
 struct api_check_count
 {
-    char name[NAME_SIZE]; /* of the check that it is about: slots are used again */
-    uint64_t runs, failures, changes;
+    char name[NAME_SIZE]; /* the check's name, which reveals when another check reuses the slot */
+    uint64_t runs;
+    uint64_t failures;
+    uint64_t changes; /* transitions between passing and failing */
 };
 
 struct api_metrics
 {
-    uint64_t moves[REASONS_N];
+    uint64_t moves[REASONS_N]; /* VIP moves to this node, or from this node to none, by reason */
+
+    /* This array counts, by node slot, how often this node has fenced another node while it was the leader.
+     */
     struct
     {
-        uint64_t id; /* of the node in that slot */
+        uint64_t id; /* the id of the node that was counted in this slot */
         uint64_t n;
     } fences[NODES_MAX];
-    uint64_t elections, leases_lost;
-    uint64_t announcements, announcements_failed;
+
+    uint64_t elections; /* elections that this node has won */
+    uint64_t leases_lost;
+    uint64_t announcements; /* gratuitous ARP packets and neighbour advertisements for VIPs */
+    uint64_t announcements_failed;
     struct api_check_count checks[CHECKS_MAX];
-    struct histogram delays; /* of the event loop */
-    struct histogram work;   /* its processor time between two waits */
+
+    struct histogram delays; /* lateness of the event loop's timers */
+    struct histogram work;   /* CPU time of each iteration of the event loop */
     uint64_t work_longest_us;
-    struct histogram syncs; /* of the disk with the data directory */
-    uint32_t sync_ms;       /* the shortest of the last three */
-    uint16_t disk_error;    /* the errno of the last test write, or 0 */
-    uint64_t packets, flows, flows_moved, flows_forgotten; /* of services; the table was full for the last ones */
-    uint64_t flows_known, flows_open;                      /* ... now */
-    uint64_t flows_max;
-    uint64_t dropped[API_DROPS_N];
+
+    struct histogram syncs; /* durations of syncs to the data directory */
+    uint32_t sync_ms;       /* the shortest duration of the last three disk syncs */
+    uint16_t disk_error;    /* the errno of the last test write to the disk, or 0 */
+
+    uint64_t packets;              /* packets of services that this node has forwarded */
+    uint64_t flows;                /* flows of services that began on this node */
+    uint64_t flows_moved;          /* flows that did not stay with their backend */
+    uint64_t flows_forgotten;      /* flows that were evicted because the flow table was full */
+    uint64_t flows_known;          /* current number of entries in the flow table */
+    uint64_t flows_open;           /* current number of open flows */
+    uint64_t flows_max;            /* capacity of the flow table */
+    uint64_t dropped[API_DROPS_N]; /* dropped packets of services, by reason */
 };
 
-/* Counts what the history got from event number `before` on; `decided`: this node, `self`, was the leader that proposed it. */
-void api_metrics_history(struct api_metrics *metrics, const struct table *table, uint64_t before, int self, bool decided);
+/* Counts the VIP moves and node fencings that the history has from event number `first_event` on. `self` is
+ * this node's slot. `proposed_here` is true if this node proposed the events as the leader. */
+void api_metrics_history(struct api_metrics *metrics, const struct table *table, uint64_t first_event,
+                         int self, bool proposed_here);
 
-/* The count of the check in that slot, which begins anew with another one. */
+/* Returns the counters of the health check in slot `check`. They are reset if another check had the slot. */
 struct api_check_count *api_metrics_check(struct api_metrics *metrics, const struct table *table, int check);
+
+/* Handles "metrics". Returns {families}, which the client prints in the format of Prometheus. */
+struct value *api_show_metrics(const struct api_call *call);
 
 #endif

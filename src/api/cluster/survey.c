@@ -2,7 +2,13 @@
  * without a place. With many VIPs and nodes that is more than the loop has time for at once, so it goes node by node, and what
  * is known stays known until the table changes, or who is usable, or who depends on whom. */
 
-#include "api/private.h"
+#include "api/cluster/survey.h"
+
+#include "api/api.h"
+#include "api/request/call.h"
+#include "ownership/core.h"
+#include "ownership/standing.h"
+#include "wire/value.h"
 
 bool api_has_survey(const char *op)
 {
@@ -11,7 +17,7 @@ bool api_has_survey(const char *op)
 
 static bool is_current(const struct api_view *view, const struct api_survey *survey)
 {
-    if (survey->changed != view->table->changed || survey->changed == 0 || survey->usable != api_usable(view)) {
+    if (survey->changed != view->table->changed || survey->changed == 0 || survey->usable != api_get_usable_nodes(view)) {
         return false;
     }
     for (int node = 0; node < survey->next; node++) {
@@ -25,7 +31,7 @@ static bool is_current(const struct api_view *view, const struct api_survey *sur
 /* What is lost already is nothing that could be survived. */
 static bool is_here(const struct api_view *view, int node)
 {
-    enum node_state state = view->table->nodes[node].used ? api_node_state(view, node) : NODE_STATE_DOWN;
+    enum node_state state = view->table->nodes[node].used ? api_get_node_state(view, node) : NODE_STATE_DOWN;
 
     return state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
 }
@@ -55,7 +61,7 @@ static void skip_unused_slots(const struct api_view *view, struct api_survey *su
 bool api_survey_step(const struct api_view *view, struct api_survey *survey)
 {
     if (!is_current(view, survey)) {
-        *survey = (struct api_survey){ .changed = view->table->changed, .usable = api_usable(view) };
+        *survey = (struct api_survey){ .changed = view->table->changed, .usable = api_get_usable_nodes(view) };
     }
     skip_unused_slots(view, survey);
     /* Only the loss of an owner takes the planner, so a step ends with the first of those. */
@@ -74,23 +80,23 @@ bool api_survey_step(const struct api_view *view, struct api_survey *survey)
 static struct value *loss_row(const struct api_call *call, int node, bool quorum)
 {
     const struct api_survey *survey = call->view->survey;
-    struct value *names = api_list(call);
+    struct value *names = value_array(call->arena);
 
     for (uint32_t i = 0; i < survey->stranded[node] && i < API_SURVEY_NAMED; i++) {
-        api_say(call, names, "%s", call->table->vips[survey->named[node][i]].name);
+        value_say(call->arena, names, "%s", call->table->vips[survey->named[node][i]].name);
     }
-    return api_row(call, "node %s, quorum %d, unheld %u, vips %p", call->table->nodes[node].name, quorum, survey->stranded[node], names);
+    return value_row(call->arena, "node %s, quorum %d, unheld %u, vips %p", call->table->nodes[node].name, quorum, survey->stranded[node], names);
 }
 
 /* survives: true, false, or null when it is not known; losses: {node, quorum, unheld, vips} of each that is not survived. */
-void api_put_survey(const struct api_call *call, struct value *result)
+void api_put_node_loss_analysis(const struct api_call *call, struct value *result)
 {
     const struct api_survey *survey = call->view->survey;
-    struct value *losses = api_list(call);
+    struct value *losses = value_array(call->arena);
     bool known = survey != NULL && survey->next == NODES_MAX && is_current(call->view, survey) && !call->view->local;
 
     if (!known) {
-        api_fill(call, result, "survives %p, losses %p", value_nil(call->arena), losses);
+        value_fill(call->arena, result, "survives %p, losses %p", value_nil(call->arena), losses);
         return;
     }
     for (int node = 0; node < NODES_MAX; node++) {
@@ -99,9 +105,9 @@ void api_put_survey(const struct api_call *call, struct value *result)
         }
         bool quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum;
         if (!quorum || survey->stranded[node] > 0) {
-            api_push(call, losses, loss_row(call, node, quorum));
+            value_push(call->arena, losses, loss_row(call, node, quorum));
         }
     }
-    api_fill(call, result, "survives %p, losses %p",
-             losses != NULL ? value_bool(call->arena, losses->n == 0) : value_nil(call->arena), losses);
+    value_fill(call->arena, result, "survives %p, losses %p",
+               losses != NULL ? value_bool(call->arena, losses->n == 0) : value_nil(call->arena), losses);
 }

@@ -1,16 +1,24 @@
 /* The timing: how it is changed, and what is said of it. */
 
-#include "api/private.h"
+#include "api/cluster/timing.h"
+
+#include "api/problems/finding.h"
+#include "api/request/attribute.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "ownership/core.h"
+#include "table/attribute.h"
 #include "table/timing.h"
+#include "wire/value.h"
 
 /* "node c stood still for 230 ms" */
 static const char *delay_text(const struct api_call *call, const struct delay *delay, const char *more)
 {
-    return api_phrase(call,
+    return api_format(call,
                       delay->cause == DELAY_LOOP      ? "node %s stood still for %u ms%s"
                       : delay->cause == DELAY_SILENCE ? "node %s was silent for %u ms%s"
                                                       : "node %s waited %u ms for the answers of others%s",
-                      api_node_name(call->table, delay->node), delay->ms, more);
+                      api_get_node_name(call->table, delay->node), delay->ms, more);
 }
 
 /* Returns the delay that keeps the timing slow: a pause that is remembered, or else the one for which it was slowed down. */
@@ -34,16 +42,16 @@ static const char *why_timing(const struct api_call *call)
     core_delay(call->core, call->now, &delay);
     struct delay pause = core_pause(call->core, call->now);
     if (pause.cause != DELAY_NONE && tuned->delay.cause != DELAY_NONE) {
-        return delay_text(call, &pause, api_phrase(call, ", for which it stays slow for %d days", PAUSE_MEMORY_DAYS));
+        return delay_text(call, &pause, api_format(call, ", for which it stays slow for %d days", PAUSE_MEMORY_DAYS));
     }
     if (tuned->delay.cause != DELAY_NONE) {
         return delay_text(call, &tuned->delay, ", for which it was slowed down");
     }
     if (pause.cause != DELAY_NONE) {
-        return delay_text(call, &pause, api_phrase(call, " within the last %d days", PAUSE_MEMORY_DAYS));
+        return delay_text(call, &pause, api_format(call, " within the last %d days", PAUSE_MEMORY_DAYS));
     }
     if (table->timing.interval_ms <= table->settings.range.fastest_ms) {
-        return api_phrase(call, "it is as fast as it may be, and no node was late by more than %u ms within a minute", delay.ms);
+        return api_format(call, "it is as fast as it may be, and no node was late by more than %u ms within a minute", delay.ms);
     }
     if (delay.cause != DELAY_NONE && delay.ms > timing_bears_ms(timing_step(timing_step_of(table->timing.interval_ms) - 1))) {
         return delay_text(call, &delay, ", too long for a faster one");
@@ -57,10 +65,10 @@ static const char *limited_by(const struct api_call *call)
     const struct table *table = call->table;
     bool any = timing_is_auto(&table->settings) && table->tuned.delay.cause != DELAY_NONE;
 
-    return any ? api_node_name(table, limiting_delay(call).node) : NULL;
+    return any ? api_get_node_name(table, limiting_delay(call).node) : NULL;
 }
 
-const char *api_timing_of_node(const struct api_call *call, int node)
+const char *api_describe_timing_slowdown(const struct api_call *call, int node)
 {
     struct delay delay = limiting_delay(call);
 
@@ -73,7 +81,7 @@ const char *api_timing_of_node(const struct api_call *call, int node)
 #define STRAINED 3 /* times within a minute: once is an accident */
 
 /* What the hosts and their network do not bear of the timing in force is a problem where the cluster cannot choose a slower one. */
-void api_timing_doctor(const struct api_call *call)
+void api_add_timing_finding(const struct api_call *call)
 {
     const struct table *table = call->table;
     bool is_auto = timing_is_auto(&table->settings);
@@ -84,12 +92,12 @@ void api_timing_doctor(const struct api_call *call)
     timing_text(&table->timing, text);
     bool too_long = delay.ms > timing_limit_ms(&table->timing); /* they may have been counted with a faster one */
     if (delay.times >= STRAINED && too_long && !(is_auto && table->timing.interval_ms < table->settings.range.slowest_ms)) {
-        api_wrong(call, "timing", "look at what else keeps that host busy; vipctl settings set timing=auto chooses one that these hosts bear",
-                  "%s, and was late %u times within a minute: the timing is too fast for that (%s)", delay_text(call, &delay, ""), delay.times, text);
+        api_add_problem(call, "timing", "look at what else keeps that host busy; vipctl settings set timing=auto chooses one that these hosts bear",
+                        "%s, and was late %u times within a minute: the timing is too fast for that (%s)", delay_text(call, &delay, ""), delay.times, text);
     } else if (is_auto) {
-        api_well(call, "timing", "the timing is auto, now %s: %s", text, why_timing(call));
+        api_add_ok_finding(call, "timing", "the timing is auto, now %s: %s", text, why_timing(call));
     } else {
-        api_well(call, "timing", "these hosts bear the timing (%s)", text);
+        api_add_ok_finding(call, "timing", "these hosts bear the timing (%s)", text);
     }
 }
 
@@ -102,31 +110,31 @@ static void put_change(const struct api_call *call, struct value *result)
     if (unaware != 0) {
         int first = __builtin_ctzll(unaware);
 
-        why = api_phrase(call, "node %s%s has yet to hear of it%s", api_node_name(call->table, first), unaware != 1ull << first ? " and others" : "",
-                         api_node_state(call->view, first) == NODE_STATE_DOWN ? ": start it, or remove it" : "");
+        why = api_format(call, "node %s%s has yet to hear of it%s", api_get_node_name(call->table, first), unaware != 1ull << first ? " and others" : "",
+                         api_get_node_state(call->view, first) == NODE_STATE_DOWN ? ": start it, or remove it" : "");
     }
-    api_fill(call, result, "timing_change %p", api_row(call, "awaits %p, why %s", api_node_names(call, unaware), why));
+    value_fill(call->arena, result, "timing_change %p", value_row(call->arena, "awaits %p, why %s", api_list_node_names(call, unaware), why));
 }
 
 void api_put_timing(const struct api_call *call, struct value *result)
 {
     const struct table *table = call->table;
-    struct value *timing = api_map(call);
+    struct value *timing = value_map(call->arena);
     char text[TIMING_TEXT_SIZE];
 
     timing_text(&table->timing, text);
     if (timing_profile(text) != NULL) {
-        api_fill(call, timing, "profile %s", text);
+        value_fill(call->arena, timing, "profile %s", text);
     }
     if (timing_is_auto(&table->settings)) {
-        api_fill(call, timing, "mode %s, now %s, fastest %s, slowest %s, limited_by %s?, why %s", "auto",
-                 timing_step_name(table->timing.interval_ms), timing_step_name(table->settings.range.fastest_ms),
-                 timing_step_name(table->settings.range.slowest_ms), limited_by(call), why_timing(call));
+        value_fill(call->arena, timing, "mode %s, now %s, fastest %s, slowest %s, limited_by %s?, why %s", "auto",
+                   timing_step_name(table->timing.interval_ms), timing_step_name(table->settings.range.fastest_ms),
+                   timing_step_name(table->settings.range.slowest_ms), limited_by(call), why_timing(call));
     }
     FOR_ALL(row, TIMING_ATTRIBUTES) {
         api_put_attribute(call, timing, row, &table->timing);
     }
-    api_fill(call, result, "timing %p", timing);
+    value_fill(call->arena, result, "timing %p", timing);
     if (table->timing_change.open && !table->timing_change.is_for_restart) {
         put_change(call, result);
     }

@@ -1,7 +1,10 @@
 /* Who runs which version. */
 
+#include "api/cluster/version.h"
+
+#include "api/request/call.h"
 #include "table/format.h"
-#include "api/private.h"
+#include "wire/value.h"
 
 /* The nodes of one version, as "a, b". */
 static const char *nodes_of(const struct api_call *call, const char *version)
@@ -10,13 +13,13 @@ static const char *nodes_of(const struct api_call *call, const char *version)
 
     FOR_EACH_NODE(slot, node, call->table) {
         if (streq(node->version, version)) {
-            names = api_phrase(call, "%s%s%s", names, names[0] != '\0' ? ", " : "", node->name);
+            names = api_format(call, "%s%s%s", names, names[0] != '\0' ? ", " : "", node->name);
         }
     }
     return names;
 }
 
-const char *api_mixed_versions(const struct api_call *call)
+const char *api_describe_mixed_versions(const struct api_call *call)
 {
     const char *text = "";
     unsigned n = 0;
@@ -28,40 +31,40 @@ const char *api_mixed_versions(const struct api_call *call)
             seen = call->table->nodes[before].used && streq(call->table->nodes[before].version, node->version);
         }
         if (!seen) {
-            text = api_phrase(call, "%s%s%s on %s", text, n > 0 ? "; " : "", node->version, nodes_of(call, node->version));
+            text = api_format(call, "%s%s%s on %s", text, n > 0 ? "; " : "", node->version, nodes_of(call, node->version));
             n++;
         }
     }
     return n > 1 ? text : NULL;
 }
 
-const char *api_reads(const struct api_call *call, uint32_t first, uint32_t last)
+const char *api_describe_format_range(const struct api_call *call, uint32_t first, uint32_t last)
 {
     if (last == 0) {
         return "";
     }
     if (first == last) {
-        return api_phrase(call, "%u", first);
+        return api_format(call, "%u", first);
     }
-    return api_phrase(call, "%u to %u", first, last);
+    return api_format(call, "%u to %u", first, last);
 }
 
-struct value *api_version(const struct api_call *call)
+struct value *api_show_versions(const struct api_call *call)
 {
     const struct table *table = call->table;
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
 
     struct value *result =
-        api_row(call, "version %s, protocol %u, node %s, reads %s, format %u", VIPD_VERSION, CONTROL_VERSION, call->daemon->node,
-                api_reads(call, FORMAT_FIRST, FORMAT_LAST), table->cluster_id != 0 ? table->format : 0);
+        value_row(call->arena, "version %s, protocol %u, node %s, reads %s, format %u", VIPD_VERSION, CONTROL_VERSION, call->daemon->node,
+                  api_describe_format_range(call, FORMAT_FIRST, FORMAT_LAST), table->cluster_id != 0 ? table->format : 0);
     FOR_EACH_NODE(slot, node, table) {
-        api_push(call, rows,
-                 api_row(call, "name %s, version %s, reads %s", node->name, node->version,
-                         api_reads(call, node->reads_first, node->reads_last)));
+        value_push(call->arena, rows,
+                   value_row(call->arena, "name %s, version %s, reads %s", node->name, node->version,
+                             api_describe_format_range(call, node->reads_first, node->reads_last)));
     }
-    api_fill(call, result, "nodes %p, mixed %s?", rows, api_mixed_versions(call));
+    value_fill(call->arena, result, "nodes %p, mixed %s?", rows, api_describe_mixed_versions(call));
 #if VIPD_PRETEND_FORMAT
-    api_fill(call, result, "mark %s", table->mark);
+    value_fill(call->arena, result, "mark %s", table->mark);
 #endif
     return result;
 }

@@ -4,10 +4,18 @@
  * tree; it is read, judged against the table as it now is, and becomes one command. What is wrong is refused with
  * its place. When the command goes stale, all of it is done again on the new table. */
 
-#include "api/private.h"
+#include "api/document/document.h"
+
+#include "api/api.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/outcome.h"
+#include "api/request/refusal.h"
+#include "document/cluster_document.h"
 #include "document/deflated.h"
 #include "table/upgrade.h"
 #include "wire/command.h"
+#include "wire/value.h"
 
 #define KEPT_BYTES_MAX_1 65536u /* what format 1 keeps; above, documents are compressed */
 
@@ -22,17 +30,18 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
                                      .table = call->table,
                                      .into = &call->scratch->document,
                                      .force = force,
-                                     .when_free = value_as_bool(api_arg(call, "when_free"), false) };
+                                     .when_free = value_as_bool(api_get_arg(call, "when_free"), false) };
 
     if (note == NULL || note->document == NULL) {
-        return api_deny(call, CONTROL_USAGE, NULL, "%s", note != NULL && note->error != NULL ? note->error : "the request has no document");
+        api_reject(call, CONTROL_USAGE, NULL, "%s", note != NULL && note->error != NULL ? note->error : "the request has no document");
+        return false;
     }
     int err = cluster_read(&reader);
     if (err == 0) {
         err = cluster_judge(&reader);
     }
     if (err != 0) {
-        api_no(call, reader.code, api_phrase(call, "%s", reader.hint), "%s", error);
+        api_reject(call, reader.code, api_format(call, "%s", reader.hint), "%s", error);
         call->reply->retry = reader.retry;
         return false;
     }
@@ -68,18 +77,18 @@ static bool keep(const struct api_call *call, struct command *command)
 
 /* What apply would refuse as unsafe is shown with the reason: how else would one see what --force does? The table has a say, too: what it would
  * refuse of an apply is refused here; what could not be taken back is unsafe. */
-struct value *api_diff(const struct api_call *call)
+struct value *api_diff_document(const struct api_call *call)
 {
     struct control_reply *reply = call->reply, begun = *reply;
     struct cluster_document *document;
-    struct value *result = api_map(call);
+    struct value *result = value_map(call->arena);
     struct outcome outcome;
 
     if (!judge(call, call->request->force, &document)) {
         if (reply->code != CONTROL_UNSAFE) {
             return NULL;
         }
-        api_fill(call, result, "unsafe %s, hint %s", reply->error, reply->hint);
+        value_fill(call->arena, result, "unsafe %s, hint %s", reply->error, reply->hint);
         *reply = begun;
         if (!judge(call, true, &document)) {
             return NULL;
@@ -95,10 +104,10 @@ struct value *api_diff(const struct api_call *call)
         return NULL;
     }
     if (changes && value_get(result, "unsafe") == NULL && !call->request->force && !keep(call, &command)) {
-        api_fill(call, result, "unsafe %s, hint %s", NOT_KEPT, NOT_KEPT_HINT);
+        value_fill(call->arena, result, "unsafe %s, hint %s", NOT_KEPT, NOT_KEPT_HINT);
     }
-    api_fill(call, result, "differs %d, revision %ju", changes, call->table->revision);
-    api_document_changes(call, document, result);
+    value_fill(call->arena, result, "differs %d, revision %ju", changes, call->table->revision);
+    api_put_document_changes(call, document, result);
     api_put_effects(call->arena, result, &effects);
     return result;
 }
@@ -107,7 +116,7 @@ struct value *api_diff(const struct api_call *call)
  * one again is no more real than it was the first time. When they are too many for one request, all VIPs. */
 static struct value *wait_of(const struct api_call *call, const struct cluster_document *document)
 {
-    struct value *wait = api_map(call), *names = api_list(call);
+    struct value *wait = value_map(call->arena), *names = value_array(call->arena);
     bool none = document->changes.n_vips + document->changes.n_deletes == 0 && document->has_vips;
 
     if ((none ? document->n_vips : document->changes.n_vips + document->changes.n_deletes) > API_VIPS_MAX) {
@@ -115,34 +124,35 @@ static struct value *wait_of(const struct api_call *call, const struct cluster_d
     }
     if (none) {
         for (uint32_t i = 0; i < document->n_vips; i++) {
-            api_say(call, names, "%s", call->table->vips[document->vips[i].item.slot].name);
+            value_say(call->arena, names, "%s", call->table->vips[document->vips[i].item.slot].name);
         }
     }
     FOR_FIRST(item, document->items, document->changes.n_vips) {
-        api_say(call, names, "%s", cluster_vip_name(call->table, document, item->slot));
+        value_say(call->arena, names, "%s", cluster_vip_name(call->table, document, item->slot));
     }
     FOR_FIRST(delete, document->deletes, document->changes.n_deletes) {
         const struct vip *vip = &call->table->vips[delete->vip];
 
         if (addr_zone(&vip->address.addr) != 0) {
-            api_say(call, names, "%s%%%s", ADDR_TEXT(&vip->address.addr), vip->settings.dev);
+            value_say(call->arena, names, "%s%%%s", ADDR_TEXT(&vip->address.addr), vip->settings.dev);
         } else {
-            api_say(call, names, "%s", ADDR_TEXT(&vip->address.addr));
+            value_say(call->arena, names, "%s", ADDR_TEXT(&vip->address.addr));
         }
     }
-    return api_fill(call, wait, "vips %p, until %s", names, "apply");
+    return value_fill(call->arena, wait, "vips %p, until %s", names, "apply");
 }
 
 static bool revision_is(const struct api_call *call)
 {
-    const struct value *wanted = api_arg(call, "if_rev");
+    const struct value *wanted = api_get_arg(call, "if_rev");
 
     if (wanted == NULL || value_as_uint(wanted, 0) == call->table->revision) {
         return true;
     }
-    return api_deny(call, CONTROL_CONFLICT, "vipctl diff -f shows what would change now; vipctl history shows who changed it",
-                    "the cluster is at revision %ju, not %ju", call->table->revision,
-                    value_as_uint(wanted, 0));
+    api_reject(call, CONTROL_CONFLICT, "vipctl diff -f shows what would change now; vipctl history shows who changed it",
+               "the cluster is at revision %ju, not %ju", call->table->revision,
+               value_as_uint(wanted, 0));
+    return false;
 }
 
 /* The answer's rows and what to wait for must outlive this attempt: they are the call's. */
@@ -153,11 +163,11 @@ static void note_changes(const struct api_call *call, const struct cluster_docum
 
     lasting.arena = note->arena;
     note->changes = value_map(note->arena);
-    api_document_changes(&lasting, document, note->changes);
+    api_put_document_changes(&lasting, document, note->changes);
     note->wait = wait_of(&lasting, document);
 }
 
-bool api_apply(const struct api_call *call, struct command *command)
+bool api_apply_document(const struct api_call *call, struct command *command)
 {
     struct cluster_document *document;
     char source[API_SOURCE_SIZE];
@@ -169,23 +179,25 @@ bool api_apply(const struct api_call *call, struct command *command)
     if (!judge(call, call->request->force, &document)) {
         return false;
     }
-    api_document_source(call->request, source);
+    api_get_document_name(call->request, source);
     command->type = COMMAND_APPLY;
     command->apply = document->changes;
     TEXT_PRINT(command->apply.source, "%.63s",
              strrchr(source, '/') != NULL ? strrchr(source, '/') + 1 : source);
     if (cluster_changes(&document->changes) && !keep(call, command) && !call->request->force) {
-        return api_deny(call, CONTROL_UNSAFE, NOT_KEPT_HINT, NOT_KEPT);
+        api_reject(call, CONTROL_UNSAFE, NOT_KEPT_HINT, NOT_KEPT);
+        return false;
     }
     if (document->changes.n_services + document->changes.n_receivers > 0 &&
-        !api_has_format(call, 2, document->changes.n_services > 0 ? "services" : "notifications")) {
+        !api_require_format(call, 2, document->changes.n_services > 0 ? "services" : "notifications")) {
         return false;
     }
     command->format = call->table->format;
     if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
-        return api_deny(call, CONTROL_FAILED, "apply it in parts, with fewer new VIPs each",
-                        "%s changes %u VIPs: that takes more than the %zu bytes of one entry of the log", source,
-                        document->changes.n_vips + document->changes.n_deletes, call->table->format >= 2 ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4);
+        api_reject(call, CONTROL_FAILED, "apply it in parts, with fewer new VIPs each",
+                   "%s changes %u VIPs: that takes more than the %zu bytes of one entry of the log", source,
+                   document->changes.n_vips + document->changes.n_deletes, call->table->format >= 2 ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4);
+        return false;
     }
     note_changes(call, document);
     return true;

@@ -1,7 +1,16 @@
 /* What a document changes, as the rows of a diff. */
 
-#include "api/private.h"
+#include "api/api.h"
+#include "api/document/document.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/outcome.h"
+#include "api/service/service_change.h"
+#include "api/vip/group.h"
+#include "document/cluster_document.h"
+#include "table/attribute.h"
 #include "table/service_text.h"
+#include "wire/value.h"
 
 #define CHANGES_MAX 1000 /* rows of a diff */
 
@@ -9,7 +18,7 @@
 static struct value *push(const struct api_call *call, struct value *list, const struct cluster_document *document, const char *what,
                           const char *name, const struct attribute rows[], int n, const void *now, const void *wanted)
 {
-    struct value *attributes = wanted != NULL ? api_list(call) : NULL;
+    struct value *attributes = wanted != NULL ? value_array(call->arena) : NULL;
     char from[CLUSTER_VALUE_SIZE], to[CLUSTER_VALUE_SIZE];
 
     for (int i = 0; wanted != NULL && i < n; i++) {
@@ -20,8 +29,8 @@ static struct value *push(const struct api_call *call, struct value *list, const
         cluster_value(call->table, document, &rows[i], wanted, to);
         bool hidden = rows == RECEIVER_ATTRIBUTES && now != NULL && !streq(receiver_value(now, i), receiver_value(wanted, i));
         if (hidden || !streq(from, to)) {
-            api_push(call, attributes,
-                     api_row(call, "key %s, from %s, to %s", rows[i].name, from[0] != '\0' ? from : NULL, to[0] != '\0' ? to : NULL));
+            value_push(call->arena, attributes,
+                       value_row(call->arena, "key %s, from %s, to %s", rows[i].name, from[0] != '\0' ? from : NULL, to[0] != '\0' ? to : NULL));
         }
     }
     const char *change = "change";
@@ -30,8 +39,8 @@ static struct value *push(const struct api_call *call, struct value *list, const
     } else if (now == NULL) {
         change = "add";
     }
-    struct value *row = api_row(call, "what %s, name %s, change %s, attributes %p?", what, name, change, attributes);
-    api_push(call, list, row);
+    struct value *row = value_row(call->arena, "what %s, name %s, change %s, attributes %p?", what, name, change, attributes);
+    value_push(call->arena, list, row);
     return row;
 }
 
@@ -45,13 +54,13 @@ static void push_vip(const struct api_call *call, struct value *list, const stru
     }
     memcpy(wanted.name, cluster_vip_name(call->table, document, item->slot), sizeof wanted.name);
     struct value *row = push(call, list, document, "vip", wanted.name, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N, is_new ? NULL : &now, &wanted);
-    api_fill(call, row, "address %s", PREFIX_TEXT(&wanted.address));
+    value_fill(call->arena, row, "address %s", PREFIX_TEXT(&wanted.address));
 }
 
-void api_document_changes(const struct api_call *call, const struct cluster_document *document, struct value *result)
+void api_put_document_changes(const struct api_call *call, const struct cluster_document *document, struct value *result)
 {
     const struct table *table = call->table;
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
     uint32_t added = 0, n = 0;
 
     if (document->changes.has_settings) {
@@ -73,7 +82,7 @@ void api_document_changes(const struct api_call *call, const struct cluster_docu
         push(call, rows, NULL, "node", node->name, &NODE_CAPACITY, 1, &now, &wanted);
     }
     FOR_FIRST(wanted, document->changed_groups, document->changes.n_groups) {
-        push(call, rows, document, "group", wanted->name, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, api_object(table, NOUN_GROUP, wanted->name),
+        push(call, rows, document, "group", wanted->name, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, api_find_object(table, OBJECT_GROUP, wanted->name),
              wanted);
     }
     for (uint32_t i = 0; i < document->changes.n_vips; i++) {
@@ -85,17 +94,17 @@ void api_document_changes(const struct api_call *call, const struct cluster_docu
     }
     for (uint32_t i = 0; i < document->changes.n_deletes && n < CHANGES_MAX; i++, n++) {
         const struct vip *vip = &table->vips[document->deletes[i].vip];
-        api_fill(call, push(call, rows, NULL, "vip", vip->name, NULL, 0, vip, NULL), "address %s", PREFIX_TEXT(&vip->address));
+        value_fill(call->arena, push(call, rows, NULL, "vip", vip->name, NULL, 0, vip, NULL), "address %s", PREFIX_TEXT(&vip->address));
     }
     FOR_FIRST(item, document->changed_services, document->changes.n_services) {
         push(call, rows, document, "service", item->spec.name, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N,
-             api_object(table, NOUN_SERVICE, item->spec.name), item->gone ? NULL : &item->spec);
+             api_find_object(table, OBJECT_SERVICE, item->spec.name), item->gone ? NULL : &item->spec);
     }
     FOR_FIRST(item, document->changed_receivers, document->changes.n_receivers) {
         push(call, rows, document, "notification", item->spec.name, RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N,
-             api_object(table, NOUN_NOTIFICATION, item->spec.name), item->gone ? NULL : &item->spec);
+             api_find_object(table, OBJECT_NOTIFICATION, item->spec.name), item->gone ? NULL : &item->spec);
     }
-    api_fill(call, result, "changes %p, add %u, change %u, delete %u", rows, added, document->changes.n_vips - added, document->changes.n_deletes);
+    value_fill(call->arena, result, "changes %p, add %u, change %u, delete %u", rows, added, document->changes.n_vips - added, document->changes.n_deletes);
 }
 
 /* ---------------------------------------------------------------------------------------------------- the answer */
@@ -126,7 +135,7 @@ void api_pack_note(const struct api_note *note, void **ret, uint32_t *ret_len)
     }
 }
 
-void api_restore_note(const struct api_call *call)
+void api_restore_saved_result(const struct api_call *call)
 {
     struct api_note *note = call->view->note;
     const struct session *session = NULL;
@@ -144,7 +153,7 @@ void api_restore_note(const struct api_call *call)
     free(bytes);
 }
 
-void api_put_noted(const struct api_call *call, struct value *result)
+void api_put_saved_changes(const struct api_call *call, struct value *result)
 {
     struct api_note *note = call->view->note;
 
@@ -159,16 +168,16 @@ void api_put_noted(const struct api_call *call, struct value *result)
 }
 
 /* The revision is the one that the apply made, whatever came later. */
-void api_applied(const struct api_call *call, const struct outcome *outcome, struct value *result)
+void api_put_apply_result(const struct api_call *call, const struct outcome *outcome, struct value *result)
 {
     if (!call->request->dry_run) {
-        struct value *warnings = api_groups_split(call->table, call->arena, NULL);
+        struct value *warnings = api_warn_of_split_groups(call->table, call->arena, NULL);
 
         if (outcome->index > 0) {
-            api_warn_of_hidden_ports(call->table, call->arena, outcome->index, warnings);
+            api_warn_of_unbracketed_ports(call->table, call->arena, outcome->index, warnings);
         }
         api_put_warnings(call->arena, result, warnings);
     }
-    api_fill(call, result, "revision %ju", outcome->index > 0 ? outcome->index : call->table->revision);
-    api_put_noted(call, result);
+    value_fill(call->arena, result, "revision %ju", outcome->index > 0 ? outcome->index : call->table->revision);
+    api_put_saved_changes(call, result);
 }

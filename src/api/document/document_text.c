@@ -1,7 +1,14 @@
 /* The text of the cluster's document: what a request brings along, an earlier revision that is kept, the present one. */
 
-#include "api/private.h"
+#include "api/api.h"
+#include "api/document/document.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/refusal.h"
+#include "base/buffer.h"
+#include "document/cluster_document.h"
 #include "document/deflated.h"
+#include "wire/value.h"
 
 #define PIECE_BYTES (32u << 10)
 
@@ -13,18 +20,20 @@ bool api_has_document(const char *op)
 /* The pieces of `text`, joined; NULL after the refusal. */
 static char *join(const struct api_call *call, size_t *ret_len)
 {
-    const struct value *pieces = api_arg(call, "text");
+    const struct value *pieces = api_get_arg(call, "text");
     size_t len = 0;
 
     if (!value_is(pieces, VALUE_ARRAY)) {
-        return api_none(call, CONTROL_USAGE, NULL, "the request has no document");
+        api_reject(call, CONTROL_USAGE, NULL, "the request has no document");
+        return NULL;
     }
     FOR_ITEMS(piece, pieces) {
         len += strlen(value_as_string(piece, ""));
     }
     char *text = malloc(len + 1);
     if (text == NULL) {
-        return api_none(call, CONTROL_FAILED, NULL, "out of memory");
+        api_reject(call, CONTROL_FAILED, NULL, "out of memory");
+        return NULL;
     }
     struct buffer joined = buffer_of(text, len + 1);
     FOR_ITEMS(piece, pieces) {
@@ -46,27 +55,30 @@ static const struct kept_document *find_kept(const struct table *table, uint64_t
 
 static char *kept_text(const struct api_call *call, size_t *ret_len)
 {
-    uint64_t revision = value_as_uint(api_arg(call, "revision"), 0);
+    uint64_t revision = value_as_uint(api_get_arg(call, "revision"), 0);
     const struct kept_document *kept = find_kept(call->table, revision);
     char *text;
 
     if (kept == NULL && revision == call->table->revision) {
-        return api_none(call, CONTROL_CONFLICT, "vipctl revisions lists the earlier ones", "the cluster is at revision %ju already",
-                        revision);
+        api_reject(call, CONTROL_CONFLICT, "vipctl revisions lists the earlier ones", "the cluster is at revision %ju already",
+                   revision);
+        return NULL;
     }
     if (kept == NULL) {
-        return api_none(call, CONTROL_NOT_FOUND, "vipctl revisions lists those that are", "the document of revision %ju is not kept",
-                        revision);
+        api_reject(call, CONTROL_NOT_FOUND, "vipctl revisions lists those that are", "the document of revision %ju is not kept",
+                   revision);
+        return NULL;
     }
     int r = deflated_read(kept->text, kept->size, DOCUMENT_SIZE_MAX, &text, ret_len);
     if (r < 0) {
-        return api_none(call, CONTROL_FAILED, "vipctl revisions lists the others", "the document of revision %ju cannot be read: %s",
-                        revision, strerror(-r));
+        api_reject(call, CONTROL_FAILED, "vipctl revisions lists the others", "the document of revision %ju cannot be read: %s",
+                   revision, strerror(-r));
+        return NULL;
     }
     return text;
 }
 
-void api_document_source(const struct control_request *request, char ret[API_SOURCE_SIZE])
+void api_get_document_name(const struct control_request *request, char ret[API_SOURCE_SIZE])
 {
     if (streq(request->op, "rollback")) {
         snprintf(ret, API_SOURCE_SIZE, "revision %ju", value_get_uint(request->args, "revision", 0));
@@ -79,7 +91,7 @@ int api_document_text(const struct api_view *view, const struct control_request 
                       char **ret, size_t *ret_len, char ret_name[API_SOURCE_SIZE], struct control_reply *ret_reply)
 {
     struct control_reply reply = { .code = CONTROL_FAILED };
-    const struct api_call call = api_begin(view, request, arena, &reply);
+    const struct api_call call = api_make_call(view, request, arena, &reply);
     char *text;
 
     if (streq(request->op, "rollback")) {
@@ -91,7 +103,7 @@ int api_document_text(const struct api_view *view, const struct control_request 
         *ret_reply = reply;
         return API_ANSWERED;
     }
-    api_document_source(request, ret_name);
+    api_get_document_name(request, ret_name);
     *ret = text;
     return 0;
 }
@@ -121,34 +133,35 @@ struct buffer api_write_document(const struct table *table, bool hides)
     return text.to;
 }
 
-struct value *api_export(const struct api_call *call)
+struct value *api_export_document(const struct api_call *call)
 {
-    bool hides = !value_as_bool(api_arg(call, "secrets"), false);
+    bool hides = !value_as_bool(api_get_arg(call, "secrets"), false);
     struct buffer text = api_write_document(call->table, hides);
-    struct value *pieces = api_list(call);
+    struct value *pieces = value_array(call->arena);
 
     if (text.bytes == NULL) {
-        return api_none(call, CONTROL_FAILED, NULL, "out of memory");
+        api_reject(call, CONTROL_FAILED, NULL, "out of memory");
+        return NULL;
     }
     for (size_t at = 0; at < text.used; at += PIECE_BYTES) {
-        api_push(call, pieces, value_text(call->arena, text.bytes + at, MIN(text.used - at, PIECE_BYTES)));
+        value_push(call->arena, pieces, value_text(call->arena, text.bytes + at, MIN(text.used - at, PIECE_BYTES)));
     }
     free(text.bytes);
-    return api_row(call, "cluster %s, revision %ju, text %p, secrets %d?", call->table->cluster, call->table->revision, pieces,
-                   !hides && has_secrets(call->table));
+    return value_row(call->arena, "cluster %s, revision %ju, text %p, secrets %d?", call->table->cluster, call->table->revision, pieces,
+                     !hides && has_secrets(call->table));
 }
 
 /* {rows}: the revisions that can be gone back to, the oldest first, and the present one. */
-struct value *api_revisions(const struct api_call *call)
+struct value *api_list_revisions(const struct api_call *call)
 {
     const struct table *table = call->table;
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
 
     for (uint64_t i = table->n_kept > KEPT_MAX ? table->n_kept - KEPT_MAX : 0; i < table->n_kept; i++) {
         const struct kept_document *kept = &table->kept[i % KEPT_MAX];
 
-        api_push(call, rows, api_row(call, "revision %ju, until_ms %jd, bytes %ju", kept->revision, kept->until_ms, deflated_len(kept->text, kept->size)));
+        value_push(call->arena, rows, value_row(call->arena, "revision %ju, until_ms %jd, bytes %ju", kept->revision, kept->until_ms, deflated_len(kept->text, kept->size)));
     }
-    api_push(call, rows, api_row(call, "revision %ju, current %d", table->revision, true));
-    return api_row(call, "rows %p", rows);
+    value_push(call->arena, rows, value_row(call->arena, "revision %ju, current %d", table->revision, true));
+    return value_row(call->arena, "rows %p", rows);
 }

@@ -4,7 +4,19 @@
  * another one, or after a restart, where it was. Nothing is kept for it here: who reads too slowly finds that the ring has
  * gone on, and is told how many events it missed. */
 
-#include "api/private.h"
+#include "api/events/history.h"
+
+#include "api/api.h"
+#include "api/events/event.h"
+#include "api/events/notices.h"
+#include "api/request/argument.h"
+#include "api/request/attribute.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "base/buffer.h"
+#include "ownership/core.h"
+#include "table/history.h"
+#include "wire/value.h"
 
 /* What was changed of a VIP, in the words of `vip set`. */
 static struct value *changed_attributes(const struct api_call *call, const struct history *entry)
@@ -12,8 +24,8 @@ static struct value *changed_attributes(const struct api_call *call, const struc
     char list[ATTRIBUTES_MAX * ATTRIBUTE_KEY_SIZE];
     struct buffer to = buffer_of(list, sizeof list);
 
-    api_say_changed(entry, ",", &to);
-    return api_words(call, list);
+    api_write_changed_attributes(entry, ",", &to);
+    return api_split_comma_list(call, list);
 }
 
 /* How long its stages took, as far as the answering node measured it. */
@@ -34,7 +46,7 @@ static void put_stages(const struct api_call *call, struct value *row, uint64_t 
         value_put_uint(call->arena, row, first, stages.first_ms);
     }
     if (stages.held_ms != CORE_STAGE_UNKNOWN) {
-        api_fill(call, row, "held_ms %u", stages.held_ms);
+        value_fill(call->arena, row, "held_ms %u", stages.held_ms);
     }
 }
 
@@ -46,46 +58,46 @@ static struct value *history_row(const struct api_call *call, const struct histo
 
     struct notice_event news = { .severity = SEVERITY_INFO };
     struct history said = *entry;
-    char text[API_EVENT_SIZE];
+    char text[API_EVENT_MESSAGE_SIZE];
 
     (void)notice_judge(table, event->entry, &news);
     said.from = event->from;
     said.to = event->to;
     memcpy(said.subject, event->subject, sizeof said.subject);
-    api_say_event(table, &said, was, news.severity == SEVERITY_INFO, text);
+    api_describe_event(table, &said, was, news.severity == SEVERITY_INFO, text);
     struct value *row =
-        api_row(call, "number %ju, index %ju, at_ms %jd, kind %s, subject %s, text %s, severity %s, over %d", event->number, entry->index,
-                entry->at_ms, history_kind_text(entry->kind), event->subject, text, severity_text(news.severity), news.over);
+        value_row(call->arena, "number %ju, index %ju, at_ms %jd, kind %s, subject %s, text %s, severity %s, over %d", event->number, entry->index,
+                  entry->at_ms, history_kind_text(entry->kind), event->subject, text, severity_text(news.severity), news.over);
     if (entry->kind == HISTORY_OUTAGE) {
-        api_fill(call, row, "from %jd, until %jd, vips %u", entry->at_ms - entry->took_ms, entry->at_ms, entry->missed);
+        value_fill(call->arena, row, "from %jd, until %jd, vips %u", entry->at_ms - entry->took_ms, entry->at_ms, entry->missed);
     }
     if (entry->kind == HISTORY_MOVE || entry->kind == HISTORY_VIP_DELETE) {
-        api_fill(call, row, "from %s, to %s, reason %s", table_name_at(table, event->from, entry->index),
-                 table_name_at(table, event->to, entry->index), reason_text(entry->reason));
+        value_fill(call->arena, row, "from %s, to %s, reason %s", table_name_at(table, event->from, entry->index),
+                   table_name_at(table, event->to, entry->index), reason_text(entry->reason));
     }
     if (entry->kind >= HISTORY_TAKEN && entry->kind <= HISTORY_CONFLICT_END) {
-        api_fill(call, row, "mac %s", MAC_TEXT(entry->mac));
+        value_fill(call->arena, row, "mac %s", MAC_TEXT(entry->mac));
     }
-    if ((EVENT_KINDS[entry->kind].is & EVENT_ON_NODE) != 0 || (entry->kind == HISTORY_TIMING && entry->to != SLOT_NONE)) {
-        api_fill(call, row, "node %s", table_name_at(table, entry->to, entry->index));
+    if ((EVENT_KINDS[entry->kind].flags & EVENT_ON_NODE) != 0 || (entry->kind == HISTORY_TIMING && entry->to != SLOT_NONE)) {
+        value_fill(call->arena, row, "node %s", table_name_at(table, entry->to, entry->index));
     }
-    api_fill(call, row, "took_ms %u?", entry->took_ms);
+    value_fill(call->arena, row, "took_ms %u?", entry->took_ms);
     if (event->first) {
         put_stages(call, row, event->entry, entry->kind);
     }
     if (entry->kind == HISTORY_VIP_SET) {
-        api_fill(call, row, "changed %p, was %s?", changed_attributes(call, entry), was);
+        value_fill(call->arena, row, "changed %p, was %s?", changed_attributes(call, entry), was);
     }
-    if (api_is_pin(entry)) {
-        api_fill(call, row, "pinned %s", entry->to >= 0 ? api_node_then(table, entry->to, entry->index) : "");
+    if (api_is_pin_event(entry)) {
+        value_fill(call->arena, row, "pinned %s", entry->to >= 0 ? api_get_node_name_at_index(table, entry->to, entry->index) : "");
     }
     if (entry->kind == HISTORY_SERVICE_SET && was[0] != '\0') {
-        api_fill(call, row, "changed %p", api_words(call, was));
+        value_fill(call->arena, row, "changed %p", api_split_comma_list(call, was));
     }
     if (entry->kind == HISTORY_SERVICE_DRAIN || entry->kind == HISTORY_SERVICE_UNDRAIN) {
-        api_fill(call, row, "backend %s", was);
+        value_fill(call->arena, row, "backend %s", was);
     }
-    return api_fill(call, row, "who %s?", entry->who);
+    return value_fill(call->arena, row, "who %s?", entry->who);
 }
 
 #define NAMES_MAX 16 /* names that a VIP had, of which its history is told; older ones are left out */
@@ -206,7 +218,7 @@ static void pass_others(struct history_walk *walk, struct filter *filter)
 static struct value *history_rows(const struct api_call *call, struct filter *filter, uint64_t before,
                                   uint32_t max, uint64_t *ret_next)
 {
-    struct value *rows = api_list(call), *newer = NULL;
+    struct value *rows = value_array(call->arena), *newer = NULL;
     struct history_walk walk;
     struct history_event event;
     uint32_t n = 0;
@@ -233,7 +245,7 @@ static struct value *history_rows(const struct api_call *call, struct filter *fi
     for (struct value *row = newer, *next; row != NULL; row = next) {
         next = row->next;
         row->next = NULL;
-        api_push(call, rows, row);
+        value_push(call->arena, rows, row);
     }
     *ret_next = *ret_next > history_oldest(call->table) ? *ret_next : 0;
     return rows;
@@ -243,16 +255,16 @@ static struct filter filter_of(const struct api_call *call)
 {
     const struct table *table = call->table;
     /* Behind a position all counts: another leader's clock may say less than what was read from this one's. */
-    bool any_time = api_arg(call, "position") != NULL;
-    struct filter filter = { .subject = api_arg_text(call, "vip"),
-                             .since_ms = any_time ? INT64_MIN : value_as_int(api_arg(call, "since_ms"), INT64_MIN) };
-    int slot = filter.subject != NULL ? api_vip_slot(table, filter.subject) : SLOT_NONE;
+    bool any_time = api_get_arg(call, "position") != NULL;
+    struct filter filter = { .subject = api_get_string_arg(call, "vip"),
+                             .since_ms = any_time ? INT64_MIN : value_as_int(api_get_arg(call, "since_ms"), INT64_MIN) };
+    int slot = filter.subject != NULL ? api_find_vip_slot(table, filter.subject) : SLOT_NONE;
 
-    if (filter.subject == NULL && api_arg(call, "service") != NULL) {
-        filter.subject = api_arg_text(call, "service");
+    if (filter.subject == NULL && api_get_arg(call, "service") != NULL) {
+        filter.subject = api_get_string_arg(call, "service");
         filter.of_service = true;
     } else if (filter.subject == NULL) {
-        filter.subject = api_arg_text(call, "node");
+        filter.subject = api_get_string_arg(call, "node");
         slot = filter.subject != NULL ? table_node_find(table, filter.subject) : SLOT_NONE;
         filter.other_name = slot != SLOT_NONE ? table->nodes[slot].name : NULL;
     } else { /* it may have been given by its address, or be one that is no more */
@@ -261,7 +273,7 @@ static struct filter filter_of(const struct api_call *call)
     return filter;
 }
 
-struct value *api_history_of(const struct api_call *call, const char *vip, uint32_t max)
+struct value *api_list_vip_history(const struct api_call *call, const char *vip, uint32_t max)
 {
     struct filter filter = { .since_ms = INT64_MIN };
     uint64_t next;
@@ -280,18 +292,18 @@ static int64_t oldest_ms(const struct table *table)
 }
 
 /* {rows, next?: {before}, missed?}: the newest rows; the next ones are older, and before the last ones so many events are not kept. */
-struct value *api_history(const struct api_call *call)
+struct value *api_list_history(const struct api_call *call)
 {
     struct filter filter = filter_of(call);
-    struct value *result = api_map(call);
+    struct value *result = value_map(call->arena);
     uint64_t next;
 
-    api_fill(call, result, "rows %p",
-             history_rows(call, &filter, value_as_uint(api_arg(call, "before"), UINT64_MAX), api_rows_max(call), &next));
+    value_fill(call->arena, result, "rows %p",
+               history_rows(call, &filter, value_as_uint(api_get_arg(call, "before"), UINT64_MAX), api_get_row_limit(call), &next));
     if (next > 0) {
-        api_fill(call, result, "next %p", api_row(call, "before %ju", next));
+        value_fill(call->arena, result, "next %p", value_row(call->arena, "before %ju", next));
     } else if (history_oldest(call->table) > 0 && filter.since_ms < oldest_ms(call->table)) {
-        api_fill(call, result, "missed %ju", history_oldest(call->table));
+        value_fill(call->arena, result, "missed %ju", history_oldest(call->table));
     }
     return result;
 }
@@ -340,13 +352,13 @@ static bool rest_of(const struct table *table, const struct value *position, str
 
 bool api_events_due(const struct api_view *view, const struct control_request *request)
 {
-    const struct api_call call = api_begin(view, request, NULL, NULL);
+    const struct api_call call = api_make_call(view, request, NULL, NULL);
     struct filter filter = filter_of(&call);
     struct history_walk walk;
     struct history_event event;
     struct rest rest;
 
-    if (!rest_of(view->table, api_arg(&call, "position"), &rest) || rest.missed > 0) {
+    if (!rest_of(view->table, api_get_arg(&call, "position"), &rest) || rest.missed > 0) {
         return true;
     }
     history_go(&walk, view->table, rest.from);
@@ -361,8 +373,8 @@ bool api_events_due(const struct api_view *view, const struct control_request *r
 /* The rows from *at on that match, and in *at how far they go. */
 static struct value *rows_from(const struct api_call *call, struct filter *filter, uint64_t *at)
 {
-    struct value *rows = api_list(call);
-    uint32_t n = 0, max = api_rows_max(call);
+    struct value *rows = value_array(call->arena);
+    uint32_t n = 0, max = api_get_row_limit(call);
     struct history_walk walk;
     struct history_event event;
 
@@ -370,7 +382,7 @@ static struct value *rows_from(const struct api_call *call, struct filter *filte
     while (n < max && history_next(&walk, &event)) {
         *at = event.number + 1;
         if (history_matches(call->table, &event, filter)) {
-            api_push(call, rows, history_row(call, &event));
+            value_push(call->arena, rows, history_row(call, &event));
             n++;
         }
     }
@@ -378,21 +390,21 @@ static struct value *rows_from(const struct api_call *call, struct filter *filte
 }
 
 /* {rows, position: {cluster, number}, quorum, missed?}: from the position that the request has, else the newest rows. */
-struct value *api_events(const struct api_call *call)
+struct value *api_list_events(const struct api_call *call)
 {
     struct filter filter = filter_of(call);
-    struct value *result = api_map(call), *position = api_map(call);
+    struct value *result = value_map(call->arena), *position = value_map(call->arena);
     struct rest rest;
     uint64_t at = history_end(call->table), next;
 
-    if (rest_of(call->table, api_arg(call, "position"), &rest)) {
+    if (rest_of(call->table, api_get_arg(call, "position"), &rest)) {
         at = rest.from;
-        api_fill(call, result, "rows %p, missed %ju?", rows_from(call, &filter, &at), rest.missed);
+        value_fill(call->arena, result, "rows %p, missed %ju?", rows_from(call, &filter, &at), rest.missed);
     } else {
-        api_fill(call, result, "rows %p", history_rows(call, &filter, at, api_rows_max(call), &next));
+        value_fill(call->arena, result, "rows %p", history_rows(call, &filter, at, api_get_row_limit(call), &next));
     }
-    api_fill(call, position, "cluster %ju, number %ju", call->table->cluster_id, at);
-    return api_fill(call, result, "position %p, quorum %d", position, api_has_quorum(call->view));
+    value_fill(call->arena, position, "cluster %ju, number %ju", call->table->cluster_id, at);
+    return value_fill(call->arena, result, "position %p, quorum %d", position, api_has_quorum(call->view));
 }
 
 uint32_t api_events_ms(const struct control_request *request)

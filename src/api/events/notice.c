@@ -1,9 +1,14 @@
 /* The message of a notification, for somebody who is woken by it: what happened, how it is now, what to do. */
 
-#include <time.h>
-
+#include "api/api.h"
+#include "api/events/event.h"
+#include "api/events/notices.h"
+#include "api/problems/doctor.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "base/buffer.h"
 #include "base/utf8.h"
-#include "api/private.h"
+#include "wire/value.h"
 
 #define NAMES_SHOWN 8   /* VIPs of one item */
 #define TEXT_BYTES 16384
@@ -52,9 +57,9 @@ static void add_event(struct notice *notice, const struct notice_event *event)
 static void say_move(const struct table *table, struct notice_item *item)
 {
     const struct history *entry = item->entry;
-    const char *from = api_node_then(table, entry->from, entry->index), *to = api_node_then(table, entry->to, entry->index);
-    char names[sizeof item->text], why[API_WHY_SIZE];
-    const char *because = api_because(table, entry->reason, entry->from, entry->subject, entry->index, why);
+    const char *from = api_get_node_name_at_index(table, entry->from, entry->index), *to = api_get_node_name_at_index(table, entry->to, entry->index);
+    char names[sizeof item->text], why[API_MOVE_REASON_SIZE];
+    const char *because = api_describe_move_reason(table, entry->reason, entry->from, entry->subject, entry->index, why);
 
     memcpy(names, item->text, sizeof names);
     struct buffer text = buffer_of(item->text, sizeof item->text);
@@ -75,10 +80,10 @@ static void count_vips(struct notice *notice)
     char why[192];
 
     for (int slot = 0; slot < view->table->vips_end; slot++) {
-        if (!notice_wants_vip(view->table, notice->receiver, slot)) {
+        if (!notice_filter_matches_vip(view->table, notice->receiver, slot)) {
             continue;
         }
-        enum vip_state state = api_vip_state(view, slot, why);
+        enum vip_state state = api_get_vip_state(view, slot, why);
         counts[state]++;
     }
     notice->held = counts[VIP_HELD];
@@ -105,8 +110,8 @@ static void put_places(const struct notice *notice, struct buffer *text)
     char why[192];
 
     for (int slot = 0; slot < table->vips_end && notice->held > 0 && notice->held <= 20; slot++) {
-        if (notice_wants_vip(table, notice->receiver, slot) && api_vip_state(notice->view, slot, why) == VIP_HELD) {
-            buffer_print(text, "%s%s on %s", n++ == 0 ? "  Where they are: " : ", ", table->vips[slot].name, api_node_name(table, table->vips[slot].owner));
+        if (notice_filter_matches_vip(table, notice->receiver, slot) && api_get_vip_state(notice->view, slot, why) == VIP_HELD) {
+            buffer_print(text, "%s%s on %s", n++ == 0 ? "  Where they are: " : ", ", table->vips[slot].name, api_get_node_name(table, table->vips[slot].owner));
         }
     }
     buffer_print(text, "%s", n > 0 ? "\n" : "");
@@ -131,10 +136,10 @@ static void put_problem(const struct value *row, struct buffer *text)
 static void put_problems(const struct notice *notice, struct buffer *text)
 {
     struct value_arena arena;
-    const struct api_call call = API_UNASKED(notice->view, &arena);
+    const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
 
     value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct value *row = value_first(api_problems(&call, notice->receiver));
+    const struct value *row = value_first(api_list_problems(&call, notice->receiver));
     buffer_print(text, "%s", row == NULL ? "  Nothing is wrong\n" : "");
     for (; row != NULL; row = row->next) {
         put_problem(row, text);
@@ -266,8 +271,8 @@ static void collect(struct notice *notice)
     struct notice_event event;
     struct notice_walk walk;
 
-    notice_begin(&walk, table, notice_first(table, notice->receiver), notice->receiver->end);
-    while (notice_next(&walk, &event)) {
+    notice_start_walk(&walk, table, notice_first(table, notice->receiver), notice->receiver->end);
+    while (notice_get_next_event(&walk, &event)) {
         if (notice_wants(table, notice->receiver, &event)) {
             add_event(notice, &event);
         }
@@ -276,7 +281,7 @@ static void collect(struct notice *notice)
         if (item->entry->kind == HISTORY_MOVE) {
             say_move(table, item);
         } else {
-            api_say_event(table, item->entry, "", item->severity == SEVERITY_INFO, item->text);
+            api_describe_event(table, item->entry, "", item->severity == SEVERITY_INFO, item->text);
         }
         utf8_clean(item->text, ' '); /* the name of a document may have anything in it, and a mail's subject is one line */
     }

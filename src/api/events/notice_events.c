@@ -1,11 +1,15 @@
 /* Which events of the history a receiver of notifications is told of. */
 
-#include "api/private.h"
+#include "api/api.h"
+#include "api/events/event.h"
+#include "api/events/notices.h"
+#include "api/request/call.h"
+#include "table/history.h"
 
 /* The last of these kinds that is about the node, before `number`; NULL: none that is known. */
 static const struct history *before(const struct table *table, uint64_t number, int node, uint64_t kinds, uint64_t *ret_number)
 {
-    FOR_ENTRIES_BEFORE(entry, table, number, API_LOOK_BACK) {
+    FOR_ENTRIES_BEFORE(entry, table, number, API_HISTORY_SEARCH_ENTRIES_MAX) {
         if (entry->to == node && has_bit(kinds, (int)entry->kind)) {
             *ret_number = entry_number;
             return entry;
@@ -44,10 +48,10 @@ bool notice_judge(const struct table *table, uint64_t number, struct notice_even
     const struct history *entry = history_entry(table, number);
     const struct event_kind *kind = &EVENT_KINDS[entry->kind];
 
-    if ((kind->is & EVENT_NEWS) == 0) {
+    if ((kind->flags & EVENT_NOTIFIED) == 0) {
         return false;
     }
-    *ret = (struct notice_event){.number = number, .entry = entry, .severity = kind->severity, .over = (kind->is & EVENT_ENDS) != 0};
+    *ret = (struct notice_event){.number = number, .entry = entry, .severity = kind->severity, .over = (kind->flags & EVENT_ENDS_PROBLEM) != 0};
     if (entry->kind == HISTORY_FENCE || entry->kind == HISTORY_ADMIT) {
         judge_node(table, ret);
     }
@@ -57,12 +61,12 @@ bool notice_judge(const struct table *table, uint64_t number, struct notice_even
     return true;
 }
 
-void notice_begin(struct notice_walk *walk, const struct table *table, uint64_t from, uint64_t end)
+void notice_start_walk(struct notice_walk *walk, const struct table *table, uint64_t from, uint64_t end)
 {
     *walk = (struct notice_walk){.at = {.table = table, .entry = from}, .end = end};
 }
 
-bool notice_next(struct notice_walk *walk, struct notice_event *ret)
+bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret)
 {
     struct history_event event;
 
@@ -103,7 +107,7 @@ static const char *group_of(const struct table *table, int vip)
 bool notice_wants(const struct table *table, const struct receiver *receiver, const struct notice_event *event)
 {
     const struct history *entry = event->entry;
-    bool of_vip = (EVENT_KINDS[entry->kind].is & EVENT_OF_VIP) != 0;
+    bool of_vip = (EVENT_KINDS[entry->kind].flags & EVENT_OF_VIP) != 0;
 
     if (entry->kind == HISTORY_NOTIFY_TEST) {
         return streq(entry->subject, receiver->name);
@@ -120,7 +124,7 @@ bool notice_wants(const struct table *table, const struct receiver *receiver, co
            (has_node(table, receiver, entry->to) || (entry->from >= 0 && has_node(table, receiver, entry->from)));
 }
 
-bool notice_wants_vip(const struct table *table, const struct receiver *receiver, int slot)
+bool notice_filter_matches_vip(const struct table *table, const struct receiver *receiver, int slot)
 {
     const struct vip *vip = &table->vips[slot];
 
@@ -137,7 +141,7 @@ static uint32_t count_unheld(const struct api_view *view, const struct receiver 
     char why[192];
 
     for (int slot = 0; slot < view->table->vips_end; slot++) {
-        n += view->table->vips[slot].used && api_vip_state(view, slot, why) == VIP_UNHELD && notice_wants_vip(view->table, receiver, slot);
+        n += view->table->vips[slot].used && api_get_vip_state(view, slot, why) == VIP_UNHELD && notice_filter_matches_vip(view->table, receiver, slot);
     }
     return n;
 }
@@ -157,8 +161,8 @@ void notice_due(const struct api_view *view, const struct receiver *receiver, ui
 
     ret->unheld = count_unheld(view, receiver);
     ret->any = ret->unheld > receiver->unheld || (ret->unheld == 0 && receiver->unheld > 0);
-    notice_begin(&walk, view->table, notice_first(view->table, receiver), end);
-    while (notice_next(&walk, &event)) {
+    notice_start_walk(&walk, view->table, notice_first(view->table, receiver), end);
+    while (notice_get_next_event(&walk, &event)) {
         bool wanted = notice_wants(view->table, receiver, &event);
         ret->any = ret->any || (wanted && !is_idle(receiver, event.entry));
         /* what nobody could be told of in time is told as if it went on, and then as over */

@@ -2,8 +2,12 @@
 
 #include <time.h>
 
-#include "api/private.h"
+#include "api/events/event.h"
+#include "api/events/notices.h"
+#include "api/request/call.h"
+#include "base/buffer.h"
 #include "base/utf8.h"
+#include "wire/value.h"
 
 #define LINE_MAX_COLUMNS 78 /* RFC 5322, 2.1.1; servers refuse a line above 998 bytes */
 #define ENCODED_MAX 54      /* characters of an encoded word: with the rest of its line 76 at most */
@@ -127,7 +131,7 @@ static const char *stamp_of(const struct api_call *call, int64_t ms)
     if (gmtime_r(&seconds, &tm) != NULL) {
         strftime(text, sizeof text, "%FT%T", &tm);
     }
-    return api_phrase(call, "%s.%03dZ", text, (int)(ms % 1000));
+    return api_format(call, "%s.%03dZ", text, (int)(ms % 1000));
 }
 
 /* What an event and its end have in common, so that the end finds its beginning. */
@@ -137,23 +141,23 @@ static struct value *labels_of(const struct api_call *call, const struct notice_
     const struct event_kind *kind = &EVENT_KINDS[entry->kind];
     bool is_move = entry->kind == HISTORY_MOVE, is_conflict = entry->kind >= HISTORY_TAKEN && entry->kind <= HISTORY_CONFLICT_END;
     const char *label = kind->alert == NULL ? "subject" : item->n == 1 ? kind->label : NULL;
-    struct value *labels = api_row(call, "alertname %s, cluster %s, node %s?", kind->alert != NULL ? kind->alert : "VipdEvent", call->table->cluster,
-                                   table_name_at(call->table, is_move ? entry->from : entry->to, entry->index));
+    struct value *labels = value_row(call->arena, "alertname %s, cluster %s, node %s?", kind->alert != NULL ? kind->alert : "VipdEvent", call->table->cluster,
+                                     table_name_at(call->table, is_move ? entry->from : entry->to, entry->index));
 
     if (label != NULL) {
         value_put_string(call->arena, labels, label, entry->subject);
     }
     /* Alerts with the same labels would be one. A conflict is told once as critical, once not, and ends once. */
-    return api_fill(call, labels, "to %s?, severity %s", is_move && entry->to >= 0 ? api_node_then(call->table, entry->to, entry->index) : NULL,
-                    severity_text(is_conflict ? SEVERITY_CRITICAL : item->severity));
+    return value_fill(call->arena, labels, "to %s?, severity %s", is_move && entry->to >= 0 ? api_get_node_name_at_index(call->table, entry->to, entry->index) : NULL,
+                      severity_text(is_conflict ? SEVERITY_CRITICAL : item->severity));
 }
 
 /* What has no end of its own is over after an hour; the rest after a day, should its end never be told. An end has the time of its event:
  * Alertmanager ignores one that by its own clock is yet to come, so `at_ms` of an end may be earlier. */
 static struct value *alert_of(const struct api_call *call, struct value *labels, struct value *annotations, int64_t at_ms, bool over, bool lasts)
 {
-    return api_row(call, "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s", status_of(over), labels, annotations,
-                   stamp_of(call, at_ms), stamp_of(call, over ? at_ms : call->view->wall_ms + (lasts ? 24 : 1) * HOUR_MS), "");
+    return value_row(call->arena, "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s", status_of(over), labels, annotations,
+                     stamp_of(call, at_ms), stamp_of(call, over ? at_ms : call->view->wall_ms + (lasts ? 24 : 1) * HOUR_MS), "");
 }
 
 /* An end that comes later in the same message, and has the same labels. */
@@ -161,7 +165,7 @@ static bool has_ended(const struct notice *notice, unsigned i)
 {
     const struct notice_item *item = &notice->items[i];
 
-    for (unsigned k = i + 1; k < notice->n_items && (EVENT_KINDS[item->entry->kind].is & EVENT_LASTS) != 0; k++) {
+    for (unsigned k = i + 1; k < notice->n_items && (EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0; k++) {
         const struct history *other = notice->items[k].entry;
         if (notice->items[k].over && other->to == item->entry->to && streq(other->subject, item->entry->subject)) {
             return true;
@@ -173,24 +177,24 @@ static bool has_ended(const struct notice *notice, unsigned i)
 /* Ends are `apart_ms` earlier than they were. */
 static struct value *alerts_of(const struct api_call *call, const struct notice *notice, int64_t apart_ms)
 {
-    struct value *alerts = api_list(call);
+    struct value *alerts = value_array(call->arena);
     bool all_held = notice->unheld == 0;
 
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
 
         if (!has_ended(notice, i)) {
-            api_push(call, alerts, alert_of(call, labels_of(call, item), api_row(call, "summary %s", item->text),
-                                            item->entry->at_ms - (item->over ? apart_ms : 0), item->over,
-                                            (EVENT_KINDS[item->entry->kind].is & EVENT_LASTS) != 0));
+            value_push(call->arena, alerts, alert_of(call, labels_of(call, item), value_row(call->arena, "summary %s", item->text),
+                                              item->entry->at_ms - (item->over ? apart_ms : 0), item->over,
+                                              (EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0));
         }
     }
     if (!all_held || notice->receiver->unheld > 0 || notice->n_items == 0) {
-        api_push(call, alerts, alert_of(call, api_row(call, "alertname %s, cluster %s, severity %s", "VipdVipDown", call->table->cluster, "critical"),
-                                        api_row(call, "summary %p, description %s",
-                                                api_text(call, "%u VIP%s held by nobody", notice->unheld, notice->unheld == 1 ? " is" : "s are"),
-                                                notice->text.bytes),
-                                        call->view->wall_ms - (all_held ? apart_ms : 0), all_held, true));
+        value_push(call->arena, alerts, alert_of(call, value_row(call->arena, "alertname %s, cluster %s, severity %s", "VipdVipDown", call->table->cluster, "critical"),
+                                          value_row(call->arena, "summary %p, description %s",
+                                                    value_format(call->arena, "%u VIP%s held by nobody", notice->unheld, notice->unheld == 1 ? " is" : "s are"),
+                                                    notice->text.bytes),
+                                          call->view->wall_ms - (all_held ? apart_ms : 0), all_held, true));
     }
     return alerts;
 }
@@ -200,20 +204,20 @@ static struct value *message_of(const struct api_call *call, const struct notice
 {
     const struct receiver *receiver = notice->receiver;
 
-    return api_row(call,
-                   "text %p, id %s, cluster %s, title %s, severity %s, first_event %ju, next_event %ju, vips %p, version %s, status %s, groupKey %s, "
-                   "receiver %s, truncatedAlerts %u, groupLabels %p, commonLabels %p, commonAnnotations %p, externalURL %s, alerts %p",
-                   api_text(call, "*%s*\n```\n%s```", notice->title, notice->text.bytes), notice->id, call->table->cluster, notice->title,
-                   severity_text(notice->severity), receiver->told, receiver->end,
-                   api_row(call, "held %u, moving %u, unheld %u, disabled %u", notice->held, notice->moving, notice->unheld, notice->disabled), "4",
-                   status_of(notice->over), notice->id, receiver->name, notice->n_more, api_map(call), api_row(call, "cluster %s", call->table->cluster),
-                   api_map(call), "", alerts_of(call, notice, 0));
+    return value_row(call->arena,
+                     "text %p, id %s, cluster %s, title %s, severity %s, first_event %ju, next_event %ju, vips %p, version %s, status %s, groupKey %s, "
+                     "receiver %s, truncatedAlerts %u, groupLabels %p, commonLabels %p, commonAnnotations %p, externalURL %s, alerts %p",
+                     value_format(call->arena, "*%s*\n```\n%s```", notice->title, notice->text.bytes), notice->id, call->table->cluster, notice->title,
+                     severity_text(notice->severity), receiver->told, receiver->end,
+                     value_row(call->arena, "held %u, moving %u, unheld %u, disabled %u", notice->held, notice->moving, notice->unheld, notice->disabled), "4",
+                     status_of(notice->over), notice->id, receiver->name, notice->n_more, value_map(call->arena), value_row(call->arena, "cluster %s", call->table->cluster),
+                     value_map(call->arena), "", alerts_of(call, notice, 0));
 }
 
 void notice_json(const struct notice *notice, bool alerts, struct buffer *to)
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct api_call call = API_UNASKED(notice->view, &arena);
+    const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
     char *json = to->bytes + to->used;
 
     value_json(alerts ? alerts_of(&call, notice, CLOCKS_APART_MS) : message_of(&call, notice), to);

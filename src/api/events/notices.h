@@ -1,108 +1,139 @@
-#ifndef VIPD_API_NOTICES_H
-#define VIPD_API_NOTICES_H
+#ifndef VIPD_API_EVENTS_NOTICES_H
+#define VIPD_API_EVENTS_NOTICES_H
 
-/* Notifications: which events of the history a receiver is told of, and the message that tells it. Nothing here waits or sends.
+/* Notifications: selects the events of the history that a receiver gets, and composes the message.
  *
- * A message has the events for its receiver from receiver->told up to receiver->end. They stay the same whoever sends it, and so do their
- * numbers and the message's id; what is said of the cluster is how it is while the message is made.
+ * A message covers the history entries from receiver->told up to receiver->end. Its events and its id are
+ * the same whichever node sends it. The state of the cluster in a message is the state at the time when the
+ * message is composed.
  *
- * Files: notice_events.c severity and filters; notice.c what is told, as text; notice_write.c mail and JSON. */
+ * These functions run on the event loop, and neither wait nor send. notice_events.c has the severities and
+ * filters, notice.c composes the message, and notice_write.c encodes it as mail or JSON. */
 
 #include "api/api.h"
 #include "table/history.h"
 
-/* How the leader gets on with one receiver. */
+/* The state of the leader's attempts to deliver the current message to one receiver. */
 struct api_notice_state
 {
-    uint32_t tries;  /* of the message under way that failed */
-    int64_t next_ms; /* Unix: when it is tried again */
-    const char *why; /* why the last one failed */
+    uint32_t tries;  /* failed attempts to deliver the current message */
+    int64_t next_ms; /* Unix time of the next attempt to deliver */
+    const char *why; /* the error of the last failed delivery */
 };
 
+/* The callback by which the API queries the daemon about deliveries. */
 struct api_notices
 {
     const void *ud;
-    bool (*state)(const void *ud, int slot, struct api_notice_state *ret); /* false: this node does not deliver */
+
+    /* Stores the delivery state of the receiver in `slot` in `*ret`. Returns false if this node does not
+     * deliver notifications. */
+    bool (*state)(const void *ud, int slot, struct api_notice_state *ret);
 };
 
-/* ------------------------------------------------------------------ notice_events.c */
-
+/* An event of the history, classified for notifications. */
 struct notice_event
 {
-    uint64_t number;
+    uint64_t number; /* the number of the event's entry in the history */
     const struct history *entry;
     enum severity severity;
-    bool over; /* it ends what an earlier one of the same severity began */
+    bool over; /* true if the event ends a problem that an earlier event of the same severity began */
 };
 
-/* What an event of the ring is; false: nobody is ever told of it. */
+/* Classifies the history entry `number` into `*ret`. Returns false, and leaves `*ret` unchanged, if
+ * notifications never report this kind of event. */
 bool notice_judge(const struct table *table, uint64_t number, struct notice_event *ret);
-/* Goes through the events of the entries from..end, also those that share an entry. */
+
+/* An iterator over the events that notifications report, including those that share a history entry. */
 struct notice_walk
 {
     struct history_walk at;
-    uint64_t end;
-    struct history event; /* the last one, as if it had an entry of its own */
+    uint64_t end;         /* the number of the first history entry after the range */
+    struct history event; /* the current event, expanded to an entry of its own */
 };
-void notice_begin(struct notice_walk *walk, const struct table *table, uint64_t from, uint64_t end);
-bool notice_next(struct notice_walk *walk, struct notice_event *ret);
-/* The first number that the ring still has and the receiver has not been told of. */
-uint64_t notice_first(const struct table *table, const struct receiver *receiver);
-/* Whether the receiver wants to hear of the event; of the VIP. */
-bool notice_wants(const struct table *table, const struct receiver *receiver, const struct notice_event *event);
-bool notice_wants_vip(const struct table *table, const struct receiver *receiver, int slot);
 
-/* What there is for a receiver among the events from receiver->told up to `end`. */
+/* Starts `walk` over the history entries from number `from` up to, but not including, `end`. */
+void notice_start_walk(struct notice_walk *walk, const struct table *table, uint64_t from, uint64_t end);
+
+/* Stores the next event of `walk` in `*ret`, whose `entry` is valid until the next call. Returns false at the
+ * end of the range. */
+bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret);
+
+/* Returns the number of the oldest history entry that is still complete and was not sent to `receiver`. */
+uint64_t notice_first(const struct table *table, const struct receiver *receiver);
+
+/* Returns whether `event` passes the receiver's filters for severity, VIPs, groups and nodes. */
+bool notice_wants(const struct table *table, const struct receiver *receiver,
+                  const struct notice_event *event);
+
+/* Returns whether the VIP in `slot` exists and passes the receiver's filters for VIPs, groups and nodes. */
+bool notice_filter_matches_vip(const struct table *table, const struct receiver *receiver, int slot);
+
+/* Says whether a receiver needs a message. */
 struct notice_due
 {
-    bool any;
-    uint32_t unheld; /* VIPs for it that nobody holds now */
+    bool any;        /* true if there is something to send */
+    uint32_t unheld; /* number of the receiver's VIPs that no node holds, or that an unsent outage affected */
 };
-void notice_due(const struct api_view *view, const struct receiver *receiver, uint64_t end, struct notice_due *ret);
-/* Whether there is a test for it among the events from..end: it goes out at once. */
-bool notice_has_test(const struct table *table, const struct receiver *receiver, uint64_t from, uint64_t end);
 
-/* ------------------------------------------------------------------ notice.c */
+/* Stores in `*ret` whether `receiver` needs a message for the entries from receiver->told up to `end`. */
+void notice_due(const struct api_view *view, const struct receiver *receiver, uint64_t end,
+                struct notice_due *ret);
+
+/* Returns whether the history entries from `from` up to `end` contain a test of `receiver`. The daemon sends
+ * a test without delay. */
+bool notice_has_test(const struct table *table, const struct receiver *receiver, uint64_t from, uint64_t end);
 
 #define NOTICE_ID_SIZE 160
 #define NOTICE_TITLE_SIZE 256
-
 #define NOTICE_ITEMS_MAX 24
-/* One thing that a message tells: an event, or several VIPs that went the same way. */
+#define NOTICE_ITEM_TEXT_SIZE 1280
+
+/* One line of a message: a single event, or the moves of several VIPs with the same nodes and reason. */
 struct notice_item
 {
-    const struct history *entry; /* the first one, which is `event` */
-    struct history event;
+    const struct history *entry; /* a pointer to the member `event` */
+    struct history event;        /* a copy of the item's first event */
     enum severity severity;
-    bool over;
-    uint32_t n;     /* VIPs */
-    char text[1280]; /* a sentence without its end */
+    bool over;                        /* true if the event ends a problem */
+    uint32_t n;                       /* number of events that the item combines */
+    char text[NOTICE_ITEM_TEXT_SIZE]; /* the item's description, without a full stop */
 };
 
+/* A notification message, before it is encoded as mail or JSON. */
 struct notice
 {
     const struct api_view *view;
     const struct receiver *receiver;
-    char id[NOTICE_ID_SIZE]; /* the same whoever sends it */
+    char id[NOTICE_ID_SIZE]; /* the message's id, which does not depend on the sending node */
     char title[NOTICE_TITLE_SIZE];
     enum severity severity;
-    bool over, test;
+    bool over; /* true if all problems that the message reports have ended */
+    bool test; /* true if the message contains a test event */
     unsigned n_items;
     struct notice_item items[NOTICE_ITEMS_MAX];
-    uint32_t n_more;                /* events that are not among them */
-    uint32_t held, moving, unheld, disabled; /* VIPs for the receiver, now */
-    uint32_t missed;                /* VIPs of an outage that it tells, which is over */
-    struct buffer text;        /* for a person */
+    uint32_t n_more; /* number of events that did not fit into `items` */
+
+    /* These four members count the VIPs that pass the receiver's filters, by their current state. */
+    uint32_t held;
+    uint32_t moving;
+    uint32_t unheld;
+    uint32_t disabled;
+
+    uint32_t missed;    /* number of VIPs in the largest past outage that the message reports */
+    struct buffer text; /* the message's body, as plain text */
 };
 
-/* The message that is under way for the receiver, in memory that the caller frees; NULL: no memory. */
+/* Composes the pending message for `receiver`. Returns the message, or NULL if memory ran out. The caller
+ * frees the message, which points to `view` and `receiver`. */
 struct notice *notice_make(const struct api_view *view, const struct receiver *receiver);
 
-/* ------------------------------------------------------------------ notice_write.c */
+/* Appends `notice` to `out` as a mail with CR LF line ends. The mail has no From header. */
+void notice_mail(const struct notice *notice, struct buffer *out);
 
-/* As it goes out. The mail has lines that end with CR LF; `from` is its sender. */
-void notice_mail(const struct notice *notice, struct buffer *to);
-/* An object that Slack and Mattermost take, and whoever takes what Alertmanager sends; `alerts`: the list that Alertmanager takes at /api/v2/alerts. */
-void notice_json(const struct notice *notice, bool alerts, struct buffer *to);
+/* Appends `notice` to `out` as JSON. If `alerts_only` is true, the JSON is the array that Alertmanager
+ * accepts at /api/v2/alerts. Otherwise it is an object for Slack, Mattermost and receivers of Alertmanager's
+ * webhooks. */
+void notice_json(const struct notice *notice, bool alerts_only, struct buffer *out);
 
 #endif

@@ -1,8 +1,13 @@
 /* What the kernels of the nodes refused to do for VIPs, as messages for people (table/kernel_error.h). */
 
-#include "api/private.h"
+#include "api/problems/kernel_errors.h"
 
-const char *api_route_error(const struct table *table, const struct vip *vip)
+#include "api/problems/finding.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "wire/value.h"
+
+const char *api_get_route_error(const struct table *table, const struct vip *vip)
 {
     if (vip->owner == SLOT_NONE) {
         return NULL;
@@ -12,24 +17,24 @@ const char *api_route_error(const struct table *table, const struct vip *vip)
 
 struct value *api_explain_kernel_errors(const struct api_call *call, const struct vip *vip)
 {
-    struct value *rows = api_list(call);
-    const char *route_error = api_route_error(call->table, vip);
+    struct value *rows = value_array(call->arena);
+    const char *route_error = api_get_route_error(call->table, vip);
 
     FOR_EACH_NODE(slot, node, call->table) {
         const char *error = kernel_errors_find(&node->kernel_errors, &vip->address.addr, true);
         bool still_refuses = has_bit(vip->refused, slot) || (slot == vip->owner && conflict_is_refusal(vip->conflict.kind));
 
         if (error != NULL && still_refuses) {
-            api_push(call, rows, api_row(call, "node %s, text %s", node->name, api_phrase(call, "the address: %s", error)));
+            value_push(call->arena, rows, value_row(call->arena, "node %s, text %s", node->name, api_format(call, "the address: %s", error)));
         }
     }
     if (route_error != NULL) {
-        api_push(call, rows, api_row(call, "node %s, text %s", api_node_name(call->table, vip->owner), route_error));
+        value_push(call->arena, rows, value_row(call->arena, "node %s, text %s", api_get_node_name(call->table, vip->owner), route_error));
     }
     return rows;
 }
 
-void api_find_route_errors(const struct api_call *call, int slot)
+void api_add_route_error_findings(const struct api_call *call, int slot)
 {
     const struct node *node = &call->table->nodes[slot];
 
@@ -44,8 +49,13 @@ void api_find_route_errors(const struct api_call *call, int slot)
         if (vip->deleted || vip->owner != slot) {
             continue;
         }
-        api_find(call, api_phrase(call, "node %s holds VIP %s, but its kernel refuses %s", node->name, vip->name, error->text), "routes",
-                 .node = node->name, .vip = vip->name, .effect = "traffic that needs it may not arrive",
-                 .command = api_phrase(call, "vipctl vip show %s", vip->name));
+        api_add_finding(call, api_format(call, "node %s holds VIP %s, but its kernel refuses %s", node->name, vip->name, error->text),
+                        &(struct finding){
+                            .check = "routes",
+                            .node = node->name,
+                            .vip = vip->name,
+                            .effect = "traffic that needs it may not arrive",
+                            .command = api_format(call, "vipctl vip show %s", vip->name),
+                        });
     }
 }

@@ -1,8 +1,12 @@
 /* Whether VIPs are reached where they are held, and what the likely cause is where they are not. */
 
-#include <time.h>
+#include "api/problems/reached.h"
 
-#include "api/private.h"
+#include "api/problems/finding.h"
+#include "api/request/call.h"
+#include "ownership/core.h"
+#include "placement/plan.h"
+#include "wire/value.h"
 
 /* By enum reach; the first %s is the owner, the second its interface. */
 static const char *const CAUSES[] = {
@@ -22,7 +26,7 @@ static const char *const CAUSES[] = {
 
 #define REFUSED "not reached: the router of %.63s refuses its route, or a firewall drops its packets: only the node's own address is answered on %.15s"
 
-enum reached api_reached(const struct api_call *call, int slot, enum vip_state state, char ret_why[192])
+enum reached api_get_vip_reachability(const struct api_call *call, int slot, enum vip_state state, char ret_why[192])
 {
     enum reach reach = REACH_UNKNOWN;
     enum reached reached = state == VIP_HELD ? core_reached(call->core, slot, &reach) : REACHED_UNKNOWN;
@@ -46,7 +50,7 @@ static uint64_t api_reached_but_by(const struct api_call *call, int slot)
     return nodes != 0 && core_vip_state(call->core, slot, call->now, why) == VIP_HELD ? nodes : 0;
 }
 
-void api_put_reached(const struct api_call *call, struct value *row, enum reached reached)
+void api_put_reachability(const struct api_call *call, struct value *row, enum reached reached)
 {
     value_put(call->arena, row, "reached", reached == REACHED_UNKNOWN ? value_nil(call->arena) : value_bool(call->arena, reached == REACHED_YES));
 }
@@ -66,9 +70,13 @@ static void find_parts(const struct api_call *call)
     if (n > 0) {
         const char *name = call->table->vips[first].name;
 
-        api_find(call, api_phrase(call, "%u VIP%s reached by some nodes of the subnet, and not by others: VIP %s by all but %s; " OWN_FAULT, n,
-                                  n == 1 ? " is" : "s are", name, api_names(call, api_reached_but_by(call, first), NODES_MAX)),
-                 "reached", .vip = name, .command = api_phrase(call, "vipctl explain vip %s", name));
+        api_add_finding(call, api_format(call, "%u VIP%s reached by some nodes of the subnet, and not by others: VIP %s by all but %s; " OWN_FAULT, n,
+                                         n == 1 ? " is" : "s are", name, api_join_node_names(call, api_reached_but_by(call, first), NODES_MAX)),
+                        &(struct finding){
+                            .check = "reached",
+                            .vip = name,
+                            .command = api_format(call, "vipctl explain vip %s", name),
+                        });
     }
 }
 
@@ -82,21 +90,26 @@ static void find_dead_links(const struct api_call *call)
             int64_t silent_ms = call->view->wall_ms - link->alone_ms; /* by two clocks: below 0 it says nothing */
 
             if ((silent_ms < 0 || silent_ms >= SILENT_MS) && plan_link_is_dead(call->table, slot, link)) {
-                api_find(call, api_dead_link(call, slot, link), "reached", .node = node->name, .since_ms = link->alone_ms,
-                         .command = api_phrase(call, "vipctl explain node %s", node->name),
-                         .advice = "look at the link and the switch port; docs/vips.md#a-vip-that-is-held-and-not-reached");
+                api_add_finding(call, api_describe_dead_link(call, slot, link),
+                                &(struct finding){
+                                    .check = "reached",
+                                    .node = node->name,
+                                    .since_ms = link->alone_ms,
+                                    .command = api_format(call, "vipctl explain node %s", node->name),
+                                    .advice = "look at the link and the switch port; docs/vips.md#a-vip-that-is-held-and-not-reached",
+                                });
             }
         }
     }
 }
 
-const char *api_dead_link(const struct api_call *call, int node, const struct link *link)
+const char *api_describe_dead_link(const struct api_call *call, int node, const struct link *link)
 {
-    return api_phrase(call, "%s is not reached on %s%s: it gets no VIPs there", call->table->nodes[node].name, link->name, api_since(call, link->alone_ms));
+    return api_format(call, "%s is not reached on %s%s: it gets no VIPs there", call->table->nodes[node].name, link->name, api_format_since_time(call, link->alone_ms));
 }
 
 /* One line a node: what is behind it concerns all that it holds. */
-void api_find_reached(const struct api_call *call)
+void api_add_reachability_findings(const struct api_call *call)
 {
     uint32_t n[NODES_MAX] = { 0 };
     int first[NODES_MAX] = { 0 };
@@ -104,7 +117,7 @@ void api_find_reached(const struct api_call *call)
 
     find_dead_links(call); /* what follows may be for that */
     FOR_VIPS(slot, vip, call->table) {
-        if (vip->owner >= 0 && api_reached(call, slot, api_vip_state(call->view, slot, why), why) == REACHED_NO && n[vip->owner]++ == 0) {
+        if (vip->owner >= 0 && api_get_vip_reachability(call, slot, api_get_vip_state(call->view, slot, why), why) == REACHED_NO && n[vip->owner]++ == 0) {
             first[vip->owner] = slot;
         }
     }
@@ -112,32 +125,37 @@ void api_find_reached(const struct api_call *call)
         const char *name = call->table->nodes[node].name, *vip = call->table->vips[first[node]].name;
 
         if (n[node] > 0) {
-            (void)api_reached(call, first[node], VIP_HELD, why);
-            api_find(call, n[node] == 1 ? api_phrase(call, "VIP %s is held and %s", vip, why)
-                                        : api_phrase(call, "%u VIPs of %s are held and not reached: VIP %s is %s", n[node], name, vip, why),
-                     "reached", .node = name, .vip = vip, .command = api_phrase(call, "vipctl explain vip %s", vip),
-                     .advice = "docs/vips.md#a-vip-that-is-held-and-not-reached");
+            (void)api_get_vip_reachability(call, first[node], VIP_HELD, why);
+            api_add_finding(call, n[node] == 1 ? api_format(call, "VIP %s is held and %s", vip, why)
+                                               : api_format(call, "%u VIPs of %s are held and not reached: VIP %s is %s", n[node], name, vip, why),
+                            &(struct finding){
+                                .check = "reached",
+                                .node = name,
+                                .vip = vip,
+                                .command = api_format(call, "vipctl explain vip %s", vip),
+                                .advice = "docs/vips.md#a-vip-that-is-held-and-not-reached",
+                            });
         }
     }
     find_parts(call);
 }
 
-struct value *api_explain_reached(const struct api_call *call, int slot)
+struct value *api_explain_reachability(const struct api_call *call, int slot)
 {
     uint64_t askers = reach_askers(call->table, slot), silent_to = api_reached_but_by(call, slot);
     char why[192];
-    enum reached reached = api_reached(call, slot, api_vip_state(call->view, slot, why), why);
+    enum reached reached = api_get_vip_reachability(call, slot, api_get_vip_state(call->view, slot, why), why);
 
     if (call->table->vips[slot].settings.bgp) {
-        return api_text(call, "its node asks the routers from its address: %s",
-                        reached == REACHED_NO ? why : reached == REACHED_YES ? "it is reached" : "not known yet, or they answer no ICMP echoes");
+        return value_format(call->arena, "its node asks the routers from its address: %s",
+                            reached == REACHED_NO ? why : reached == REACHED_YES ? "it is reached" : "not known yet, or they answer no ICMP echoes");
     }
     if (askers == 0) {
-        return api_text(call, "no other node has an interface in its subnet: whether it is reached nobody can tell");
+        return value_format(call->arena, "no other node has an interface in its subnet: whether it is reached nobody can tell");
     }
-    return api_text(call, "%s ask%s it as a client does: %s", api_names(call, askers, NODES_MAX), __builtin_popcountll(askers) == 1 ? "s" : "",
-                    reached == REACHED_NO    ? why
-                    : reached != REACHED_YES ? "not known yet, or a firewall drops the tests"
-                    : silent_to == 0         ? "it is reached"
-                                             : api_phrase(call, "it is reached, but not by %s; " OWN_FAULT, api_names(call, silent_to, NODES_MAX)));
+    return value_format(call->arena, "%s ask%s it as a client does: %s", api_join_node_names(call, askers, NODES_MAX), __builtin_popcountll(askers) == 1 ? "s" : "",
+                        reached == REACHED_NO    ? why
+                        : reached != REACHED_YES ? "not known yet, or a firewall drops the tests"
+                        : silent_to == 0         ? "it is reached"
+                                                 : api_format(call, "it is reached, but not by %s; " OWN_FAULT, api_join_node_names(call, silent_to, NODES_MAX)));
 }

@@ -1,6 +1,19 @@
 /* What became of a change, as its client is told. */
 
-#include "api/private.h"
+#include "api/api.h"
+#include "api/cluster/maintenance.h"
+#include "api/document/document.h"
+#include "api/events/receiver.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/outcome.h"
+#include "api/request/rows.h"
+#include "api/request/wait.h"
+#include "api/service/service_change.h"
+#include "api/vip/group.h"
+#include "api/vip/vip_fit.h"
+#include "wire/value.h"
 
 static const struct
 {
@@ -23,13 +36,13 @@ _Static_assert(LENGTH(OUTCOMES) == OUTCOME_FAILED + 1, "each outcome code has a 
 /* The VIPs that a request named, as they are now. */
 static struct value *outcome_vips(const struct api_call *call)
 {
-    const struct value *named = api_arg(call, "vips");
-    struct value *rows = api_list(call);
+    const struct value *named = api_get_arg(call, "vips");
+    struct value *rows = value_array(call->arena);
 
     FOR_ITEMS(item, named) {
-        int slot = api_vip_slot(call->table, api_named(call->request, item, (char[NAME_SIZE]){0}));
+        int slot = api_find_vip_slot(call->table, api_get_vip_name_after_change(call->request, item, (char[NAME_SIZE]){0}));
         if (slot != SLOT_NONE) {
-            api_push(call, rows, api_vip_row(call, slot));
+            value_push(call->arena, rows, api_make_vip_row(call, slot));
         }
     }
     return rows;
@@ -46,7 +59,7 @@ static struct value *wait_for(const struct api_view *view, const struct control_
                               struct value_arena *arena)
 {
     if (!api_has_document(request->op)) {
-        return api_wait_for(arena, request);
+        return api_make_wait_args(arena, request);
     }
     /* A request that was done before is not judged again, so what it changed is not known any more: all VIPs. */
     return view->note != NULL && view->note->wait != NULL ? view->note->wait : value_map(arena);
@@ -57,9 +70,9 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
 {
     enum outcome_code code = outcome->code < LENGTH(OUTCOMES) ? outcome->code : OUTCOME_FAILED;
     struct control_reply reply = { .code = OUTCOMES[code].code, .hint = OUTCOMES[code].hint, .index = outcome->index };
-    struct api_call call = api_begin(view, request, arena, &reply);
+    struct api_call call = api_make_call(view, request, arena, &reply);
 
-    call.changed = true;
+    call.follows_change = true;
 
     reply.retry = outcome->code == OUTCOME_STALE || outcome->code == OUTCOME_NO_QUORUM;
     if (outcome->code != OUTCOME_DONE) {
@@ -72,32 +85,32 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
         return;
     }
     struct value *result = value_row(arena, "changed %d", !request->dry_run && outcome->index > 0);
-    enum api_noun noun;
-    bool of_object = api_is_of_object(request->op, &noun);
+    enum api_object_type noun;
+    bool of_object = api_get_object_type_of_op(request->op, &noun);
     if (of_object) {
-        api_put_object(&call, result, noun);
+        api_put_changed_object(&call, result, noun);
     }
     if (api_has_document(request->op)) {
-        api_applied(&call, outcome, result);
+        api_put_apply_result(&call, outcome, result);
     } else if (strncmp(request->op, "maintenance.", 12) == 0) {
-        value_put(arena, result, "maintenance", api_maintenance_row(&call));
-    } else if (of_object && noun == NOUN_NOTIFICATION) {
-        api_put_test(&call, outcome, result);
-    } else if (of_object && noun == NOUN_SERVICE) {
+        value_put(arena, result, "maintenance", api_show_maintenance(&call));
+    } else if (of_object && noun == OBJECT_NOTIFICATION) {
+        api_put_test_event_number(&call, outcome, result);
+    } else if (of_object && noun == OBJECT_SERVICE) {
         struct value *warnings = value_array(arena);
 
         if (!request->dry_run && outcome->index > 0) {
-            api_warn_of_hidden_ports(view->table, arena, outcome->index, warnings);
+            api_warn_of_unbracketed_ports(view->table, arena, outcome->index, warnings);
         }
         api_put_warnings(arena, result, warnings);
     } else {
         struct value *vips = outcome_vips(&call);
 
         value_put(arena, result, "vips", vips);
-        api_put_noted(&call, result);
+        api_put_saved_changes(&call, result);
         if (streq(request->op, "vip.add") || streq(request->op, "vip.set")) {
-            api_warn_of_links(&call, result);
-            api_put_warnings(arena, result, request->dry_run ? NULL : api_groups_split(view->table, arena, vips));
+            api_warn_of_unknown_tracked_link(&call, result);
+            api_put_warnings(arena, result, request->dry_run ? NULL : api_warn_of_split_groups(view->table, arena, vips));
         }
     }
     if (request->dry_run) {
@@ -111,4 +124,11 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
         reply.result = NULL; /* it is done, and that is what counts */
     }
     *ret = reply;
+}
+
+void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings)
+{
+    if (value_first(warnings) != NULL) {
+        value_put(arena, result, "warnings", warnings);
+    }
 }

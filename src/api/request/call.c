@@ -1,6 +1,9 @@
 /* Helpers for the state of one request (see call.h). */
 
-#include "api/private.h"
+#include "api/request/call.h"
+
+#include "api/api.h"
+#include "wire/value.h"
 
 #define FORMATTED_STRING_SIZE 1024 /* the limit that value_format() has, too */
 
@@ -12,4 +15,30 @@ const char *api_vformat(const struct api_call *call, const char *format, va_list
         return "";
     }
     return value_as_string(value_string(call->arena, string), "");
+}
+
+const char *api_format(const struct api_call *call, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    const char *string = api_vformat(call, format, args);
+    va_end(args);
+    return string;
+}
+
+struct api_call api_make_call(const struct api_view *view, const struct control_request *request,
+                              struct value_arena *arena, struct control_reply *reply)
+{
+    return (struct api_call){
+        .view = view,
+        .request = request,
+        .arena = arena,
+        .reply = reply,
+        .table = view->table,
+        .core = view->core,
+        .daemon = view->daemon,
+        .scratch = view->scratch,
+        .now = view->now,
+    };
 }

@@ -1,35 +1,49 @@
 /* A client's change as a command of the log. What is wrong with it is said here, in the user's words, as far as the
  * leader's table tells; table_apply() and the core judge again what may have changed by then. */
 
-#include "api/private.h"
-#include "table/timing.h"
+#include "api/request/command.h"
 
-const struct value *api_vips_argument(const struct api_call *call, uint32_t max)
+#include "api/api.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "api/request/trial.h"
+#include "api/vip/vip_fit.h"
+#include "document/cluster_document.h"
+#include "ownership/core.h"
+#include "table/timing.h"
+#include "wire/value.h"
+
+const struct value *api_get_vips_arg(const struct api_call *call, uint32_t max)
 {
-    const struct value *vips = api_arg(call, "vips");
+    const struct value *vips = api_get_arg(call, "vips");
 
     if (!value_is(vips, VALUE_ARRAY) || vips->n == 0) {
-        return api_none(call, CONTROL_USAGE, NULL, "the request names no VIP");
+        api_reject(call, CONTROL_USAGE, NULL, "the request names no VIP");
+        return NULL;
     }
     if (vips->n > max) {
-        return api_none(call, CONTROL_USAGE, "make several requests", "this request takes at most %u VIPs", max);
+        api_reject(call, CONTROL_USAGE, "make several requests", "this request takes at most %u VIPs", max);
+        return NULL;
     }
     return value_first(vips);
 }
 
-bool api_vip_add(const struct api_call *call, struct command *command)
+bool api_add_vips(const struct api_call *call, struct command *command)
 {
     struct vip_spec *specs = call->scratch->specs;
     uint32_t n = 0;
 
-    for (const struct value *item = api_vips_argument(call, API_VIPS_MAX); item != NULL; item = item->next) {
-        if (!api_vip_spec(call, item, &specs[n])) {
+    for (const struct value *item = api_get_vips_arg(call, API_VIPS_MAX); item != NULL; item = item->next) {
+        if (!api_parse_new_vip(call, item, &specs[n])) {
             return false;
         }
         n++;
     }
     if ((uint32_t)call->table->n_vips + n > VIPS_MAX) {
-        return api_deny(call, CONTROL_FAILED, "docs/limits.md states the limits", "a cluster has at most %d VIPs", VIPS_MAX);
+        api_reject(call, CONTROL_FAILED, "docs/limits.md states the limits", "a cluster has at most %d VIPs", VIPS_MAX);
+        return false;
     }
     command->type = COMMAND_VIP_ADD;
     command->vip_add.vips = specs;
@@ -42,12 +56,12 @@ bool api_vip_add(const struct api_call *call, struct command *command)
 
 int api_begin_vip_set(const struct api_call *call, struct command *command)
 {
-    const struct value *item = api_vips_argument(call, 1);
+    const struct value *item = api_get_vips_arg(call, 1);
 
     if (item == NULL) {
         return SLOT_NONE;
     }
-    int slot = api_find_vip(call, value_as_string(item, ""));
+    int slot = api_resolve_vip(call, value_as_string(item, ""));
     if (slot == SLOT_NONE) {
         return SLOT_NONE;
     }
@@ -71,7 +85,7 @@ static bool keeps_a_place(const struct api_call *call, const struct command *com
     if (vip_settings_differ(&spec.settings, &vip->settings) == 0) {
         return true; /* what changes nothing takes it off no network */
     }
-    return api_place_is_there(call, &spec);
+    return api_require_node_for_vip(call, &spec);
 }
 
 /* What it is apart from and its group, the new or the present ones, go together. */
@@ -91,33 +105,35 @@ static bool keeps_apart(const struct api_call *call, const struct command *comma
         memcpy(spec.settings.apart, wanted->settings.apart, sizeof spec.settings.apart);
         spec.settings.n_apart = wanted->settings.n_apart;
     }
-    return api_group_can_be(call, &spec, command->vip_set.vip);
+    return api_validate_vip_group(call, &spec, command->vip_set.vip);
 }
 
-bool api_vip_set(const struct api_call *call, struct command *command)
+bool api_change_vip(const struct api_call *call, struct command *command)
 {
-    const struct value *set = api_arg(call, "set");
+    const struct value *set = api_get_arg(call, "set");
     int slot = api_begin_vip_set(call, command);
 
     if (slot == SLOT_NONE) {
         return false;
     }
     if (value_get(set, "address") != NULL) {
-        return api_deny(call, CONTROL_USAGE, "add a VIP with the new address and delete this one",
-                        "the address of a VIP cannot be changed");
+        api_reject(call, CONTROL_USAGE, "add a VIP with the new address and delete this one",
+                   "the address of a VIP cannot be changed");
+        return false;
     }
     if (value_first(set) == NULL) {
-        return api_deny(call, CONTROL_USAGE, "vipctl vip set --help lists them", "nothing is to be changed");
+        api_reject(call, CONTROL_USAGE, "vipctl vip set --help lists them", "nothing is to be changed");
+        return false;
     }
     struct vip_item item = { .spec = command->vip_set.spec };
     item.spec.address = call->table->vips[slot].address;
-    bool good = api_given(call, command->vip_set.name, set, cluster_read_vip, &item);
+    bool good = api_parse_attributes(call, command->vip_set.name, set, cluster_read_vip, &item);
     command->vip_set.spec = item.spec;
     command->vip_set.set = item.set;
     if (!good) {
         return false;
     }
-    if (!api_name_is_free(call, item.spec.name, slot)) {
+    if (!api_require_free_vip_name(call, item.spec.name, slot)) {
         return false;
     }
     if (!keeps_apart(call, command)) {
@@ -128,21 +144,22 @@ bool api_vip_set(const struct api_call *call, struct command *command)
 
 /* ----------------------------------------------------------------------------------------------------------- the rest */
 
-bool api_vip_del(const struct api_call *call, struct command *command)
+bool api_delete_vips(const struct api_call *call, struct command *command)
 {
     struct api_scratch *scratch = call->scratch;
     uint32_t n = 0;
 
     memset(scratch->taken, 0, sizeof scratch->taken);
-    for (const struct value *item = api_vips_argument(call, API_VIPS_MAX); item != NULL; item = item->next) {
-        int slot = api_find_vip(call, value_as_string(item, ""));
+    for (const struct value *item = api_get_vips_arg(call, API_VIPS_MAX); item != NULL; item = item->next) {
+        int slot = api_resolve_vip(call, value_as_string(item, ""));
         if (slot == SLOT_NONE) {
             return false;
         }
         const struct service *service = table_service_of_vip(call->table, slot);
         if (service != NULL) {
-            return api_deny(call, CONTROL_CONFLICT, api_phrase(call, "vipctl service del %s deletes it, vipctl service set %s --vip gives it others", service->name, service->name),
-                            "VIP %s is used by service %s", call->table->vips[slot].name, service->name);
+            api_reject(call, CONTROL_CONFLICT, api_format(call, "vipctl service del %s deletes it, vipctl service set %s --vip gives it others", service->name, service->name),
+                       "VIP %s is used by service %s", call->table->vips[slot].name, service->name);
+            return false;
         }
         if (!bits_have(scratch->taken, slot)) {
             bits_put(scratch->taken, slot, true);
@@ -156,9 +173,9 @@ bool api_vip_del(const struct api_call *call, struct command *command)
     return n > 0;
 }
 
-bool api_drain(const struct api_call *call, struct command *command)
+bool api_set_node_draining(const struct api_call *call, struct command *command)
 {
-    int node = api_find_node(call, api_arg_text(call, "node"));
+    int node = api_resolve_node(call, api_get_string_arg(call, "node"));
 
     if (node != SLOT_NONE) {
         command->type = COMMAND_DRAIN;
@@ -170,10 +187,10 @@ bool api_drain(const struct api_call *call, struct command *command)
 }
 
 /* Of the voters, of all else, or of both: that is one entry, too, as a document that has them. */
-bool api_settings_set(const struct api_call *call, struct command *command)
+bool api_change_settings(const struct api_call *call, struct command *command)
 {
     const struct table *table = call->table;
-    const struct value *voters = api_arg(call, "voters");
+    const struct value *voters = api_get_arg(call, "voters");
     struct cluster_settings wanted = { .settings = table->settings, .voting = table->voting };
     bool any = false, votes = value_first(voters) != NULL;
 
@@ -181,9 +198,10 @@ bool api_settings_set(const struct api_call *call, struct command *command)
         any |= item != voters && (!value_is(item, VALUE_MAP) || value_first(item) != NULL);
     }
     if (!any && !votes) {
-        return api_deny(call, CONTROL_USAGE, NULL, "no setting is to be changed");
+        api_reject(call, CONTROL_USAGE, NULL, "no setting is to be changed");
+        return false;
     }
-    if (!api_given(call, "settings", call->request->args, cluster_read_settings, &wanted)) {
+    if (!api_parse_attributes(call, "settings", call->request->args, cluster_read_settings, &wanted)) {
         return false;
     }
     if (any && votes) {
@@ -204,24 +222,24 @@ bool api_settings_set(const struct api_call *call, struct command *command)
     return true;
 }
 
-bool api_rebalance(const struct api_call *call, struct command *command)
+bool api_rebalance_vips(const struct api_call *call, struct command *command)
 {
     command->type = COMMAND_REBALANCE;
     return true;
 }
 
 #if VIPD_PRETEND_FORMAT
-bool api_mark(const struct api_call *call, struct command *command)
+bool api_set_test_mark(const struct api_call *call, struct command *command)
 {
     command->type = COMMAND_MARK;
-    TEXT_PRINT(command->mark, "%.63s", api_arg_text(call, "text"));
+    TEXT_PRINT(command->mark, "%.63s", api_get_string_arg(call, "text"));
     return true;
 }
 #endif
 
 static bool is_well(const struct api_view *view, int node)
 {
-    enum node_state state = api_node_state(view, node);
+    enum node_state state = api_get_node_state(view, node);
 
     return state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
 }
@@ -230,14 +248,14 @@ int api_transfer(const struct api_view *view, const struct control_request *requ
                  uint64_t *ret_id, struct control_reply *ret_reply)
 {
     struct control_reply reply = { .code = CONTROL_FAILED };
-    const struct api_call call = api_begin(view, request, arena, &reply);
-    const char *name = api_arg_text(&call, "node");
+    const struct api_call call = api_make_call(view, request, arena, &reply);
+    const char *name = api_get_string_arg(&call, "node");
 
     if (name == NULL) {
         *ret_id = 0;
         return 0;
     }
-    int node = api_find_node(&call, name);
+    int node = api_resolve_node(&call, name);
     if (node == SLOT_NONE) {
         *ret_reply = reply;
         return API_ANSWERED;
@@ -246,11 +264,11 @@ int api_transfer(const struct api_view *view, const struct control_request *requ
         struct outcome nothing = { .code = OUTCOME_DONE };
         api_outcome(view, request, &nothing, arena, &reply);
     } else if (!has_bit(view->table->voters, node)) {
-        api_no(&call, CONTROL_USAGE, api_phrase(&call, "vipctl node promote %s makes it one", name), "node %s is no voter, so it cannot lead",
-               name);
+        api_reject(&call, CONTROL_USAGE, api_format(&call, "vipctl node promote %s makes it one", name), "node %s is no voter, so it cannot lead",
+                   name);
     } else if (!is_well(view, node)) {
-        api_no(&call, CONTROL_UNSAFE, api_phrase(&call, "vipctl explain node %s says what it lacks", name),
-               "node %s is not heard, or fenced, so it cannot lead now", name);
+        api_reject(&call, CONTROL_UNSAFE, api_format(&call, "vipctl explain node %s says what it lacks", name),
+                   "node %s is not heard, or fenced, so it cannot lead now", name);
     } else {
         *ret_id = view->table->nodes[node].id;
         return 0;

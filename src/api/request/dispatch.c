@@ -1,15 +1,14 @@
 /* From a request to the row of its operation, and what all answers have in common. */
 
-#include "api/private.h"
-
-void api_not_known(const struct api_call *call)
-{
-    const char *error = call->reply->error;
-
-    api_no(call, CONTROL_NO_QUORUM, "another node may know more; vipctl doctor tells what to do here",
-           "this node has no leader to ask, and by what it knows itself %s", error);
-    call->reply->retry = true;
-}
+#include "api/api.h"
+#include "api/document/document.h"
+#include "api/events/receiver.h"
+#include "api/request/call.h"
+#include "api/request/operation.h"
+#include "api/request/refusal.h"
+#include "api/service/service_change.h"
+#include "document/cluster_document.h"
+#include "wire/value.h"
 
 /* Without a leader to ask an answer may be old: it says so in itself, and each row of a list does. */
 static void say_local(const struct api_call *call)
@@ -19,31 +18,31 @@ static void say_local(const struct api_call *call)
     const struct value *rows = value_get(result, "rows");
 
     if (reply->code == CONTROL_NOT_FOUND) {
-        api_not_known(call);
+        api_reject_without_leader(call);
     } else if (value_is(rows, VALUE_ARRAY)) {
         FOR_ITEMS(row, rows) {
-            api_fill(call, (struct value *)row, "local %d", true);
+            value_fill(call->arena, (struct value *)row, "local %d", true);
         }
     }
-    api_fill(call, result, "local %d?",
-             reply->code == CONTROL_DONE && value_is(result, VALUE_MAP) && !streq(call->request->op, "status"));
+    value_fill(call->arena, result, "local %d?",
+               reply->code == CONTROL_DONE && value_is(result, VALUE_MAP) && !streq(call->request->op, "status"));
 }
 
 void api_read(const struct api_view *view, const struct control_request *request, struct value_arena *arena,
               struct control_reply *ret)
 {
     struct control_reply reply = { .code = CONTROL_DONE, .index = view->table->applied, .local = view->local };
-    const struct api_call call = api_begin(view, request, arena, &reply);
-    const struct api_operation *operation = api_operation(request->op);
+    const struct api_call call = api_make_call(view, request, arena, &reply);
+    const struct api_operation *operation = api_find_operation(request->op);
 
-    if (operation == NULL || operation->answer == NULL) {
-        api_no(&call, CONTROL_USAGE, "vipctl version tells which node runs which version",
-               "node %s (vipd %s) does not know the operation \"%s\": upgrade it first", view->daemon->node, VIPD_VERSION, request->op);
+    if (operation == NULL || operation->read == NULL) {
+        api_reject(&call, CONTROL_USAGE, "vipctl version tells which node runs which version",
+                   "node %s (vipd %s) does not know the operation \"%s\": upgrade it first", view->daemon->node, VIPD_VERSION, request->op);
     } else if (view->table->cluster_id == 0 && operation->kind == API_READ && !streq(request->op, "status") && !streq(request->op, "doctor")) {
         api_no_quorum(view, &reply); /* an empty table would be shown as the cluster's */
         reply.retry = false;
     } else {
-        struct value *result = operation->answer(&call);
+        struct value *result = operation->read(&call);
         reply.result = result != NULL ? result : reply.result;
         if (view->local) {
             say_local(&call);
@@ -64,7 +63,7 @@ static bool done_before(const struct api_call *call)
 
     if (table_done_before(call->table, call->request->id, &outcome)) {
         if (outcome.code == OUTCOME_DONE && call->view->note != NULL) {
-            api_restore_note(call);
+            api_restore_saved_result(call);
         }
         api_outcome(call->view, call->request, &outcome, call->arena, call->reply);
         return true;
@@ -90,10 +89,10 @@ static bool is_so_already(const struct table *table, const struct command *comma
         return table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
     }
     if (command->type == COMMAND_SERVICE_SET || command->type == COMMAND_SERVICE_DRAIN) {
-        return api_service_is_so(table, command);
+        return api_is_noop_service_command(table, command);
     }
     if (command->type == COMMAND_NOTIFY_SET) {
-        return api_notify_is_so(table, command);
+        return api_is_noop_receiver_command(table, command);
     }
     if (command->type == COMMAND_NODE_REMOVE) {
         return table->nodes[command->node_remove.node].removing;
@@ -108,8 +107,8 @@ int api_command(const struct api_view *view, const struct control_request *reque
                 struct value_arena *arena, struct command *ret, struct control_reply *ret_reply)
 {
     struct control_reply reply = { .code = CONTROL_FAILED };
-    const struct api_call call = api_begin(view, request, arena, &reply);
-    const struct api_operation *operation = api_operation(request->op);
+    const struct api_call call = api_make_call(view, request, arena, &reply);
+    const struct api_operation *operation = api_find_operation(request->op);
     struct command command;
 
     memset(&command, 0, sizeof command);
@@ -118,8 +117,8 @@ int api_command(const struct api_view *view, const struct control_request *reque
     command.request = request->id;
     TEXT_COPY(command.who, who);
     if (operation == NULL || operation->translate == NULL) {
-        api_no(&call, CONTROL_USAGE, "vipctl version tells which node runs which version",
-               "node %s (vipd %s) does not know the change \"%s\": upgrade it first", view->daemon->node, VIPD_VERSION, request->op);
+        api_reject(&call, CONTROL_USAGE, "vipctl version tells which node runs which version",
+                   "node %s (vipd %s) does not know the change \"%s\": upgrade it first", view->daemon->node, VIPD_VERSION, request->op);
     } else if (!done_before(&call) && operation->translate(&call, &command)) {
         if (!is_so_already(view->table, &command)) {
             *ret = command;

@@ -1,82 +1,104 @@
 /* Each operation of the control protocol, in one row: its name, where it is answered (see api.h), and by which function. Those
  * without one are answered by the daemon: it waits, or asks another node. */
 
-#include "api/private.h"
+#include "api/request/operation.h"
+
+#include "api/api.h"
+#include "api/cluster/maintenance.h"
+#include "api/cluster/member.h"
+#include "api/cluster/metrics.h"
+#include "api/cluster/status.h"
+#include "api/cluster/version.h"
+#include "api/document/document.h"
+#include "api/events/history.h"
+#include "api/events/receiver.h"
+#include "api/problems/doctor.h"
+#include "api/request/command.h"
+#include "api/request/object.h"
+#include "api/request/read.h"
+#include "api/request/wait.h"
+#include "api/service/service_change.h"
+#include "api/vip/bgp.h"
+#include "api/vip/check.h"
+#include "api/vip/explain.h"
+#include "api/vip/group.h"
+#include "api/vip/hook.h"
+#include "api/vip/vip_many.h"
 
 static const struct api_operation operations[] = {
-    { "status", API_READ, .answer = api_status },
-    { "vip.list", API_READ, .answer = api_vip_list },
-    { "vip.show", API_READ, .answer = api_vip_show },
-    { "node.list", API_READ, .answer = api_node_list },
-    { "node.show", API_READ, .answer = api_node_show },
-    { "history", API_READ, .answer = api_history },
-    { "leader", API_READ, .answer = api_leader },
-    { "explain", API_READ, .answer = api_explain },
-    { "plan", API_READ, .answer = api_plan },
-    { "settings", API_READ, .answer = api_settings },
-    { "bgp", API_READ, .answer = api_bgp },
-    { "diff", API_READ, .answer = api_diff },
-    { "export", API_READ, .answer = api_export },
-    { "revisions", API_READ, .answer = api_revisions },
-    { "daemon", API_OWN, .answer = api_own },
-    { "metrics", API_OWN, .answer = api_metrics },
-    { "doctor", API_READ, .answer = api_doctor },
-    { "version", API_OWN, .answer = api_version },
-    { "wait", API_WAIT, .answer = api_wait },
-    { "events", API_EVENTS, .answer = api_events },
+    { "status", API_READ, .read = api_show_status },
+    { "vip.list", API_READ, .read = api_list_vips },
+    { "vip.show", API_READ, .read = api_show_vip },
+    { "node.list", API_READ, .read = api_list_nodes },
+    { "node.show", API_READ, .read = api_show_node },
+    { "history", API_READ, .read = api_list_history },
+    { "leader", API_READ, .read = api_show_leader },
+    { "explain", API_READ, .read = api_explain_object },
+    { "plan", API_READ, .read = api_preview_moves },
+    { "settings", API_READ, .read = api_show_settings },
+    { "bgp", API_READ, .read = api_list_bgp_sessions },
+    { "diff", API_READ, .read = api_diff_document },
+    { "export", API_READ, .read = api_export_document },
+    { "revisions", API_READ, .read = api_list_revisions },
+    { "daemon", API_OWN, .read = api_show_daemon },
+    { "metrics", API_OWN, .read = api_show_metrics },
+    { "doctor", API_READ, .read = api_run_doctor },
+    { "version", API_OWN, .read = api_show_versions },
+    { "wait", API_WAIT, .read = api_show_wait_state },
+    { "events", API_EVENTS, .read = api_list_events },
     { "vip.announce", .kind = API_HOLDER },
-    { "vip.add", API_CHANGE, .translate = api_vip_add },
-    { "vip.set", API_CHANGE, .translate = api_vip_set },
-    { "vip.del", API_CHANGE, .translate = api_vip_del },
-    { "vip.move", API_CHANGE, .translate = api_vip_move },
-    { "vip.enable", API_CHANGE, .translate = api_vip_able },
-    { "vip.disable", API_CHANGE, .translate = api_vip_able },
-    { "drain", API_CHANGE, .translate = api_drain },
-    { "undrain", API_CHANGE, .translate = api_drain },
-    { "settings.set", API_CHANGE, .translate = api_settings_set },
-    { "rebalance", API_CHANGE, .translate = api_rebalance },
-    { "apply", API_CHANGE, .translate = api_apply },
-    { "rollback", API_CHANGE, .translate = api_apply },
-    { "node.add", API_CHANGE, .translate = api_node_add },
-    { "node.set", API_CHANGE, .translate = api_node_set },
-    { "node.remove", API_CHANGE, .translate = api_node_remove },
+    { "vip.add", API_CHANGE, .translate = api_add_vips },
+    { "vip.set", API_CHANGE, .translate = api_change_vip },
+    { "vip.del", API_CHANGE, .translate = api_delete_vips },
+    { "vip.move", API_CHANGE, .translate = api_move_vips },
+    { "vip.enable", API_CHANGE, .translate = api_enable_or_disable_vips },
+    { "vip.disable", API_CHANGE, .translate = api_enable_or_disable_vips },
+    { "drain", API_CHANGE, .translate = api_set_node_draining },
+    { "undrain", API_CHANGE, .translate = api_set_node_draining },
+    { "settings.set", API_CHANGE, .translate = api_change_settings },
+    { "rebalance", API_CHANGE, .translate = api_rebalance_vips },
+    { "apply", API_CHANGE, .translate = api_apply_document },
+    { "rollback", API_CHANGE, .translate = api_apply_document },
+    { "node.add", API_CHANGE, .translate = api_add_node },
+    { "node.set", API_CHANGE, .translate = api_change_node },
+    { "node.remove", API_CHANGE, .translate = api_remove_node },
 #if VIPD_PRETEND_FORMAT
-    { "mark", API_CHANGE, .translate = api_mark },
+    { "mark", API_CHANGE, .translate = api_set_test_mark },
 #endif
-    { "group.list", API_READ, .answer = api_group_list },
-    { "group.show", API_READ, .answer = api_group_show },
-    { "check.list", API_READ, .answer = api_object_list },
-    { "check.show", API_READ, .answer = api_object_show },
-    { "check.own", API_OWN, .answer = api_check_own },
-    { "hook.own", API_OWN, .answer = api_hook_own },
-    { "check.add", API_CHANGE, .translate = api_object_add },
-    { "check.set", API_CHANGE, .translate = api_object_set },
-    { "check.del", API_CHANGE, .translate = api_object_del },
-    { "service.list", API_READ, .answer = api_object_list },
-    { "service.show", API_READ, .answer = api_object_show },
+    { "group.list", API_READ, .read = api_list_groups },
+    { "group.show", API_READ, .read = api_show_group },
+    { "check.list", API_READ, .read = api_list_objects },
+    { "check.show", API_READ, .read = api_show_object },
+    { "check.own", API_OWN, .read = api_list_local_check_results },
+    { "hook.own", API_OWN, .read = api_list_local_hook_runs },
+    { "check.add", API_CHANGE, .translate = api_add_object },
+    { "check.set", API_CHANGE, .translate = api_change_object },
+    { "check.del", API_CHANGE, .translate = api_delete_object },
+    { "service.list", API_READ, .read = api_list_objects },
+    { "service.show", API_READ, .read = api_show_object },
     { "service.report", .kind = API_REPORT },
-    { "service.add", API_CHANGE, .translate = api_object_add },
-    { "service.set", API_CHANGE, .translate = api_object_set },
-    { "service.del", API_CHANGE, .translate = api_object_del },
-    { "service.drain", API_CHANGE, .translate = api_service_drain },
-    { "service.undrain", API_CHANGE, .translate = api_service_drain },
-    { "notify.list", API_READ, .answer = api_object_list },
-    { "notify.show", API_READ, .answer = api_object_show },
+    { "service.add", API_CHANGE, .translate = api_add_object },
+    { "service.set", API_CHANGE, .translate = api_change_object },
+    { "service.del", API_CHANGE, .translate = api_delete_object },
+    { "service.drain", API_CHANGE, .translate = api_set_backend_draining },
+    { "service.undrain", API_CHANGE, .translate = api_set_backend_draining },
+    { "notify.list", API_READ, .read = api_list_objects },
+    { "notify.show", API_READ, .read = api_show_object },
     { "notify.report", .kind = API_REPORT },
     { "node.report", .kind = API_REPORT },
-    { "notify.add", API_CHANGE, .translate = api_object_add },
-    { "notify.set", API_CHANGE, .translate = api_object_set },
-    { "notify.del", API_CHANGE, .translate = api_object_del },
-    { "notify.test", API_CHANGE, .translate = api_notify_test },
-    { "maintenance.plan", API_READ, .answer = api_maintenance_plan },
-    { "maintenance.show", API_READ, .answer = api_maintenance_row },
-    { "maintenance.begin", API_CHANGE, .translate = api_maintenance_begin },
-    { "maintenance.claim", API_CHANGE, .translate = api_maintenance_change },
-    { "maintenance.beat", API_CHANGE, .translate = api_maintenance_change },
-    { "maintenance.end", API_CHANGE, .translate = api_maintenance_change },
-    { "maintenance.pause", API_CHANGE, .translate = api_maintenance_change },
-    { "maintenance.resume", API_CHANGE, .translate = api_maintenance_change },
-    { "maintenance.abort", API_CHANGE, .translate = api_maintenance_change },
+    { "notify.add", API_CHANGE, .translate = api_add_object },
+    { "notify.set", API_CHANGE, .translate = api_change_object },
+    { "notify.del", API_CHANGE, .translate = api_delete_object },
+    { "notify.test", API_CHANGE, .translate = api_send_test_notification },
+    { "maintenance.plan", API_READ, .read = api_plan_maintenance },
+    { "maintenance.show", API_READ, .read = api_show_maintenance },
+    { "maintenance.begin", API_CHANGE, .translate = api_begin_maintenance },
+    { "maintenance.claim", API_CHANGE, .translate = api_change_maintenance },
+    { "maintenance.beat", API_CHANGE, .translate = api_change_maintenance },
+    { "maintenance.end", API_CHANGE, .translate = api_change_maintenance },
+    { "maintenance.pause", API_CHANGE, .translate = api_change_maintenance },
+    { "maintenance.resume", API_CHANGE, .translate = api_change_maintenance },
+    { "maintenance.abort", API_CHANGE, .translate = api_change_maintenance },
     { "leader.transfer", .kind = API_DAEMON },
     { "invite", .kind = API_NODE },
     { "key.show", .kind = API_NODE },
@@ -86,7 +108,7 @@ static const struct api_operation operations[] = {
     { "key.drop", .kind = API_NODE },
 };
 
-const struct api_operation *api_operation(const char *op)
+const struct api_operation *api_find_operation(const char *op)
 {
     FOR_ALL(operation, operations) {
         if (streq(operation->op, op)) {
@@ -98,6 +120,6 @@ const struct api_operation *api_operation(const char *op)
 
 enum api_kind api_kind(const char *op)
 {
-    const struct api_operation *operation = api_operation(op);
+    const struct api_operation *operation = api_find_operation(op);
     return operation != NULL ? operation->kind : API_UNKNOWN;
 }

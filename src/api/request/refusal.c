@@ -1,7 +1,12 @@
 /* Refusals that many operations have in common. */
 
-#include "api/private.h"
+#include "api/request/refusal.h"
+
+#include "api/api.h"
+#include "api/request/call.h"
+#include "ownership/core.h"
 #include "table/upgrade.h"
+#include "wire/value.h"
 
 static void refuse(struct value_arena *arena, struct control_reply *ret, enum control_code code, const char *hint, const char *format,
                    va_list args)
@@ -22,14 +27,13 @@ void api_refuse(struct value_arena *arena, struct control_reply *ret, enum contr
     va_end(args);
 }
 
-int api_no(const struct api_call *call, enum control_code code, const char *hint, const char *format, ...)
+void api_reject(const struct api_call *call, enum control_code code, const char *hint, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
     refuse(call->arena, call->reply, code, hint, format, args);
     va_end(args);
-    return SLOT_NONE;
 }
 
 void api_no_quorum(const struct api_view *view, struct control_reply *ret)
@@ -59,10 +63,23 @@ void api_unknown(struct control_reply *ret)
     };
 }
 
-bool api_has_format(const struct api_call *call, uint32_t since, const char *what)
+bool api_require_format(const struct api_call *call, uint32_t since, const char *what)
 {
     char why[192];
 
-    return !format_lacks(call->table, since, why) || api_deny(call, CONTROL_FAILED, "vipctl version tells which node runs which version", "%s: %s", what,
-                                                              why[0] != '\0' ? why : "the cluster is about to go over to the format for that: try again");
+    if (format_lacks(call->table, since, why)) {
+        api_reject(call, CONTROL_FAILED, "vipctl version tells which node runs which version", "%s: %s", what,
+                                                         why[0] != '\0' ? why : "the cluster is about to go over to the format for that: try again");
+        return false;
+    }
+    return true;
+}
+
+void api_reject_without_leader(const struct api_call *call)
+{
+    const char *error = call->reply->error;
+
+    api_reject(call, CONTROL_NO_QUORUM, "another node may know more; vipctl doctor tells what to do here",
+               "this node has no leader to ask, and by what it knows itself %s", error);
+    call->reply->retry = true;
 }

@@ -1,11 +1,25 @@
 /* A VIP, a node: as rows of lists. Scripts rely on their keys (docs/json.md). */
 
-#include "api/private.h"
+#include "api/request/rows.h"
+
+#include "api/api.h"
+#include "api/cluster/version.h"
+#include "api/events/event.h"
+#include "api/problems/finding.h"
+#include "api/problems/reached.h"
+#include "api/request/attribute.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/vip/check.h"
+#include "ownership/core.h"
+#include "ownership/standing.h"
+#include "table/attribute.h"
 #include "table/bgp.h"
 #include "table/vip_texts.h"
 #include "table/vmac.h"
+#include "wire/value.h"
 
-const char *api_vip_state_text(enum vip_state state)
+const char *api_vip_state_to_string(enum vip_state state)
 {
     switch (state) {
     case VIP_HELD:
@@ -24,7 +38,7 @@ const char *api_vip_state_text(enum vip_state state)
     return "unknown";
 }
 
-const char *api_node_state_text(enum node_state state)
+const char *api_node_state_to_string(enum node_state state)
 {
     switch (state) {
     case NODE_STATE_UP:
@@ -41,14 +55,14 @@ const char *api_node_state_text(enum node_state state)
     return "unknown";
 }
 
-const char *api_refusal(const struct api_call *call, int slot)
+const char *api_format_peer_rejection(const struct api_call *call, int slot)
 {
     const char *const *refusals = call->daemon->refusals;
 
-    return refusals == NULL || refusals[slot] == NULL ? "" : api_phrase(call, ": %s", refusals[slot]);
+    return refusals == NULL || refusals[slot] == NULL ? "" : api_format(call, ": %s", refusals[slot]);
 }
 
-bool api_is_deaf(const struct api_view *view, int slot)
+bool api_node_lacks_lease(const struct api_view *view, int slot)
 {
     const struct node *node = &view->table->nodes[slot];
 
@@ -56,7 +70,7 @@ bool api_is_deaf(const struct api_view *view, int slot)
            core_node_lease_ms(view->core, slot, view->now) == 0;
 }
 
-bool api_has_link(const struct node *node)
+bool api_node_has_link_up(const struct node *node)
 {
     bool up = false;
 
@@ -66,12 +80,12 @@ bool api_has_link(const struct node *node)
     return up;
 }
 
-bool api_lacks_link(const struct node *node)
+bool api_node_has_all_links_down(const struct node *node)
 {
-    return node->used && !node->witness && node->version[0] != '\0' && !api_has_link(node) && !node_faults_have_fence(&node->faults);
+    return node->used && !node->witness && node->version[0] != '\0' && !api_node_has_link_up(node) && !node_faults_have_fence(&node->faults);
 }
 
-int64_t api_vip_since(const struct api_call *call, int slot, enum vip_state state)
+int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum vip_state state)
 {
     const struct vip *vip = &call->table->vips[slot];
     int64_t since_ms = vip->moved_ms;
@@ -106,12 +120,12 @@ static const char *ago(const struct api_call *call, int64_t since_ms)
 
     s = MAX(s, 0);
     if (s < 120) {
-        return api_phrase(call, "%jds", s);
+        return api_format(call, "%jds", s);
     }
     if (s < 7200) {
-        return api_phrase(call, "%jdm", s / 60);
+        return api_format(call, "%jdm", s / 60);
     }
-    return api_phrase(call, "%jdh", s / 3600);
+    return api_format(call, "%jdh", s / 3600);
 }
 
 static const char *describe_drain(const struct api_call *call, int slot)
@@ -125,39 +139,39 @@ static const char *describe_drain(const struct api_call *call, int slot)
         return "under maintenance";
     }
     if (node->drained_by[0] != '\0') {
-        return api_phrase(call, "drained by %s", node->drained_by);
+        return api_format(call, "drained by %s", node->drained_by);
     }
     return "drained";
 }
 
-void api_node_trouble(const struct api_call *call, int slot, struct node_trouble *ret)
+void api_diagnose_node(const struct api_call *call, int slot, struct node_diagnosis *ret)
 {
     const struct node *node = &call->table->nodes[slot];
-    enum node_state state = api_node_state(call->view, slot);
-    const char *refusal = api_refusal(call, slot);
+    enum node_state state = api_get_node_state(call->view, slot);
+    const char *refusal = api_format_peer_rejection(call, slot);
     uint32_t held_ms = core_hold_down_ms(call->core, slot, call->now);
     bool gone = state == NODE_STATE_FENCED || state == NODE_STATE_DOWN;
 
-    *ret = (struct node_trouble){ .since_ms = node->since_ms };
+    *ret = (struct node_diagnosis){ .since_ms = node->since_ms };
     if (gone && node->status == NODE_ADMITTED) {
         ret->since_ms = 0; /* it has been silent for a moment: the time is that of its admission */
     }
     if (gone && held_ms > 0) {
-        ret->why = api_phrase(call, "came and went too often: it is taken back in %u s", (held_ms + 999) / 1000);
+        ret->why = api_format(call, "came and went too often: it is taken back in %u s", (held_ms + 999) / 1000);
     } else if (gone && refusal[0] != '\0') {
         ret->why = refusal + 2; /* without the colon */
     } else if (gone && node->leaving) {
         ret->why = "shut down in order";
     } else if (gone) {
-        ret->why = ret->since_ms > 0 ? api_phrase(call, "not heard for %s", ago(call, ret->since_ms)) : "not heard";
+        ret->why = ret->since_ms > 0 ? api_format(call, "not heard for %s", ago(call, ret->since_ms)) : "not heard";
     } else if (state == NODE_STATE_DRAINING || state == NODE_STATE_DRAINED) {
         ret->since_ms = node->draining ? node->drained_ms : ret->since_ms;
         ret->why = describe_drain(call, slot);
-    } else if (api_is_deaf(call->view, slot)) {
+    } else if (api_node_lacks_lease(call->view, slot)) {
         ret->why = "heard, but hears no majority itself";
     } else if (node_faults_have_fence(&node->faults) && !node->witness) {
         ret->why = impairment_text(IMPAIRMENT_FENCE);
-    } else if (api_lacks_link(node)) {
+    } else if (api_node_has_all_links_down(node)) {
         ret->why = "none of its interfaces for VIPs is up";
     } else if (core_disk_late_ms(call->core, slot, call->now) > 0) {
         ret->why = "its disk does not answer";
@@ -175,8 +189,8 @@ static void put_foreign(const struct api_call *call, struct value *row, int slot
     if (kind == CONFLICT_NONE) {
         return;
     }
-    api_fill(call, row, "foreign %p",
-             api_row(call, "mac %s, outcome %s, since_ms %jd", mac, conflict_kind_text(kind), call->table->vips[slot].conflict.at_ms));
+    value_fill(call->arena, row, "foreign %p",
+               value_row(call->arena, "mac %s, outcome %s, since_ms %jd", mac, conflict_kind_text(kind), call->table->vips[slot].conflict.at_ms));
 }
 
 /* The attributes that a user gave and that differ from the defaults. Each row has `dev` and `enabled`; hooks are its own and its group's. */
@@ -185,12 +199,12 @@ static void put_attributes(const struct api_call *call, struct value *row, const
     const struct table *table = call->table;
     const struct vip_texts texts = table_vip_texts(table, (int)(vip - table->vips));
     uint32_t given = vip_given(&vip->settings, &texts) & ~(uint32_t)(VIP_SET_ENABLED | VIP_SET_DEV | VIP_SET_VMAC);
-    uint64_t failing = api_failing(table, vip, vip->owner);
+    uint64_t failing = api_get_failing_checks(table, vip, vip->owner);
     struct hook hooks[HOOK_POINTS_N];
     char mac[VMAC_TEXT_SIZE];
 
     if (vip->group != SLOT_NONE) {
-        api_fill(call, row, "group %s", table->groups[vip->group].name);
+        value_fill(call->arena, row, "group %s", table->groups[vip->group].name);
     }
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         if ((given & attribute->bit) != 0) {
@@ -198,49 +212,49 @@ static void put_attributes(const struct api_call *call, struct value *row, const
         }
     }
     if (vip->settings.vmac != 0) {
-        api_fill(call, row, "vmac %s", vmac_format(&vip->address.addr, vip->settings.vmac, mac));
+        value_fill(call->arena, row, "vmac %s", vmac_format(&vip->address.addr, vip->settings.vmac, mac));
     }
     if (failing != 0) {
-        api_fill(call, row, "failing %p", api_check_names(call, failing));
+        value_fill(call->arena, row, "failing %p", api_list_check_names(call, failing));
     }
     for (int i = 0; i < HOOK_POINTS_N; i++) {
         const struct hook *hook = table_hook(table, vip, (enum hook_point)i);
         hooks[i] = hook != NULL ? *hook : (struct hook){ .timeout_ms = 0 };
     }
     if (hooks_any(hooks)) {
-        api_fill(call, row, "hooks %p", api_hooks(call, hooks));
+        value_fill(call->arena, row, "hooks %p", api_make_hooks_map(call, hooks));
     }
 }
 
-struct value *api_vip_row(const struct api_call *call, int slot)
+struct value *api_make_vip_row(const struct api_call *call, int slot)
 {
     const struct table *table = call->table;
     const struct vip *vip = &table->vips[slot];
     const struct link *link = vip->owner >= 0 ? table_link_for(table, vip->owner, vip) : NULL;
     char why[192] = "";
-    enum vip_state state = api_vip_state(call->view, slot, why);
+    enum vip_state state = api_get_vip_state(call->view, slot, why);
 
-    if (state == VIP_UNHELD && vip->owner == SLOT_NONE && call->reply->index > 0 && call->changed) {
+    if (state == VIP_UNHELD && vip->owner == SLOT_NONE && call->reply->index > 0 && call->follows_change) {
         state = VIP_MOVING; /* the answer to a change is given before the leader has looked for a node */
         TEXT_PRINT(why, "a node is being looked for");
     }
     struct value *row =
-        api_row(call, "name %s, address %s, dev %s, owner %s, state %s, since_ms %jd, state_since_ms %jd, reason %s", vip->name,
-                PREFIX_TEXT(&vip->address), link != NULL ? link->name : vip->settings.dev, api_node_name(table, vip->owner),
-                api_vip_state_text(state), vip->moved_ms, api_vip_since(call, slot, state), reason_text(vip->reason));
-    enum reached reached = api_reached(call, slot, state, why);
-    api_put_reached(call, row, reached);
+        value_row(call->arena, "name %s, address %s, dev %s, owner %s, state %s, since_ms %jd, state_since_ms %jd, reason %s", vip->name,
+                  PREFIX_TEXT(&vip->address), link != NULL ? link->name : vip->settings.dev, api_get_node_name(table, vip->owner),
+                  api_vip_state_to_string(state), vip->moved_ms, api_get_vip_state_start_ms(call, slot, state), reason_text(vip->reason));
+    enum reached reached = api_get_vip_reachability(call, slot, state, why);
+    api_put_reachability(call, row, reached);
     if ((reached == REACHED_NO || (state != VIP_HELD && state != VIP_DISABLED)) && why[0] != '\0') {
-        api_fill(call, row, "why %s", why);
+        value_fill(call->arena, row, "why %s", why);
     } else if (state == VIP_HELD && vip_is_everywhere(vip)) {
-        api_fill(call, row, "why %s", api_phrase(call, "announced by %s", api_names(call, bgp_announcers(table, vip), 4)));
+        value_fill(call->arena, row, "why %s", api_format(call, "announced by %s", api_join_node_names(call, bgp_announcers(table, vip), 4)));
     } else if (state == VIP_HELD && (vip->reason == REASON_CRASH || vip->reason == REASON_HEALTH)) {
-        char because[API_WHY_SIZE];
-        api_fill(call, row, "why %s", api_because(table, vip->reason, vip->prev, vip->name, vip->moved, because));
+        char because[API_MOVE_REASON_SIZE];
+        value_fill(call->arena, row, "why %s", api_describe_move_reason(table, vip->reason, vip->prev, vip->name, vip->moved, because));
     }
-    api_fill(call, row, "moved %ju, enabled %d", vip->moved, vip->settings.enabled);
+    value_fill(call->arena, row, "moved %ju, enabled %d", vip->moved, vip->settings.enabled);
     if (vip->prev != SLOT_NONE && vip->prev != vip->owner && vip_state_moves(state)) {
-        api_fill(call, row, "from %s", api_node_name(table, vip->prev));
+        value_fill(call->arena, row, "from %s", api_get_node_name(table, vip->prev));
     }
     put_foreign(call, row, slot);
     put_attributes(call, row, vip);
@@ -259,9 +273,9 @@ static void count_shares(const struct api_view *view, struct shares *ret)
     char why[192];
 
     memset(ret, 0, sizeof *ret);
-    api_loads(table, ret->owned);
+    api_count_vips_per_node(table, ret->owned);
     FOR_USED_VIPS(slot, vip, table) {
-        if (vip->owner >= 0 && api_vip_state(view, slot, why) == VIP_HELD) {
+        if (vip->owner >= 0 && api_get_vip_state(view, slot, why) == VIP_HELD) {
             ret->held[vip->owner]++;
         }
     }
@@ -271,29 +285,29 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
 {
     const struct node *node = &call->table->nodes[slot];
 
-    struct value *row = api_row(call, "id %ju, name %s, address %s, role %s", node->id, node->name, ENDPOINT_TEXT(&node->at),
-                                node_role_text(node->role));
-    enum node_state state = api_node_state(call->view, slot);
+    struct value *row = value_row(call->arena, "id %ju, name %s, address %s, role %s", node->id, node->name, ENDPOINT_TEXT(&node->at),
+                                  node_role_text(node->role));
+    enum node_state state = api_get_node_state(call->view, slot);
     bool known = api_has_quorum(call->view) || node->id == call->daemon->id || state != NODE_STATE_DOWN;
-    api_fill(call, row, "status %s", known ? api_node_state_text(state) : "unknown"); /* it is this node that hears nobody */
-    api_fill(call, row, "leader %d, lease_ms %u, vips %u, owns %u, witness %d", node->id != 0 && core_leader(call->core) == node->id,
-             core_node_lease_ms(call->core, slot, call->now), shares->held[slot], shares->owned[slot], node->witness);
+    value_fill(call->arena, row, "status %s", known ? api_node_state_to_string(state) : "unknown"); /* it is this node that hears nobody */
+    value_fill(call->arena, row, "leader %d, lease_ms %u, vips %u, owns %u, witness %d", node->id != 0 && core_leader(call->core) == node->id,
+               core_node_lease_ms(call->core, slot, call->now), shares->held[slot], shares->owned[slot], node->witness);
     if (node->wish != WISH_AUTO) {
-        api_fill(call, row, "role_wanted %s", node_wish_text(node->wish));
+        value_fill(call->arena, row, "role_wanted %s", node_wish_text(node->wish));
     }
-    api_fill(call, row, "removing %d?", node->removing);
-    struct node_trouble trouble;
-    api_node_trouble(call, slot, &trouble);
+    value_fill(call->arena, row, "removing %d?", node->removing);
+    struct node_diagnosis trouble;
+    api_diagnose_node(call, slot, &trouble);
     if (!known) {
-        trouble = (struct node_trouble){ .since_ms = call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now), .why = "not heard by this node" };
+        trouble = (struct node_diagnosis){ .since_ms = call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now), .why = "not heard by this node" };
     }
-    api_fill(call, row, "since_ms %jd, why %s, version %s, reads %s, credential %d",
-             trouble.since_ms > 0 ? trouble.since_ms : node->since_ms, trouble.why, node->version,
-             api_reads(call, node->reads_first, node->reads_last), node_has_credential(node));
+    value_fill(call->arena, row, "since_ms %jd, why %s, version %s, reads %s, credential %d",
+               trouble.since_ms > 0 ? trouble.since_ms : node->since_ms, trouble.why, node->version,
+               api_describe_format_range(call, node->reads_first, node->reads_last), node_has_credential(node));
     return row;
 }
 
-struct value *api_node_row(const struct api_call *call, int slot)
+struct value *api_make_node_row(const struct api_call *call, int slot)
 {
     struct shares shares;
 
@@ -301,14 +315,24 @@ struct value *api_node_row(const struct api_call *call, int slot)
     return node_row(call, slot, &shares);
 }
 
-struct value *api_node_rows(const struct api_call *call)
+struct value *api_make_node_rows(const struct api_call *call)
 {
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
     struct shares shares;
 
     count_shares(call->view, &shares);
     FOR_NODES(slot, call->table) {
-        api_push(call, rows, node_row(call, slot, &shares));
+        value_push(call->arena, rows, node_row(call, slot, &shares));
     }
     return rows;
+}
+
+void api_count_vips_per_node(const struct table *table, uint32_t ret[NODES_MAX])
+{
+    memset(ret, 0, NODES_MAX * sizeof ret[0]);
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (vip->used && vip->owner >= 0) {
+            ret[vip->owner]++;
+        }
+    }
 }

@@ -1,21 +1,30 @@
 /* What a change would come to: it is applied to a copy of the table, and the planner says what it would move then. */
 
-#include "api/private.h"
+#include "api/request/trial.h"
+
+#include "api/api.h"
+#include "api/request/call.h"
+#include "api/service/service_change.h"
+#include "api/service/service_plan.h"
+#include "api/vip/explain.h"
+#include "api/vip/group.h"
+#include "placement/plan.h"
 #include "table/track.h"
 #include "table/vip_texts.h"
+#include "wire/value.h"
 
 /* The moves that would follow, as rows. */
 static struct value *plan_after(const struct api_call *call, const struct table *after)
 {
-    struct plan_input input = api_plan_now(call->view);
-    struct value *rows = api_list(call);
+    struct plan_input input = api_make_plan_input(call->view);
+    struct value *rows = value_array(call->arena);
 
     input.table = after;
     input.rebalance = plan_rebalances(after);
     input.patient = after->rebalance != 0;
     uint32_t n = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
     for (uint32_t i = 0; i < n && i < API_ROWS_MAX; i++) {
-        api_push(call, rows, api_move_row(call, after, &call->scratch->moves[i]));
+        value_push(call->arena, rows, api_make_move_row(call, after, &call->scratch->moves[i]));
     }
     return rows;
 }
@@ -24,7 +33,7 @@ static struct value *plan_after(const struct api_call *call, const struct table 
 static struct value *services_after(const struct api_call *call, const struct table *after, const struct value *moves)
 {
     uint64_t *nowhere = call->scratch->taken;
-    struct value *rows = api_services_after(call, after);
+    struct value *rows = api_predict_change_effects_on_services(call, after);
 
     if (rows == NULL || rows->n > 0 || moves == NULL) {
         return rows;
@@ -33,7 +42,7 @@ static struct value *services_after(const struct api_call *call, const struct ta
     FOR_FIRST(move, call->scratch->moves, moves->n) {
         bits_put(nowhere, move->vip, move->to == SLOT_NONE);
     }
-    return api_services_moved(call, call->scratch->moves, moves->n, nowhere, 0);
+    return api_predict_move_effects_on_services(call, call->scratch->moves, moves->n, nowhere, 0);
 }
 
 /* Interfaces that nothing tracked before: nodes tell of them once the change is done. Those that carry VIPs are as they are, others count as up, but for the loopback interface,
@@ -68,7 +77,7 @@ static void assume_tracked(struct table *after)
 
 struct api_effects api_trial(const struct api_view *view, const struct command *command, struct value_arena *arena, struct outcome *ret)
 {
-    const struct api_call call = API_UNASKED(view, arena);
+    const struct api_call call = API_INTERNAL_CALL(view, arena);
     struct table *copy = calloc(1, sizeof *copy);
     struct api_effects effects = { 0 };
 
@@ -81,8 +90,8 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
         if (ret->code == OUTCOME_DONE) {
             effects.moves = plan_after(&call, copy);
             effects.services = services_after(&call, copy, effects.moves);
-            effects.warnings = api_groups_split(copy, arena, NULL);
-            api_warn_of_hidden_ports(copy, arena, copy->applied, effects.warnings);
+            effects.warnings = api_warn_of_split_groups(copy, arena, NULL);
+            api_warn_of_unbracketed_ports(copy, arena, copy->applied, effects.warnings);
         }
     }
     free(copy);
@@ -94,7 +103,7 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
 void api_choose_owners(const struct api_call *call, struct command *command)
 {
     struct table *after = &call->scratch->sandbox;
-    struct plan_input input = api_plan_now(call->view);
+    struct plan_input input = api_make_plan_input(call->view);
     struct move *moves = call->scratch->moves;
     uint32_t n_vips = command->vip_add.n_vips;
     struct outcome outcome;

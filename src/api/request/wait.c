@@ -1,8 +1,22 @@
 /* `--wait`: whether a change is real, not only committed. The client's library asks again and again; the daemon answers
  * at once when it is so and else after about a second. */
 
-#include "api/private.h"
+#include "api/request/wait.h"
+
+#include "api/api.h"
+#include "api/cluster/maintenance.h"
+#include "api/cluster/member.h"
+#include "api/problems/kernel_errors.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "api/request/rows.h"
+#include "api/service/service_rows.h"
+#include "base/buffer.h"
+#include "ownership/core.h"
 #include "table/zone.h"
+#include "wire/value.h"
 
 #define WHY_SIZE 352
 
@@ -24,7 +38,7 @@ static bool changes_routes(const struct control_request *request)
 }
 
 /* The wait for one change: which VIPs or which node, and what of them. */
-struct value *api_wait_for(struct value_arena *arena, const struct control_request *request)
+struct value *api_make_wait_args(struct value_arena *arena, const struct control_request *request)
 {
     const struct value *vips = value_get(request->args, "vips");
     const char *to = value_get_string(request->args, "to", NULL);
@@ -35,7 +49,7 @@ struct value *api_wait_for(struct value_arena *arena, const struct control_reque
     if (vips != NULL) {
         struct value *names = value_array(arena);
         FOR_ITEMS(item, vips) {
-            value_say(arena, names, "%s", api_named(request, item, (char[NAME_SIZE]){0}));
+            value_say(arena, names, "%s", api_get_vip_name_after_change(request, item, (char[NAME_SIZE]){0}));
         }
         value_put(arena, wait, "vips", names);
     }
@@ -84,7 +98,7 @@ static bool deleted_settled(const struct api_view *view, const char *name, char 
     if (slot == SLOT_NONE || core_vip_settled(view->core, slot, view->now)) {
         return true;
     }
-    const char *prev = api_node_name(view->table, view->table->vips[slot].prev);
+    const char *prev = api_get_node_name(view->table, view->table->vips[slot].prev);
     snprintf(why, WHY_SIZE, "%.60s is still being released by %.63s", name, prev != NULL ? prev : "its owner");
     return false;
 }
@@ -92,7 +106,7 @@ static bool deleted_settled(const struct api_view *view, const char *name, char 
 /* Whether some node could own it now, so that an owner that may not is about to change. */
 static bool has_candidate(const struct api_view *view, const struct vip *vip)
 {
-    uint64_t usable = api_usable(view);
+    uint64_t usable = api_get_usable_nodes(view);
 
     for (int node = 0; node < NODES_MAX; node++) {
         if (usable >> node & 1 && table_may_own(view->table, node, vip)) {
@@ -106,7 +120,7 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
 {
     const struct vip *vip = &view->table->vips[slot];
     char state_why[192] = "";
-    enum vip_state state = api_vip_state(view, slot, state_why);
+    enum vip_state state = api_get_vip_state(view, slot, state_why);
 
     if (!vip->settings.enabled) {
         snprintf(why, WHY_SIZE, "%.63s is still being released", vip->name);
@@ -117,7 +131,7 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
         return false;
     }
     if (to != SLOT_NONE && vip->owner != to) {
-        snprintf(why, WHY_SIZE, "%.63s is still on %.63s", vip->name, api_node_name(view->table, vip->owner));
+        snprintf(why, WHY_SIZE, "%.63s is still on %.63s", vip->name, api_get_node_name(view->table, vip->owner));
         return false;
     }
     if ((!table_may_own(view->table, vip->owner, vip) && has_candidate(view, vip)) ||
@@ -138,7 +152,7 @@ static bool is_carried_out(const struct api_view *view, const char *until, uint6
 static bool routes_settled(const struct api_view *view, int slot, char why[WHY_SIZE])
 {
     const struct vip *vip = &view->table->vips[slot];
-    const char *error = api_route_error(view->table, vip);
+    const char *error = api_get_route_error(view->table, vip);
 
     if (!vip->settings.enabled || vip->owner == SLOT_NONE) {
         return true;
@@ -148,7 +162,7 @@ static bool routes_settled(const struct api_view *view, int slot, char why[WHY_S
         return false;
     }
     if (error != NULL) {
-        snprintf(why, WHY_SIZE, "%.63s is held, but the kernel of %.63s refuses %s", vip->name, api_node_name(view->table, vip->owner), error);
+        snprintf(why, WHY_SIZE, "%.63s is held, but the kernel of %.63s refuses %s", vip->name, api_get_node_name(view->table, vip->owner), error);
         return false;
     }
     return true;
@@ -165,7 +179,7 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
 
     FOR_ITEMS(item, vips) {
         const char *name = value_as_string(item, "");
-        int slot = api_vip_slot(view->table, name);
+        int slot = api_find_vip_slot(view->table, name);
         if (slot == SLOT_NONE) {
             if (!deleted_settled(view, name, why)) {
                 return false;
@@ -211,11 +225,11 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
         return true;
     }
     if (strncmp(until, "node.", 5) == 0) {
-        return api_member_settled(view, args, node, why, WHY_SIZE);
+        return api_is_node_change_in_effect(view, args, node, why, WHY_SIZE);
     }
     if (streq(until, "undrain")) {
         snprintf(why, WHY_SIZE, "%.63s is not up yet", name);
-        return api_node_state(view, node) == NODE_STATE_UP;
+        return api_get_node_state(view, node) == NODE_STATE_UP;
     }
     if (streq(until, "leader.transfer")) {
         snprintf(why, WHY_SIZE, "%.63s does not lead yet", name);
@@ -225,7 +239,7 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
         return true;
     }
     uint32_t loads[NODES_MAX];
-    api_loads(view->table, loads);
+    api_count_vips_per_node(view->table, loads);
     if (loads[node] > 0) {
         snprintf(why, WHY_SIZE, "%.63s still owns %u VIP%s", name, loads[node], plural(loads[node]));
         return false;
@@ -240,7 +254,7 @@ static bool any_moves(const struct api_view *view)
     char why[192];
 
     FOR_USED_VIPS(slot, vip, view->table) {
-        if (vip_state_moves(api_vip_state(view, slot, why))) {
+        if (vip_state_moves(api_get_vip_state(view, slot, why))) {
             return true;
         }
     }
@@ -267,10 +281,10 @@ static bool settled(const struct api_view *view, const struct control_request *r
         return node_settled(view, request->args, node, why);
     }
     if (value_get(request->args, "service") != NULL) {
-        return api_service_settled(view, request->args, why, WHY_SIZE);
+        return api_is_service_change_in_effect(view, request->args, why, WHY_SIZE);
     }
     if (strncmp(until, "maintenance.", 12) == 0) {
-        return api_maintenance_settled(view, why, WHY_SIZE);
+        return api_is_maintenance_change_in_effect(view, why, WHY_SIZE);
     }
     if (streq(until, "rebalance")) {
         snprintf(why, WHY_SIZE, "the loads are being evened out");
@@ -308,33 +322,34 @@ bool api_settled(const struct api_view *view, const struct control_request *requ
     return !*ret_bad && settled(view, request, why);
 }
 
-struct value *api_wait(const struct api_call *call)
+struct value *api_show_wait_state(const struct api_call *call)
 {
-    const struct value *vips = api_arg(call, "vips");
-    const char *node = api_arg_text(call, "node");
+    const struct value *vips = api_get_arg(call, "vips");
+    const char *node = api_get_string_arg(call, "node");
     char why[WHY_SIZE] = "";
 
     if (is_bad(call->request)) {
-        return api_none(call, CONTROL_USAGE, NULL, "a wait names up to %u VIPs", API_VIPS_MAX);
+        api_reject(call, CONTROL_USAGE, NULL, "a wait names up to %u VIPs", API_VIPS_MAX);
+        return NULL;
     }
-    struct value *result = api_map(call);
+    struct value *result = value_map(call->arena);
     bool done = settled(call->view, call->request, why);
-    api_fill(call, result, "settled %d", done);
+    value_fill(call->arena, result, "settled %d", done);
     if (!done) {
-        api_fill(call, result, "why %s", why);
+        value_fill(call->arena, result, "why %s", why);
     } else if (vips != NULL) {
-        struct value *rows = api_list(call);
+        struct value *rows = value_array(call->arena);
         FOR_ITEMS(item, vips) {
-            int slot = api_vip_slot(call->table, value_as_string(item, ""));
+            int slot = api_find_vip_slot(call->table, value_as_string(item, ""));
             if (slot != SLOT_NONE) {
-                api_push(call, rows, api_vip_row(call, slot));
+                value_push(call->arena, rows, api_make_vip_row(call, slot));
             }
         }
-        api_fill(call, result, "vips %p", rows);
-    } else if (api_arg_text(call, "service") != NULL && table_service_by_name(call->table, api_arg_text(call, "service")) != SLOT_NONE) {
-        api_fill(call, result, "service %p", api_service_row(call, table_service_by_name(call->table, api_arg_text(call, "service"))));
+        value_fill(call->arena, result, "vips %p", rows);
+    } else if (api_get_string_arg(call, "service") != NULL && table_service_by_name(call->table, api_get_string_arg(call, "service")) != SLOT_NONE) {
+        value_fill(call->arena, result, "service %p", api_make_service_row(call, table_service_by_name(call->table, api_get_string_arg(call, "service"))));
     } else if (node != NULL && table_node_find(call->table, node) != SLOT_NONE) {
-        api_fill(call, result, "node %p", api_node_row(call, table_node_find(call->table, node)));
+        value_fill(call->arena, result, "node %p", api_make_node_row(call, table_node_find(call->table, node)));
     }
     return result;
 }

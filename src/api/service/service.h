@@ -1,76 +1,96 @@
-#ifndef VIPD_API_SERVICE_H
-#define VIPD_API_SERVICE_H
+#ifndef VIPD_API_SERVICE_SERVICE_H
+#define VIPD_API_SERVICE_SERVICE_H
 
-/* How backends of services are doing, as each node finds for itself and tells the leader: by the request "service.report", which
- * needs no answer. Nothing of it is replicated. */
+/* The reports in which nodes describe the health and load of the backends of services.
+ *
+ * Each node checks the backends itself, and sends its results to the leader in the request "service.report",
+ * which gets no reply. Reports are not replicated. */
 
 #include "table/table.h"
 #include "wire/control.h"
 
 #define API_BACKEND_WHY_SIZE 128
 
+/* The health of a backend. The numbers are sent in reports. */
 enum api_verdict
 {
-    API_VERDICT_UNKNOWN = 0, /* not checked yet */
+    API_VERDICT_UNKNOWN = 0, /* The backend has not been checked yet. */
     API_VERDICT_PASSES,
     API_VERDICT_FAILS,
 };
 
-/* A backend as one node has it. */
+/* One node's report on one backend. */
 struct api_backend
 {
     struct endpoint at;
     enum api_verdict verdict;
-    int64_t since_ms; /* Unix, of the verdict; 0: not known */
-    bool failing;   /* its last check failed: the verdict may change soon */
-    uint32_t open;  /* connections through this node */
-    uint32_t rate;  /* new ones per second */
-    uint32_t unanswered; /* open ones that it has not answered, where those are many */
-    char why[API_BACKEND_WHY_SIZE]; /* what its last check said */
+    int64_t since_ms;    /* Unix time at which `verdict` last changed, or 0 if unknown */
+    bool failing;        /* true if the last check failed, so that `verdict` may change soon */
+    uint32_t open;       /* open connections through the reporting node */
+    uint32_t rate;       /* new connections per second */
+    uint32_t unanswered; /* open connections without a response from the backend, if there are many */
+    char why[API_BACKEND_WHY_SIZE]; /* the output of the backend's last health check */
 };
 
-/* A service as one node has it. */
+/* One node's report on one service. */
 struct api_service
 {
-    uint64_t created, changed; /* of the service that it is about, as that node had it when it last counted connections */
-    uint64_t checked;          /* `changed` of that by which it checks */
-    bool fresh;                /* struct service_health */
-    uint8_t n;
+    uint64_t created; /* the log index that created the service, which identifies it */
+    uint64_t changed; /* the service's `changed` index when the node last counted connections */
+    uint64_t checked; /* the service's `changed` index that the node's health checks are based on */
+    bool fresh;       /* true if the node saw the service being created; see struct service_health */
+    uint8_t n;        /* number of entries in `backends` */
     struct api_backend backends[BACKENDS_MAX];
 };
 
-/* What this node sent to a backend for clients, ever. */
+/* The total traffic of clients that this node has forwarded to one backend. */
 struct api_traffic
 {
-    uint64_t flows, packets, bytes;
+    uint64_t flows;
+    uint64_t packets;
+    uint64_t bytes;
 };
 
-/* Of this node's checks of a backend, since it began. */
+/* The counters of this node's health checks of one backend. */
 struct api_backend_checks
 {
-    uint64_t runs, failures, changes;
+    uint64_t runs;
+    uint64_t failures;
+    uint64_t changes; /* transitions between passing and failing */
 };
 
-/* What is known of them: from this node's own checks, and, on the leader, from the others' reports. */
+/* The callbacks by which the API queries the daemon about services. The daemon knows its own results and, on
+ * the leader, the reports of the other nodes. `node` and `service` are slots. */
 struct api_services
 {
     const void *ud;
-    /* NULL: that node has said nothing of it, or not lately. */
+
+    /* Returns the node's report on the service, or NULL if there is no recent report. */
     const struct api_service *(*of)(const void *ud, int node, int service);
-    /* false: this node has not counted it, and sends nothing there. */
+
+    /* Stores the traffic to the backend `at` in `*ret`. Returns false if this node has no counters for it. */
     bool (*traffic)(const void *ud, int service, const struct endpoint *at, struct api_traffic *ret);
-    /* false: this node does not check it. */
+
+    /* Stores the check counters of the backend `at` in `*ret`. Returns false if this node does not check it.
+     */
     bool (*checks)(const void *ud, int service, const struct endpoint *at, struct api_backend_checks *ret);
 };
 
-/* The backend's line, by its address and port; NULL: there is none. */
-const struct api_backend *api_backend_of(const struct api_service *service, const struct endpoint *at);
-/* By the places that the table's service has them in. */
-struct service_health api_service_health(const struct service *service, const struct api_service *as);
+/* Returns the entry of `report` for the backend with the address and port `at`. Returns NULL if `report` is
+ * NULL or has no such entry. */
+const struct api_backend *api_backend_of(const struct api_service *report, const struct endpoint *at);
 
-/* A report as the arguments of a request, and back: the slot of the service that it is about, or SLOT_NONE: there is no such any more,
- * or it makes no sense. */
-const struct value *api_report_args(struct value_arena *arena, const char *name, const struct api_service *as);
-int api_report_read(const struct table *table, const struct control_request *request, struct api_service *ret);
+/* Returns which backends pass and fail according to `report`, which may be NULL. The result's bits are
+ * indexes into `service->backends`. */
+struct service_health api_service_health(const struct service *service, const struct api_service *report);
+
+/* Encodes `report` on the service `name`. Returns the arguments of a "service.report" request, in `arena`. */
+const struct value *api_report_args(struct value_arena *arena, const char *name,
+                                    const struct api_service *report);
+
+/* Parses a "service.report" request into `*ret`. Returns the service's slot, or SLOT_NONE if the service no
+ * longer exists or the report is malformed. */
+int api_report_read(const struct table *table, const struct control_request *request,
+                    struct api_service *ret);
 
 #endif

@@ -1,24 +1,38 @@
 /* Changes of services. */
 
-#include "api/private.h"
+#include "api/service/service_change.h"
+
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "api/service/service.h"
+#include "api/service/service_rows.h"
+#include "base/buffer.h"
 #include "table/service_text.h"
+#include "wire/value.h"
 
 static bool read_backend(const struct api_call *call, struct service *service, const char *text)
 {
     const char *wrong = service_read(service, SERVICE_TO, text);
 
-    return wrong == NULL || api_no(call, CONTROL_USAGE, NULL, "add: '%.60s' %s", text, wrong) != SLOT_NONE;
+    if (wrong != NULL) {
+        api_reject(call, CONTROL_USAGE, NULL, "add: '%.60s' %s", text, wrong);
+        return false;
+    }
+    return true;
 }
 
 /* -------------------------------------------------------------------------------------------------- single backends */
 
 static bool say_no_backend(const struct api_call *call, const struct service *service, int found, const char *text)
 {
-    return api_deny(call, found == SLOT_NONE ? CONTROL_NOT_FOUND : CONTROL_USAGE,
-                    api_phrase(call, "vipctl service show %s lists them", service->name),
-                    found == SLOT_NONE ? "service %s has no backend \"%.80s\""
-                                       : "service %s has several backends %.80s: say which port, too",
-                    service->name, text);
+    api_reject(call, found == SLOT_NONE ? CONTROL_NOT_FOUND : CONTROL_USAGE,
+               api_format(call, "vipctl service show %s lists them", service->name),
+               found == SLOT_NONE ? "service %s has no backend \"%.80s\""
+                                  : "service %s has several backends %.80s: say which port, too",
+               service->name, text);
+    return false;
 }
 
 /* Takes "10.0.0.11" or "10.0.0.11:8443" out of the service. */
@@ -68,7 +82,7 @@ static bool add_backend(const struct api_call *call, struct service *service, co
 static bool change_backends(const struct api_call *call, struct service *service, const char *key,
                             bool (*change)(const struct api_call *, struct service *, const char *))
 {
-    const struct value *list = api_arg(call, key);
+    const struct value *list = api_get_arg(call, key);
 
     for (const struct value *one = value_is(list, VALUE_ARRAY) ? value_first(list) : NULL; one != NULL; one = one->next) {
         for (const char *text = value_as_string(one, ""), *end; text != NULL; text = *end == ',' ? end + 1 : NULL) {
@@ -84,7 +98,7 @@ static bool change_backends(const struct api_call *call, struct service *service
 
 /* ---------------------------------------------------------------------------------------------------------- changes */
 
-bool api_settle_service(const struct api_call *call, struct command *command)
+bool api_complete_service_command(const struct api_call *call, struct command *command)
 {
     struct service *service = &command->service.spec;
 
@@ -94,12 +108,16 @@ bool api_settle_service(const struct api_call *call, struct command *command)
     const char *lacks = service->n_vips == 0       ? "--vip"
                         : service->n_ports == 0    ? "--port"
                         : service->n_backends > 0  ? NULL
-                        : api_arg(call, "remove")  ? "a backend"
+                        : api_get_arg(call, "remove")  ? "a backend"
                                                    : "--to";
-    return lacks == NULL || api_deny(call, CONTROL_USAGE, "vipctl service add --help has examples", "a service needs %s", lacks);
+    if (lacks != NULL) {
+        api_reject(call, CONTROL_USAGE, "vipctl service add --help has examples", "a service needs %s", lacks);
+        return false;
+    }
+    return true;
 }
 
-void api_warn_of_hidden_ports(const struct table *table, struct value_arena *arena, uint64_t since, struct value *warnings)
+void api_warn_of_unbracketed_ports(const struct table *table, struct value_arena *arena, uint64_t since, struct value *warnings)
 {
     struct endpoint at;
 
@@ -128,23 +146,24 @@ static bool others_take(const struct service *service, int but, uint32_t failing
 static bool may_drain(const struct api_call *call, int slot, int backend, const char *text)
 {
     const struct service *service = &call->table->services[slot];
-    uint32_t failing = api_service_health(service, api_judge_said(call, slot)).failing;
+    uint32_t failing = api_service_health(service, api_get_primary_service_report(call, slot)).failing;
     bool last = !others_take(service, backend, 0), last_good = !has_bit(failing, backend) && !others_take(service, backend, failing);
 
     if (service->backends[backend].draining || call->request->force || (!last && !last_good)) {
         return true;
     }
-    return api_deny(call, CONTROL_UNSAFE, "--force does it nevertheless",
-                    last ? "%s is the last backend that takes new connections: they would get no answer"
-                         : "%s is the last backend that does not fail its check: new connections would go to those that do",
-                    text);
+    api_reject(call, CONTROL_UNSAFE, "--force does it nevertheless",
+               last ? "%s is the last backend that takes new connections: they would get no answer"
+                    : "%s is the last backend that does not fail its check: new connections would go to those that do",
+               text);
+    return false;
 }
 
-bool api_service_drain(const struct api_call *call, struct command *command)
+bool api_set_backend_draining(const struct api_call *call, struct command *command)
 {
     bool on = streq(call->request->op, "service.drain");
-    const char *text = api_arg_text(call, "backend");
-    int slot = api_find_service(call, api_arg_text(call, "name"));
+    const char *text = api_get_string_arg(call, "backend");
+    int slot = api_resolve_service(call, api_get_string_arg(call, "name"));
     struct endpoint at;
 
     if (slot == SLOT_NONE) {
@@ -165,7 +184,7 @@ bool api_service_drain(const struct api_call *call, struct command *command)
     return true;
 }
 
-bool api_service_is_so(const struct table *table, const struct command *command)
+bool api_is_noop_service_command(const struct table *table, const struct command *command)
 {
     const char *name = command->type == COMMAND_SERVICE_DRAIN ? command->service_drain.name : command->service.name;
     int slot = name[0] == '\0' ? SLOT_NONE : table_service_by_name(table, name);

@@ -1,9 +1,17 @@
 /* Which backend a client of a service gets, and why. */
 
-#include "api/private.h"
+#include "api/service/service_explain.h"
+
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "api/service/service.h"
+#include "api/service/service_rows.h"
 #include "placement/slots.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
+#include "wire/value.h"
 
 static const char *because(const struct service *service, const struct service_health *health, uint32_t used, int i)
 {
@@ -70,7 +78,7 @@ static struct addr own_address(const struct node *node, const struct addr *vip)
 static void name_owner(const struct table *table, const struct service *service, struct addr *client)
 {
     static const uint8_t LOOPBACK6[16] = { [15] = 1 };
-    uint64_t owners = api_service_owners(table, service);
+    uint64_t owners = api_get_service_owners(table, service);
     bool loopback = client->family == 4 ? client->bytes[0] == 127 : memcmp(client->bytes, LOOPBACK6, sizeof LOOPBACK6) == 0;
 
     for (int i = 0; i < service->n_vips && loopback && owners != 0; i++) {
@@ -87,12 +95,13 @@ static void name_owner(const struct table *table, const struct service *service,
 /* The client that is asked for; without an address: any, of a VIP's family. False after the refusal. */
 static bool read_client(const struct api_call *call, const struct service *service, struct endpoint *ret)
 {
-    const char *text = api_arg_text(call, "client");
+    const char *text = api_get_string_arg(call, "client");
 
     *ret = (struct endpoint){ .addr = { .family = call->table->vips[service->vips[0]].address.addr.family } };
     if (text != NULL && !service_endpoint(text, ret)) {
-        return api_deny(call, CONTROL_USAGE, "vipctl explain service web --client 192.0.2.7:50000",
-                        "\"%.80s\" is no client: expected ADDRESS or ADDRESS:PORT", text);
+        api_reject(call, CONTROL_USAGE, "vipctl explain service web --client 192.0.2.7:50000",
+                   "\"%.80s\" is no client: expected ADDRESS or ADDRESS:PORT", text);
+        return false;
     }
     return true;
 }
@@ -102,8 +111,8 @@ static bool read_client(const struct api_call *call, const struct service *servi
 struct value *api_explain_service(const struct api_call *call, const char *name)
 {
     const struct table *table = call->table;
-    const char *text = api_arg_text(call, "client");
-    int slot = api_find_service(call, name), of[BACKENDS_MAX];
+    const char *text = api_get_string_arg(call, "client");
+    int slot = api_resolve_service(call, name), of[BACKENDS_MAX];
     struct slots_backend backends[BACKENDS_MAX];
     struct endpoint client;
     char endpoint[ENDPOINT_TEXT_MAX];
@@ -117,11 +126,11 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
         return NULL;
     }
     name_owner(table, service, &client.addr);
-    struct service_health health = api_service_health(service, api_judge_said(call, slot));
+    struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
     uint32_t used = service_used(service, &health, NULL);
     bool allowed = text == NULL || is_allowed(service, &client.addr);
     const struct service *chooser = service_chooser(table, service);
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
     for (int i = 0; i < service->n_backends; i++) {
         const struct backend *backend = &service->backends[i];
 
@@ -132,22 +141,22 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
             backends[n] = (struct slots_backend){ .at = backend->at, .weight = backend->weight, .place = service_place(chooser, backend) };
             of[n++] = i;
         }
-        const char *unanswered = api_backend_unanswered(call, slot, i);
-        api_push(call, rows,
-                 api_row(call, "address %s, port %u, used %d, because %s", ADDR_TEXT(&backend->at.addr),
-                         service_port_of(service, backend), has_bit(used, i),
-                         unanswered != NULL ? unanswered : because(service, &health, used, i)));
+        const char *unanswered = api_describe_unanswered_connections(call, slot, i);
+        value_push(call->arena, rows,
+                   value_row(call->arena, "address %s, port %u, used %d, because %s", ADDR_TEXT(&backend->at.addr),
+                             service_port_of(service, backend), has_bit(used, i),
+                             unanswered != NULL ? unanswered : because(service, &health, used, i)));
     }
     const char *why = why_none(table, service, &client.addr, allowed, n);
     bool open = text == NULL || (!service->sticky && client.port == 0); /* what the choice depends on */
     bool any = why == NULL && open && n > 1;
-    struct value *result = api_row(call, "service %s, client %s, node %s, allowed %d, any %d, backends %p, why %s", service->name, text,
-                                   api_node_name(table, api_service_judge(call, service)), allowed, any, rows, why);
+    struct value *result = value_row(call->arena, "service %s, client %s, node %s, allowed %d, any %d, backends %p, why %s", service->name, text,
+                                     api_get_node_name(table, api_get_primary_service_node(call, service)), allowed, any, rows, why);
     if (why == NULL && !any) {
         unsigned at = open ? 0 : slot_of(&client.addr, service->sticky ? 0 : client.port, chooser->seed);
         const struct backend *chosen = &service->backends[of[slots_find(backends, n, at)]];
         const struct endpoint to = { .addr = chosen->at.addr, .port = service_port_of(service, chosen) };
-        api_fill(call, result, "backend %s, slot %u", endpoint_format(&to, endpoint), at);
+        value_fill(call->arena, result, "backend %s, slot %u", endpoint_format(&to, endpoint), at);
     } else {
         value_put_string(call->arena, result, "backend", NULL);
     }

@@ -1,13 +1,20 @@
 /* What becomes of the connections of services when VIPs move, nodes fail or the table changes. */
 
-#include "api/private.h"
+#include "api/service/service_plan.h"
+
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/service/service.h"
+#include "api/service/service_rows.h"
+#include "base/buffer.h"
 #include "placement/slots.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
+#include "wire/value.h"
 
 static const char *connections(const struct api_call *call, uint64_t n)
 {
-    return api_phrase(call, "%ju connection%s", n, plural(n));
+    return api_format(call, "%ju connection%s", n, plural(n));
 }
 
 /* Open now, through all owners of its VIPs; of one backend, or of all (-1). */
@@ -16,16 +23,16 @@ static uint64_t open_of(const struct api_call *call, int slot, int backend)
     uint64_t n = 0;
 
     for (int i = 0; i < service_n_known(&call->table->services[slot]); i++) {
-        n += backend < 0 || backend == i ? api_backend_load(call, slot, i).open : 0;
+        n += backend < 0 || backend == i ? api_sum_backend_load(call, slot, i).open : 0;
     }
     return n;
 }
 
 static void put_row(const struct api_call *call, struct value *rows, int slot, uint64_t ended, unsigned percent, struct value *text)
 {
-    api_push(call, rows,
-             api_row(call, "name %s, connections %ju, ended %ju, moved_percent %u, text %p", call->table->services[slot].name,
-                     open_of(call, slot, -1), ended, percent, text));
+    value_push(call->arena, rows,
+               value_row(call->arena, "name %s, connections %ju, ended %ju, moved_percent %u, text %p", call->table->services[slot].name,
+                         open_of(call, slot, -1), ended, percent, text));
 }
 
 /* ------------------------------------------------------------------------------------------------------------ moves */
@@ -75,10 +82,10 @@ static unsigned most_moved(const struct service *before, uint32_t used_before, c
     return MAX(four, six);
 }
 
-struct value *api_services_moved(const struct api_call *call, const struct move *moves, uint32_t n, const uint64_t *nowhere, uint64_t failed)
+struct value *api_predict_move_effects_on_services(const struct api_call *call, const struct move *moves, uint32_t n, const uint64_t *nowhere, uint64_t failed)
 {
     const struct table *table = call->table;
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
 
     for (int slot = 0; slot < table->services_end; slot++) {
         const struct service *service = &table->services[slot];
@@ -89,7 +96,7 @@ struct value *api_services_moved(const struct api_call *call, const struct move 
 
         for (int i = 0; service->name[0] != '\0' && i < service->n_vips; i++) {
             const struct move *move = move_of(moves, n, service->vips[i]);
-            to = move != NULL && move->to != SLOT_NONE ? api_node_name(table, move->to) : to;
+            to = move != NULL && move->to != SLOT_NONE ? api_get_node_name(table, move->to) : to;
             stranded = bits_have(nowhere, service->vips[i]) ? table->vips[service->vips[i]].name : stranded;
         }
         for (int i = 0; service->name[0] != '\0' && i < service->n_backends; i++) {
@@ -105,16 +112,16 @@ struct value *api_services_moved(const struct api_call *call, const struct move 
         }
         all = open_of(call, slot, -1);
         if (stranded != NULL) {
-            put_row(call, rows, slot, all, 0, api_text(call, "nobody would hold %s: %s would end", stranded, connections(call, all)));
+            put_row(call, rows, slot, all, 0, value_format(call->arena, "nobody would hold %s: %s would end", stranded, connections(call, all)));
             continue;
         }
-        struct service_health health = api_service_health(service, api_judge_said(call, slot));
+        struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
         uint32_t used = service_used(service, &health, NULL);
         unsigned percent = gone != 0 ? most_moved(service, used, service, used & ~gone) : 0;
-        struct value *says = gone == 0 ? api_text(call, "%s would go on by way of %s", connections(call, all), to)
-                                       : api_text(call, "%s to %s would end, %s would go on%s%s", connections(call, ended),
-                                                  (gone & (gone - 1)) != 0 ? "failed backends" : lost, connections(call, all - ended),
-                                                  to != NULL ? " by way of " : "", to != NULL ? to : "");
+        struct value *says = gone == 0 ? value_format(call->arena, "%s would go on by way of %s", connections(call, all), to)
+                                       : value_format(call->arena, "%s to %s would end, %s would go on%s%s", connections(call, ended),
+                                                      (gone & (gone - 1)) != 0 ? "failed backends" : lost, connections(call, all - ended),
+                                                      to != NULL ? " by way of " : "", to != NULL ? to : "");
         put_row(call, rows, slot, ended, percent, says);
     }
     return rows;
@@ -174,10 +181,10 @@ static const struct service *same_service(const struct table *table, uint64_t cr
     return NULL;
 }
 
-struct value *api_services_after(const struct api_call *call, const struct table *after)
+struct value *api_predict_change_effects_on_services(const struct api_call *call, const struct table *after)
 {
     const struct table *table = call->table;
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
 
     for (int slot = 0; slot < table->services_end; slot++) {
         const struct service *before = &table->services[slot];
@@ -189,10 +196,10 @@ struct value *api_services_after(const struct api_call *call, const struct table
         }
         all = open_of(call, slot, -1);
         if (now == NULL) {
-            put_row(call, rows, slot, all, 100, api_text(call, "%s would end", connections(call, all)));
+            put_row(call, rows, slot, all, 100, value_format(call->arena, "%s would end", connections(call, all)));
             continue;
         }
-        const struct api_service *said = api_judge_said(call, slot);
+        const struct api_service *said = api_get_primary_service_report(call, slot);
         struct service_health was = api_service_health(before, said), is = api_service_health(now, said);
         for (int i = 0; i < service_n_known(before); i++) {
             ended += !is_known(now, &before->backends[i].at) ? open_of(call, slot, i) : 0;
@@ -201,14 +208,14 @@ struct value *api_services_after(const struct api_call *call, const struct table
         enum kept kept = fronts_kept(before, now);
         if (kept != KEPT_ALL) {
             put_row(call, rows, slot, all, percent,
-                    api_text(call, kept == KEPT_NONE ? "%s would end: the service would be elsewhere"
-                                                          : "up to %s would end: those to VIPs and ports that it would not have any more",
-                                 connections(call, all)));
+                    value_format(call->arena, kept == KEPT_NONE ? "%s would end: the service would be elsewhere"
+                                                              : "up to %s would end: those to VIPs and ports that it would not have any more",
+                                     connections(call, all)));
             continue;
         }
         put_row(call, rows, slot, ended, percent,
-                api_text(call, "%s would go on, %s would end; %u %% of new ones would go to another backend than now",
-                             connections(call, all - ended), connections(call, ended), percent));
+                value_format(call->arena, "%s would go on, %s would end; %u %% of new ones would go to another backend than now",
+                                 connections(call, all - ended), connections(call, ended), percent));
     }
     return rows;
 }

@@ -1,9 +1,13 @@
+/* Encodes, parses and looks up the reports that nodes send about the backends of services. */
 
+#include "api/service/service_report.h"
 
-#include "api/private.h"
+#include "api/request/call.h"
+#include "api/service/service.h"
 #include "table/service_text.h"
+#include "wire/value.h"
 
-const struct api_service *api_service_said(const struct api_call *call, int node, int slot)
+const struct api_service *api_get_service_report(const struct api_call *call, int node, int slot)
 {
     const struct api_services *services = call->daemon->services;
 
@@ -96,7 +100,7 @@ int api_report_read(const struct table *table, const struct control_request *req
     return slot;
 }
 
-bool api_service_early(const struct api_call *call, int slot, const struct backend *backend)
+bool api_is_backend_node_unready(const struct api_call *call, int slot, const struct backend *backend)
 {
     const struct table *table = call->table;
     const struct service *service = &table->services[slot];
@@ -106,6 +110,6 @@ bool api_service_early(const struct api_call *call, int slot, const struct backe
     for (int i = 0; i < service->n_vips && node != SLOT_NONE; i++) {
         serves = serves || table_may_own(table, node, &table->vips[service->vips[i]]);
     }
-    const struct api_backend *own = serves ? api_backend_of(api_service_said(call, node, slot), &backend->at) : NULL;
+    const struct api_backend *own = serves ? api_backend_of(api_get_service_report(call, node, slot), &backend->at) : NULL;
     return serves && (own == NULL || own->verdict == API_VERDICT_UNKNOWN);
 }

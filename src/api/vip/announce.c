@@ -1,16 +1,24 @@
 /* "vip.announce": by the node that holds the VIP, and nobody else. */
 
-#include "api/private.h"
+#include "api/api.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "api/request/rows.h"
+#include "ownership/core.h"
+#include "wire/value.h"
 
 /* The only VIP that the request names, or SLOT_NONE after the refusal. */
 static int named(const struct api_call *call)
 {
-    const struct value *vips = api_arg(call, "vips");
+    const struct value *vips = api_get_arg(call, "vips");
 
     if (!value_is(vips, VALUE_ARRAY) || vips->n != 1) {
-        return api_no(call, CONTROL_USAGE, NULL, "the request names no VIP, or more than one");
+        api_reject(call, CONTROL_USAGE, NULL, "the request names no VIP, or more than one");
+        return SLOT_NONE;
     }
-    return api_find_vip(call, value_as_string(value_first(vips), ""));
+    return api_resolve_vip(call, value_as_string(value_first(vips), ""));
 }
 
 /* Nobody holds it now. On its way it is soon held: then the same request is worth another try. */
@@ -19,22 +27,22 @@ static void refuse(const struct api_call *call, int slot)
     const struct vip *vip = &call->table->vips[slot];
     char why[192];
 
-    switch (api_vip_state(call->view, slot, why)) {
+    switch (api_get_vip_state(call->view, slot, why)) {
     case VIP_DISABLED:
-        api_no(call, CONTROL_UNSAFE, api_phrase(call, "enable it first: vipctl vip enable %s", vip->name), "nobody holds %s: it is disabled",
-               vip->name);
+        api_reject(call, CONTROL_UNSAFE, api_format(call, "enable it first: vipctl vip enable %s", vip->name), "nobody holds %s: it is disabled",
+                   vip->name);
         return;
     case VIP_UNHELD:
     case VIP_UNKNOWN:
-        api_no(call, api_has_quorum(call->view) ? CONTROL_UNSAFE : CONTROL_NO_QUORUM,
-               api_phrase(call, "vipctl explain vip %s tells why", vip->name), "nobody holds %s: %s", vip->name, why);
+        api_reject(call, api_has_quorum(call->view) ? CONTROL_UNSAFE : CONTROL_NO_QUORUM,
+                   api_format(call, "vipctl explain vip %s tells why", vip->name), "nobody holds %s: %s", vip->name, why);
         return;
     case VIP_HELD: /* as this node sees it; the holder, which was asked, says otherwise */
     case VIP_MOVING:
     case VIP_ATTACHING:
         break;
     }
-    api_no(call, CONTROL_CONFLICT, "it is announced by itself when it has arrived", "%s is moving", vip->name);
+    api_reject(call, CONTROL_CONFLICT, "it is announced by itself when it has arrived", "%s is moving", vip->name);
     call->reply->retry = true;
 }
 
@@ -42,7 +50,7 @@ int api_announce(const struct api_view *view, const struct control_request *requ
                  struct value_arena *arena, uint16_t *ret_vip, uint64_t *ret_node, struct control_reply *ret_reply)
 {
     struct control_reply reply = { .code = CONTROL_FAILED };
-    const struct api_call call = api_begin(view, request, arena, &reply);
+    const struct api_call call = api_make_call(view, request, arena, &reply);
     int slot = named(&call);
     int owner = slot == SLOT_NONE ? SLOT_NONE : view->table->vips[slot].owner;
     bool here = owner != SLOT_NONE && view->table->nodes[owner].id == view->daemon->id;
@@ -58,7 +66,7 @@ int api_announce(const struct api_view *view, const struct control_request *requ
     if (slot != SLOT_NONE) {
         refuse(&call, slot);
     } else if (reply.code == CONTROL_NOT_FOUND && !api_has_quorum(view)) {
-        api_not_known(&call);
+        api_reject_without_leader(&call);
     }
     *ret_reply = reply;
     return API_ANSWERED;
@@ -68,10 +76,10 @@ void api_announced(const struct api_view *view, const struct control_request *re
                    struct value_arena *arena, struct control_reply *ret)
 {
     struct control_reply reply = { .code = CONTROL_DONE };
-    const struct api_call call = api_begin(view, request, arena, &reply);
+    const struct api_call call = api_make_call(view, request, arena, &reply);
     struct value *rows = value_array(arena);
 
-    value_push(arena, rows, api_vip_row(&call, vip));
+    value_push(arena, rows, api_make_vip_row(&call, vip));
     struct value *result = value_row(arena, "changed %d, vips %p, dry_run %d?", done && !request->dry_run, rows, request->dry_run);
     reply.result = result;
     *ret = reply;

@@ -1,8 +1,12 @@
 /* The routers to which nodes announce routed VIPs, and how each session is. */
 
-#include "api/private.h"
+#include "api/vip/bgp.h"
+
+#include "api/problems/finding.h"
+#include "api/request/call.h"
 #include "table/bgp.h"
 #include "table/lookup.h"
+#include "wire/value.h"
 
 /* VIPs of each address family that a node announces. */
 struct announced
@@ -29,21 +33,21 @@ static void put_neighbor(const struct api_call *call, struct value *rows, const 
 {
     struct addr own;
 
-    struct value *row = api_row(call, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u", node->name,
-                                ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as, neighbor->up ? "up" : "down",
-                                neighbor->up ? vips[neighbor->at.addr.family == 6] : 0);
+    struct value *row = value_row(call->arena, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u", node->name,
+                                  ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as, neighbor->up ? "up" : "down",
+                                  neighbor->up ? vips[neighbor->at.addr.family == 6] : 0);
     if (node_address_beside(node, &neighbor->at.addr, &own)) {
-        api_fill(call, row, "address %s", ADDR_TEXT(&own));
+        value_fill(call->arena, row, "address %s", ADDR_TEXT(&own));
     }
     if (!neighbor->up) {
-        api_fill(call, row, "why %s", why_down(neighbor));
+        value_fill(call->arena, row, "why %s", why_down(neighbor));
     }
-    api_push(call, rows, row);
+    value_push(call->arena, rows, row);
 }
 
-struct value *api_bgp(const struct api_call *call)
+struct value *api_list_bgp_sessions(const struct api_call *call)
 {
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
     struct announced announced;
 
     count_announced(call->table, &announced);
@@ -52,13 +56,13 @@ struct value *api_bgp(const struct api_call *call)
             put_neighbor(call, rows, node, neighbor, announced.n[slot]);
         }
     }
-    return api_row(call, "node %s, as %u, bfd %d, rows %p", call->daemon->node, call->table->settings.bgp_as,
-                   call->table->settings.bgp_bfd, rows);
+    return value_row(call->arena, "node %s, as %u, bfd %d, rows %p", call->daemon->node, call->table->settings.bgp_as,
+                     call->table->settings.bgp_bfd, rows);
 }
 
 /* --------------------------------------------------------------------------------------------------------- problems */
 
-const char *api_missing_session(const struct api_call *call, int slot, unsigned i)
+const char *api_describe_missing_bgp_session(const struct api_call *call, int slot, unsigned i)
 {
     const struct node *node = &call->table->nodes[slot];
 
@@ -70,7 +74,7 @@ const char *api_missing_session(const struct api_call *call, int slot, unsigned 
     }
     return i >= node->n_neighbors || node->neighbors[i].up
                ? NULL
-               : api_phrase(call, "no BGP session with router %s: %s", ADDR_TEXT(&node->neighbors[i].at.addr), why_down(&node->neighbors[i]));
+               : api_format(call, "no BGP session with router %s: %s", ADDR_TEXT(&node->neighbors[i].at.addr), why_down(&node->neighbors[i]));
 }
 
 /* Routed VIPs that have left the node because its routers did not pass them. That cannot be tested again without a move. */
@@ -85,14 +89,20 @@ static void find_refused(const struct api_call *call, int node)
         }
     }
     if (n > 0) {
-        api_find(call, api_phrase(call, "node %s: its router refused the route to VIP %s%s, or a firewall dropped its packets", name, first,
-                                  n == 1 ? "" : api_phrase(call, " and %u more", n - 1)),
-                 "bgp", .node = name, .vip = first, .effect = api_phrase(call, "%s may not go there for ten minutes or more", first), .command = "vipctl bgp router",
-                 .advice = "correct the router's filter; a new BGP session of the node ends the wait");
+        api_add_finding(call, api_format(call, "node %s: its router refused the route to VIP %s%s, or a firewall dropped its packets", name, first,
+                                         n == 1 ? "" : api_format(call, " and %u more", n - 1)),
+                        &(struct finding){
+                            .check = "bgp",
+                            .node = name,
+                            .vip = first,
+                            .effect = api_format(call, "%s may not go there for ten minutes or more", first),
+                            .command = "vipctl bgp router",
+                            .advice = "correct the router's filter; a new BGP session of the node ends the wait",
+                        });
     }
 }
 
-void api_find_routers(const struct api_call *call, int slot)
+void api_add_bgp_findings(const struct api_call *call, int slot)
 {
     const struct node *node = &call->table->nodes[slot];
     const char *effect = "no VIP with --bgp may go there";
@@ -101,11 +111,16 @@ void api_find_routers(const struct api_call *call, int slot)
         effect = neighbor->up ? NULL : effect;
     }
     for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
-        const char *missing = api_missing_session(call, slot, i);
+        const char *missing = api_describe_missing_bgp_session(call, slot, i);
 
         if (missing != NULL) {
-            api_find(call, api_phrase(call, "node %s has %s", node->name, missing), "bgp", .node = node->name, .effect = effect,
-                     .command = strstr(missing, "BIRD") != NULL ? "systemctl status vipd-bgp, there" : "vipctl bgp");
+            api_add_finding(call, api_format(call, "node %s has %s", node->name, missing),
+                            &(struct finding){
+                                .check = "bgp",
+                                .node = node->name,
+                                .effect = effect,
+                                .command = strstr(missing, "BIRD") != NULL ? "systemctl status vipd-bgp, there" : "vipctl bgp",
+                            });
         }
     }
     if (call->table->settings.bgp_as != 0) {
@@ -113,7 +128,7 @@ void api_find_routers(const struct api_call *call, int slot)
     }
 }
 
-const char *api_routed_in_subnet(const struct api_call *call, const struct vip *vip)
+const char *api_describe_routed_vip_in_subnet(const struct api_call *call, const struct vip *vip)
 {
     struct addr own;
 
@@ -122,7 +137,7 @@ const char *api_routed_in_subnet(const struct api_call *call, const struct vip *
     }
     FOR_NODES(node, call->table) {
         if (node_address_beside(&call->table->nodes[node], &vip->address.addr, &own)) {
-            return api_phrase(call, "VIP %s is in the subnet of node %s: hosts there use no route to it, and do not reach it on %s", vip->name,
+            return api_format(call, "VIP %s is in the subnet of node %s: hosts there use no route to it, and do not reach it on %s", vip->name,
                               call->table->nodes[node].name, call->table->nodes[vip->owner].name);
         }
     }
@@ -130,13 +145,18 @@ const char *api_routed_in_subnet(const struct api_call *call, const struct vip *
 }
 
 /* The first one: `vip add` refuses them, so it was forced, or the subnet came later. */
-void api_find_routed_in_subnets(const struct api_call *call)
+void api_add_routed_in_subnet_finding(const struct api_call *call)
 {
     FOR_VIPS(slot, vip, call->table) {
-        const char *fault = api_routed_in_subnet(call, vip);
+        const char *fault = api_describe_routed_vip_in_subnet(call, vip);
 
         if (fault != NULL) {
-            api_find(call, fault, "bgp", .vip = vip->name, .command = api_phrase(call, "vipctl vip set %s --bgp no", vip->name));
+            api_add_finding(call, fault,
+                            &(struct finding){
+                                .check = "bgp",
+                                .vip = vip->name,
+                                .command = api_format(call, "vipctl vip set %s --bgp no", vip->name),
+                            });
             return;
         }
     }

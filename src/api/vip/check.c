@@ -1,6 +1,14 @@
 /* Health checks: as lists, alone, as this node sees them, and changes of what they are. */
 
-#include "api/private.h"
+#include "api/vip/check.h"
+
+#include "api/api.h"
+#include "api/problems/own.h"
+#include "api/request/attribute.h"
+#include "api/request/call.h"
+#include "api/request/refusal.h"
+#include "table/attribute.h"
+#include "wire/value.h"
 
 /* ------------------------------------------------------------------------------------------------------------ rows */
 
@@ -18,7 +26,7 @@ static const char *api_check_result(const struct api_call *call, int check, int 
     return has_bit(at->failing, node) ? "fails" : "unknown";
 }
 
-uint64_t api_failing(const struct table *table, const struct vip *vip, int node)
+uint64_t api_get_failing_checks(const struct table *table, const struct vip *vip, int node)
 {
     uint64_t failing = 0;
 
@@ -34,16 +42,16 @@ uint64_t api_failing(const struct table *table, const struct vip *vip, int node)
 static struct value *users_of(const struct api_call *call, int check)
 {
     const struct table *table = call->table;
-    struct value *names = api_list(call);
+    struct value *names = value_array(call->arena);
 
     for (int i = 0; i < table->vips_end && names != NULL && names->n < API_ROWS_MAX; i++) {
         if (vip_is_there(&table->vips[i]) && has_bit(table->vips[i].settings.checks, check)) {
-            api_say(call, names, "%s", table->vips[i].name);
+            value_say(call->arena, names, "%s", table->vips[i].name);
         }
     }
     FOR_FIRST(group, table->groups, GROUPS_MAX) {
         if (group->name[0] != '\0' && has_bit(group->checks, check)) {
-            api_say(call, names, "group %s", group->name);
+            value_say(call->arena, names, "group %s", group->name);
         }
     }
     return names;
@@ -53,10 +61,10 @@ static struct value *users_of(const struct api_call *call, int check)
 static struct value *outputs_of(const struct api_call *call, int slot)
 {
     const struct check *check = &call->table->checks[slot];
-    struct value *outputs = api_map(call);
+    struct value *outputs = value_map(call->arena);
 
     FOR_BITS(node, check->failing) {
-        const char *said = value_get_string(value_get(api_report_of(call, node), "checks"), check->spec.name, NULL);
+        const char *said = value_get_string(value_get(api_get_node_report(call, node), "checks"), check->spec.name, NULL);
         if (said != NULL) {
             value_put_string(call->arena, outputs, call->table->nodes[node].name, said);
         }
@@ -64,13 +72,13 @@ static struct value *outputs_of(const struct api_call *call, int slot)
     return outputs;
 }
 
-struct value *api_check_row(const struct api_call *call, int slot)
+struct value *api_make_check_row(const struct api_call *call, int slot)
 {
     const struct table *table = call->table;
     const struct check_spec *spec = &table->checks[slot].spec;
-    struct value *results = api_map(call);
+    struct value *results = value_map(call->arena);
 
-    struct value *row = api_row(call, "name %s, kind %s, target %s", spec->name, check_kind_text(spec->kind), spec->target);
+    struct value *row = value_row(call->arena, "name %s, kind %s, target %s", spec->name, check_kind_text(spec->kind), spec->target);
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
         api_put_attribute(call, row, &CHECK_ATTRIBUTES[i], spec);
     }
@@ -79,13 +87,13 @@ struct value *api_check_row(const struct api_call *call, int slot)
             value_put_string(call->arena, results, table->nodes[node].name, api_check_result(call, slot, node));
         }
     }
-    return api_fill(call, row, "nodes %p, outputs %p, required_by %p", results, outputs_of(call, slot), users_of(call, slot));
+    return value_fill(call->arena, row, "nodes %p, outputs %p, required_by %p", results, outputs_of(call, slot), users_of(call, slot));
 }
 
 /* {rows}: what this node's own runs last said. */
-struct value *api_check_own(const struct api_call *call)
+struct value *api_list_local_check_results(const struct api_call *call)
 {
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
 
     for (int slot = 0; slot < CHECKS_MAX && call->daemon->checks != NULL; slot++) {
         const struct api_check *own = &call->daemon->checks[slot];
@@ -93,23 +101,24 @@ struct value *api_check_own(const struct api_call *call)
         if (!own->runs) {
             continue;
         }
-        row = api_row(call, "name %s, passed %d, at_ms %jd, detail %s", call->table->checks[slot].spec.name, own->passed, own->at_ms,
-                      own->detail);
-        api_push(call, rows, row);
+        row = value_row(call->arena, "name %s, passed %d, at_ms %jd, detail %s", call->table->checks[slot].spec.name, own->passed, own->at_ms,
+                        own->detail);
+        value_push(call->arena, rows, row);
     }
-    return api_row(call, "node %s, rows %p", call->daemon->node, rows);
+    return value_row(call->arena, "node %s, rows %p", call->daemon->node, rows);
 }
 
 /* --------------------------------------------------------------------------------------------------------- changes */
 
-bool api_check_is_free(const struct api_call *call, const char *name)
+bool api_require_unused_check(const struct api_call *call, const char *name)
 {
     struct value *users = users_of(call, table_check_by_name(call->table, name));
 
     if (value_first(users) == NULL) {
         return true;
     }
-    return api_deny(call, CONTROL_CONFLICT,
-                    api_phrase(call, "vipctl check show %s lists what requires it", name),
-                    "check %s is required by %s%s", name, value_as_string(value_first(users), "?"), users->n > 1 ? " and others" : "");
+    api_reject(call, CONTROL_CONFLICT,
+               api_format(call, "vipctl check show %s lists what requires it", name),
+               "check %s is required by %s%s", name, value_as_string(value_first(users), "?"), users->n > 1 ? " and others" : "");
+    return false;
 }

@@ -1,13 +1,35 @@
 /* Why it is so, and what would be: both by the function that decides (placement/plan.h). */
 
-#include "api/private.h"
+#include "api/vip/explain.h"
+
+#include "api/api.h"
+#include "api/cluster/timing.h"
+#include "api/problems/finding.h"
+#include "api/problems/kernel_errors.h"
+#include "api/problems/reached.h"
+#include "api/request/argument.h"
+#include "api/request/attribute.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/outcome.h"
+#include "api/request/refusal.h"
+#include "api/request/rows.h"
+#include "api/service/service_explain.h"
+#include "api/service/service_plan.h"
+#include "api/vip/bgp.h"
+#include "api/vip/group.h"
+#include "document/cluster_document.h"
+#include "ownership/core.h"
+#include "ownership/standing.h"
+#include "placement/plan.h"
 #include "table/bgp.h"
 #include "table/track.h"
+#include "wire/value.h"
 
-struct plan_input api_plan_now(const struct api_view *view)
+struct plan_input api_make_plan_input(const struct api_view *view)
 {
     struct plan_input input = {
-        .table = view->table, .usable = api_usable(view), .homes = core_homes(view->core), .rebalance = plan_rebalances(view->table)
+        .table = view->table, .usable = api_get_usable_nodes(view), .homes = core_homes(view->core), .rebalance = plan_rebalances(view->table)
     };
 
     core_fitness(view->core, view->now, &input);
@@ -28,20 +50,20 @@ static struct value *because(const struct api_call *call, int slot, const struct
         FOR_BITS(at, checks) {
             const struct check *check = &table->checks[at];
             if (has_bit(fails ? check->failing : ~check->passing, candidate->node)) {
-                return api_text(call, "%s: %s", plan_step_text(candidate->step), check->spec.name);
+                return value_format(call->arena, "%s: %s", plan_step_text(candidate->step), check->spec.name);
             }
         }
     }
     char name[DEV_SIZE];
     if ((candidate->step == PLAN_TRACK_DOWN || candidate->step == PLAN_TRACK_UNKNOWN) &&
         track_fails(table, vip, candidate->node, candidate->step == PLAN_TRACK_DOWN, name)) {
-        return api_text(call, "%s: %s", plan_step_text(candidate->step), name);
+        return value_format(call->arena, "%s: %s", plan_step_text(candidate->step), name);
     }
     if (candidate->step == PLAN_NO_ROUTER) {
         for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
-            const char *missing = api_missing_session(call, candidate->node, i);
+            const char *missing = api_describe_missing_bgp_session(call, candidate->node, i);
             if (missing != NULL) {
-                return api_text(call, "%s", missing);
+                return value_format(call->arena, "%s", missing);
             }
         }
     }
@@ -52,69 +74,70 @@ static struct value *because(const struct api_call *call, int slot, const struct
 static void put_candidates(const struct api_call *call, struct value *result, int slot)
 {
     struct plan_candidate candidates[NODES_MAX];
-    struct plan_input input = api_plan_now(call->view);
-    struct value *rows = api_list(call);
+    struct plan_input input = api_make_plan_input(call->view);
+    struct value *rows = value_array(call->arena);
     int n = plan_explain(&input, &call->scratch->plan, slot, candidates);
 
     for (int i = 0; i < n; i++) {
-        api_push(call, rows,
-                 api_row(call, "node %s, owner %d, chosen %d, because %p, vips %u, weight %jd",
-                         api_node_name(call->table, candidates[i].node), candidates[i].node == call->table->vips[slot].owner,
-                         candidates[i].step == PLAN_CHOSEN || candidates[i].step == PLAN_ALL_FAILED, because(call, slot, &candidates[i]),
-                         candidates[i].load, (int64_t)candidates[i].weight));
+        value_push(call->arena, rows,
+                   value_row(call->arena, "node %s, owner %d, chosen %d, because %p, vips %u, weight %jd",
+                             api_get_node_name(call->table, candidates[i].node), candidates[i].node == call->table->vips[slot].owner,
+                             candidates[i].step == PLAN_CHOSEN || candidates[i].step == PLAN_ALL_FAILED, because(call, slot, &candidates[i]),
+                             candidates[i].load, (int64_t)candidates[i].weight));
     }
-    api_fill(call, result, "nodes %p", rows);
+    value_fill(call->arena, result, "nodes %p", rows);
     if (n > 0) {
         static const char *const of[] = { "cluster", "group", "vip" };
+        _Static_assert(LENGTH(of) == PLAN_FAILBACK_VIP + 1, "each source of a failback mode has a name");
         char mode[CLUSTER_SETTING_SIZE];
 
         cluster_failback(call->scratch->plan.failback_ms, mode);
-        api_fill(call, result, "failback %p", api_row(call, "mode %s, of %s", mode, of[call->scratch->plan.failback_of]));
+        value_fill(call->arena, result, "failback %p", value_row(call->arena, "mode %s, of %s", mode, of[call->scratch->plan.failback_of]));
     }
 }
 
 /* The checks that the VIP has, its own, its group's and the nodes', and what they say: {name, required, passes, fails}. */
 static void put_checks(const struct api_call *call, struct value *result, const struct vip *vip)
 {
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
 
     FOR_BITS(at, table_checks_of(call->table, vip)) {
         const struct check *check = &call->table->checks[at];
-        api_push(call, rows,
-                 api_row(call, "name %s, required %d, passes %p, fails %p", check->spec.name, check->spec.weight == 0,
-                         api_node_names(call, check->passing), api_node_names(call, check->failing)));
+        value_push(call->arena, rows,
+                   value_row(call->arena, "name %s, required %d, passes %p, fails %p", check->spec.name, check->spec.weight == 0,
+                             api_list_node_names(call, check->passing), api_list_node_names(call, check->failing)));
     }
-    api_fill(call, result, "checks %p", rows);
+    value_fill(call->arena, result, "checks %p", rows);
 }
 
 /* How it stands with kernels that refuse the address, and with other hosts that have it or say so. */
 static struct value *about_hosts(const struct api_call *call, int slot)
 {
     const struct vip *vip = &call->table->vips[slot];
-    const char *owner = api_node_name(call->table, vip->owner);
+    const char *owner = api_get_node_name(call->table, vip->owner);
     char mac[MAC_TEXT_SIZE], why[192];
 
     if (core_vip_refused(call->core, slot, why)) {
-        return api_text(call, "%s; %s tries again at least every %d s", why, owner, vip_is_attached(vip) ? 30 : 10);
+        return value_format(call->arena, "%s; %s tries again at least every %d s", why, owner, vip_is_attached(vip) ? 30 : 10);
     }
     enum conflict_kind kind = core_vip_conflict(call->core, slot, mac);
     if (core_vip_shares_mac(call->core, slot)) {
-        return api_text(call,
-                        "a router of VRRP or CARP uses its virtual MAC address, %s: switches send there what is for the VIP (vipctl vip set %s "
-                        "--vmac gives it another number)",
-                        mac, vip->name);
+        return value_format(call->arena,
+                            "a router of VRRP or CARP uses its virtual MAC address, %s: switches send there what is for the VIP (vipctl vip set %s "
+                            "--vmac gives it another number)",
+                            mac, vip->name);
     }
     switch (kind) {
     case CONFLICT_TAKEN:
-        return api_text(call, "host %s has it, or is about to: %s does not take it, and asks again every 5 s%s", mac, owner,
-                        core_vip_by_all(call->core, slot)
-                            ? api_phrase(call, " (that host answers for every address: vipctl vip set %s --probe no takes it)", vip->name)
-                            : "");
+        return value_format(call->arena, "host %s has it, or is about to: %s does not take it, and asks again every 5 s%s", mac, owner,
+                            core_vip_by_all(call->core, slot)
+                                ? api_format(call, " (that host answers for every address: vipctl vip set %s --probe no takes it)", vip->name)
+                                : "");
     case CONFLICT_DEFENDED:
-        return api_text(call, "host %s announces it, too: %s defends it, by announcing it again", mac, owner);
+        return value_format(call->arena, "host %s announces it, too: %s defends it, by announcing it again", mac, owner);
     case CONFLICT_YIELDED:
-        return api_text(call, "host %s announces it: %s gave it up until that host is silent for 30 s (vipctl vip set %s --conflict defend takes it)",
-                        mac, owner, vip->name);
+        return value_format(call->arena, "host %s announces it: %s gave it up until that host is silent for 30 s (vipctl vip set %s --conflict defend takes it)",
+                            mac, owner, vip->name);
     case CONFLICT_NONE:
     case CONFLICT_REFUSED:
     case CONFLICT_REFUSED_LONG:
@@ -122,35 +145,35 @@ static struct value *about_hosts(const struct api_call *call, int slot)
         break;
     }
     if (vip_is_attached(vip)) {
-        return api_text(call, "its provider decides who has it, as program %s asks for", vip->settings.attach);
+        return value_format(call->arena, "its provider decides who has it, as program %s asks for", vip->settings.attach);
     }
-    if (api_routed_in_subnet(call, vip) != NULL) {
-        return api_text(call, "%s", api_routed_in_subnet(call, vip));
+    if (api_describe_routed_vip_in_subnet(call, vip) != NULL) {
+        return value_format(call->arena, "%s", api_describe_routed_vip_in_subnet(call, vip));
     }
     if (vip->settings.bgp) {
-        const char *by = api_names(call, bgp_announcers(call->table, vip), NODES_MAX);
+        const char *by = api_join_node_names(call, bgp_announcers(call->table, vip), NODES_MAX);
         if (!vip_is_everywhere(vip)) {
-            return api_text(call, "routers send its clients to node %s, which announces it", by);
+            return value_format(call->arena, "routers send its clients to node %s, which announces it", by);
         }
-        return api_text(call, "routers send its clients to each node that announces it: %s. All forward connections of its services in mode "
-                              "direct; the rest is for %s alone", by, owner);
+        return value_format(call->arena, "routers send its clients to each node that announces it: %s. All forward connections of its services in mode "
+                                  "direct; the rest is for %s alone", by, owner);
     }
-    return api_text(call, "no other host has it%s; were one to announce it, it would be %s",
-                        vip->settings.no_probe ? " (not asked for: --no-probe)" : "", vip->settings.yield ? "given up" : "defended");
+    return value_format(call->arena, "no other host has it%s; were one to announce it, it would be %s",
+                            vip->settings.no_probe ? " (not asked for: --no-probe)" : "", vip->settings.yield ? "given up" : "defended");
 }
 
 static struct value *explain_vip(const struct api_call *call, const char *name)
 {
-    int slot = api_find_vip(call, name);
+    int slot = api_resolve_vip(call, name);
 
     if (slot == SLOT_NONE) {
         return NULL;
     }
-    struct value *result = api_row(call, "vip %p", api_vip_row(call, slot));
+    struct value *result = value_row(call->arena, "vip %p", api_make_vip_row(call, slot));
     put_candidates(call, result, slot);
     put_checks(call, result, &call->table->vips[slot]);
-    api_fill(call, result, "kernel_errors %p", api_explain_kernel_errors(call, &call->table->vips[slot]));
-    return api_fill(call, result, "hosts %p, asked %p", about_hosts(call, slot), api_explain_reached(call, slot));
+    value_fill(call->arena, result, "kernel_errors %p", api_explain_kernel_errors(call, &call->table->vips[slot]));
+    return value_fill(call->arena, result, "hosts %p, asked %p", about_hosts(call, slot), api_explain_reachability(call, slot));
 }
 
 /* Appends a row that describes one requirement for holding VIPs, and whether the node meets it. */
@@ -161,7 +184,7 @@ static PRINTF(4, 5) void add_requirement(const struct api_call *call, struct val
     va_start(args, format);
     const char *text = api_vformat(call, format, args);
     va_end(args);
-    api_push(call, rows, api_row(call, "ok %d, text %s", ok, text));
+    value_push(call->arena, rows, value_row(call->arena, "ok %d, text %s", ok, text));
 }
 
 /* What its health checks say; only what requires one is concerned. */
@@ -209,8 +232,8 @@ static void explain_membership(const struct api_call *call, struct value *rows, 
 static void explain_usable(const struct api_call *call, struct value *rows, int slot)
 {
     uint32_t lease_ms = core_node_lease_ms(call->core, slot, call->now);
-    enum node_state state = api_node_state(call->view, slot);
-    bool usable = api_usable(call->view) >> slot & 1, stuck = core_stuck(call->core, slot, call->now);
+    enum node_state state = api_get_node_state(call->view, slot);
+    bool usable = api_get_usable_nodes(call->view) >> slot & 1, stuck = core_stuck(call->core, slot, call->now);
     enum impairment impairment = standing_of_node(call->core, slot, call->now).as_holder;
     bool has_lease = lease_ms > 0 && state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
 
@@ -229,7 +252,7 @@ static void explain_usable(const struct api_call *call, struct value *rows, int 
         } else if (lease_ms == 0) {
             why = "it has no lease: no majority supports it";
         }
-        add_requirement(call, rows, false, "%s%s", why, api_refusal(call, slot));
+        add_requirement(call, rows, false, "%s%s", why, api_format_peer_rejection(call, slot));
     }
 }
 
@@ -240,7 +263,7 @@ static void explain_links(const struct api_call *call, struct value *rows, int s
     const struct report *own = node->id == call->daemon->id ? core_report(call->core) : NULL;
     const struct link *links = own != NULL ? own->links : node->links;
     unsigned n_links = own != NULL ? own->n_links : node->n_links;
-    enum node_state state = api_node_state(call->view, slot);
+    enum node_state state = api_get_node_state(call->view, slot);
 
     if (own == NULL && (state == NODE_STATE_DOWN || state == NODE_STATE_FENCED)) {
         add_requirement(call, rows, false, "its interfaces are not known now: it is not heard");
@@ -264,7 +287,7 @@ static void explain_links(const struct api_call *call, struct value *rows, int s
         add_requirement(call, rows, link->up, "interface %s is %s%s", link->name, link->up ? "up" : "down",
                         link->no_ipv6 ? ", without IPv6" : "");
         if (plan_link_is_dead(call->table, slot, link)) {
-            add_requirement(call, rows, false, "%s", api_dead_link(call, slot, link));
+            add_requirement(call, rows, false, "%s", api_describe_dead_link(call, slot, link));
         }
     }
 }
@@ -272,16 +295,16 @@ static void explain_links(const struct api_call *call, struct value *rows, int s
 /* What a node needs to be given VIPs, one after the other; whether it can be is the planner's word (steps of plan_on_node()). */
 static struct value *explain_node(const struct api_call *call, const char *name)
 {
-    int slot = api_find_node(call, name);
+    int slot = api_resolve_node(call, name);
 
     if (slot == SLOT_NONE) {
         return NULL;
     }
     const struct node *node = &call->table->nodes[slot];
-    struct plan_input input = api_plan_now(call->view);
-    struct value *rows = api_list(call);
+    struct plan_input input = api_make_plan_input(call->view);
+    struct value *rows = value_array(call->arena);
     enum plan_step step = plan_on_node(&input, slot);
-    bool up = api_has_link(node);
+    bool up = api_node_has_link_up(node);
     add_requirement(call, rows, !node->witness, "%s", node->witness ? "it is a witness: it votes and never holds a VIP" : "it is no witness");
     explain_membership(call, rows, slot);
     if (maintenance_has(&call->table->maintenance, slot)) {
@@ -295,39 +318,40 @@ static struct value *explain_node(const struct api_call *call, const char *name)
     explain_usable(call, rows, slot);
     explain_links(call, rows, slot);
     for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
-        const char *missing = api_missing_session(call, slot, i);
+        const char *missing = api_describe_missing_bgp_session(call, slot, i);
         if (missing != NULL) {
             add_requirement(call, rows, false, "it has %s", missing);
         }
     }
     explain_checks(call, rows, slot);
-    const char *slows = api_timing_of_node(call, slot);
+    const char *slows = api_describe_timing_slowdown(call, slot);
     if (slows != NULL) {
         add_requirement(call, rows, false, "%s", slows);
     }
-    struct value *result = api_row(call, "node %p, can_hold %d", api_node_row(call, slot), step == PLAN_CHOSEN && up);
+    struct value *result = value_row(call->arena, "node %p, can_hold %d", api_make_node_row(call, slot), step == PLAN_CHOSEN && up);
     if (node_faults_have_fence(&node->faults) && (step == PLAN_CHOSEN || step == PLAN_NOT_USABLE)) {
-        api_fill(call, result, "because %s", plan_step_text(PLAN_NO_FENCE));
+        value_fill(call->arena, result, "because %s", plan_step_text(PLAN_NO_FENCE));
     } else if (step != PLAN_CHOSEN || !up) {
-        struct node_trouble trouble;
-        api_node_trouble(call, slot, &trouble);
+        struct node_diagnosis trouble;
+        api_diagnose_node(call, slot, &trouble);
         const char *why = plan_step_text(step);
         if (step == PLAN_CHOSEN) {
             why = "no interface is up";
         } else if (step == PLAN_NOT_A_MEMBER && trouble.why != NULL) {
             why = trouble.why;
         }
-        api_fill(call, result, "because %s", why);
+        value_fill(call->arena, result, "because %s", why);
     }
-    return api_fill(call, result, "checks %p", rows);
+    return value_fill(call->arena, result, "checks %p", rows);
 }
 
-struct value *api_explain(const struct api_call *call)
+struct value *api_explain_object(const struct api_call *call)
 {
-    const char *vip = api_arg_text(call, "vip"), *node = api_arg_text(call, "node"), *service = api_arg_text(call, "service");
+    const char *vip = api_get_string_arg(call, "vip"), *node = api_get_string_arg(call, "node"), *service = api_get_string_arg(call, "service");
 
     if (vip == NULL && node == NULL && service == NULL) {
-        return api_none(call, CONTROL_USAGE, NULL, "the request names neither a VIP, a node nor a service");
+        api_reject(call, CONTROL_USAGE, NULL, "the request names neither a VIP, a node nor a service");
+        return NULL;
     }
     if (vip != NULL) {
         return explain_vip(call, vip);
@@ -345,8 +369,8 @@ static bool nodes_argument(const struct api_call *call, const char *key, uint64_
 {
     uint64_t nodes = 0;
 
-    FOR_ITEMS(item, api_arg(call, key)) {
-        int node = api_find_node(call, value_as_string(item, ""));
+    FOR_ITEMS(item, api_get_arg(call, key)) {
+        int node = api_resolve_node(call, value_as_string(item, ""));
         if (node == SLOT_NONE) {
             return false;
         }
@@ -356,31 +380,31 @@ static bool nodes_argument(const struct api_call *call, const char *key, uint64_
     return true;
 }
 
-struct value *api_move_row(const struct api_call *call, const struct table *table, const struct move *move)
+struct value *api_make_move_row(const struct api_call *call, const struct table *table, const struct move *move)
 {
     const struct vip *vip = &table->vips[move->vip];
 
-    return api_row(call, "vip %s, address %s, from %s, to %s, reason %s", vip->name, PREFIX_TEXT(&vip->address),
-                   api_node_name(table, vip->owner), api_node_name(table, move->to), reason_text(move->reason));
+    return value_row(call->arena, "vip %s, address %s, from %s, to %s, reason %s", vip->name, PREFIX_TEXT(&vip->address),
+                     api_get_node_name(table, vip->owner), api_get_node_name(table, move->to), reason_text(move->reason));
 }
 
 static struct value *stranded(const struct api_call *call, const struct plan_input *input, uint32_t n_moves)
 {
-    struct value *names = api_list(call);
+    struct value *names = value_array(call->arena);
     uint64_t *set = call->scratch->taken;
 
     (void)plan_stranded(input, call->scratch->moves, n_moves, set);
     for (int slot = 0; slot < call->table->vips_end && names != NULL && names->n < API_ROWS_MAX; slot++) {
         if (bits_have(set, slot)) {
-            api_say(call, names, "%s", call->table->vips[slot].name);
+            value_say(call->arena, names, "%s", call->table->vips[slot].name);
         }
     }
     return names;
 }
 
-struct value *api_plan(const struct api_call *call)
+struct value *api_preview_moves(const struct api_call *call)
 {
-    struct plan_input input = api_plan_now(call->view);
+    struct plan_input input = api_make_plan_input(call->view);
 
     if (!nodes_argument(call, "fail", &input.excluded)) {
         return NULL;
@@ -394,14 +418,14 @@ struct value *api_plan(const struct api_call *call)
         input.excluded = standing_lost_with(call->core, failed, call->now);
     }
     uint32_t n = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
     for (uint32_t i = 0; i < n && i < API_ROWS_MAX; i++) {
-        api_push(call, rows, api_move_row(call, call->table, &call->scratch->moves[i]));
+        value_push(call->arena, rows, api_make_move_row(call, call->table, &call->scratch->moves[i]));
     }
     struct value *nowhere = stranded(call, &input, n); /* and in scratch->taken */
-    struct value *result = api_row(call, "moves %u, quorum %d, voters %u, voters_left %u, rows %p, nowhere %p, services %p", n,
-                                   survivors.has_quorum, __builtin_popcountll(call->table->voters), survivors.n_voters, rows, nowhere,
-                                   api_services_moved(call, call->scratch->moves, n, call->scratch->taken, failed));
-    api_put_warnings(call->arena, result, api_groups_split(call->table, call->arena, NULL));
+    struct value *result = value_row(call->arena, "moves %u, quorum %d, voters %u, voters_left %u, rows %p, nowhere %p, services %p", n,
+                                     survivors.has_quorum, __builtin_popcountll(call->table->voters), survivors.n_voters, rows, nowhere,
+                                     api_predict_move_effects_on_services(call, call->scratch->moves, n, call->scratch->taken, failed));
+    api_put_warnings(call->arena, result, api_warn_of_split_groups(call->table, call->arena, NULL));
     return result;
 }

@@ -1,6 +1,14 @@
 /* Groups as rows of a list. A group is there as long as a VIP is in it, or a document names it. */
 
-#include "api/private.h"
+#include "api/vip/group.h"
+
+#include "api/request/argument.h"
+#include "api/request/attribute.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "document/cluster_document.h"
+#include "table/attribute.h"
+#include "wire/value.h"
 
 /* The VIPs of a group. */
 struct members
@@ -11,18 +19,18 @@ struct members
 
 static void count_member(const struct api_call *call, int slot, struct members *members)
 {
-    const char *owner = api_node_name(call->table, call->table->vips[slot].owner);
+    const char *owner = api_get_node_name(call->table, call->table->vips[slot].owner);
     char why[192];
 
     members->vips++;
-    members->held += api_vip_state(call->view, slot, why) == VIP_HELD;
+    members->held += api_get_vip_state(call->view, slot, why) == VIP_HELD;
     members->owner = owner != NULL ? owner : members->owner;
 }
 
 static struct value *row_of(const struct api_call *call, int slot, const struct members *members)
 {
     const struct group *group = &call->table->groups[slot];
-    struct value *row = api_row(call, "name %s, vips %u, held %u, owner %s", group->name, members->vips, members->held, members->owner);
+    struct value *row = value_row(call->arena, "name %s, vips %u, held %u, owner %s", group->name, members->vips, members->held, members->owner);
 
     FOR_FIRST(group_attribute, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N) {
         if (!cluster_is_default(group_attribute, group)) {
@@ -32,9 +40,9 @@ static struct value *row_of(const struct api_call *call, int slot, const struct 
     return row;
 }
 
-struct value *api_group_list(const struct api_call *call)
+struct value *api_list_groups(const struct api_call *call)
 {
-    struct value *rows = api_list(call);
+    struct value *rows = value_array(call->arena);
     struct members members[GROUPS_MAX] = { { 0 } };
 
     FOR_VIPS(slot, vip, call->table) {
@@ -44,16 +52,16 @@ struct value *api_group_list(const struct api_call *call)
     }
     for (int i = 0; i < GROUPS_MAX; i++) {
         if (call->table->groups[i].name[0] != '\0') {
-            api_push(call, rows, row_of(call, i, &members[i]));
+            value_push(call->arena, rows, row_of(call, i, &members[i]));
         }
     }
-    return api_row(call, "rows %p", rows);
+    return value_row(call->arena, "rows %p", rows);
 }
 
-struct value *api_group_show(const struct api_call *call)
+struct value *api_show_group(const struct api_call *call)
 {
-    int group = api_look_up(call, NOUN_GROUP, api_arg_text(call, "name"));
-    struct value *names = api_list(call);
+    int group = api_resolve_name(call, OBJECT_GROUP, api_get_string_arg(call, "name"));
+    struct value *names = value_array(call->arena);
     struct members members = { 0 };
 
     if (group == SLOT_NONE) {
@@ -62,10 +70,10 @@ struct value *api_group_show(const struct api_call *call)
     FOR_VIPS(slot, vip, call->table) {
         if (vip->group == group) {
             count_member(call, slot, &members);
-            api_say(call, names, "%s", vip->name);
+            value_say(call->arena, names, "%s", vip->name);
         }
     }
-    return api_fill(call, row_of(call, group, &members), "members %p", names);
+    return value_fill(call->arena, row_of(call, group, &members), "members %p", names);
 }
 
 /* ------------------------------------------------------------------------------------------- groups that cannot be together */
@@ -80,7 +88,7 @@ static bool is_concerned(const struct value *rows, const char *group)
     return rows == NULL;
 }
 
-struct value *api_groups_split(const struct table *table, struct value_arena *arena, const struct value *of)
+struct value *api_warn_of_split_groups(const struct table *table, struct value_arena *arena, const struct value *of)
 {
     struct value *ret = value_array(arena);
     uint64_t common[GROUPS_MAX];
@@ -99,11 +107,4 @@ struct value *api_groups_split(const struct table *table, struct value_arena *ar
         }
     }
     return ret;
-}
-
-void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings)
-{
-    if (value_first(warnings) != NULL) {
-        value_put(arena, result, "warnings", warnings);
-    }
 }

@@ -1,15 +1,23 @@
 /* Hooks as this node has run them, for `vip show` and `doctor`. */
 
-#include "api/private.h"
+#include "api/vip/hook.h"
+
+#include "api/api.h"
+#include "api/problems/finding.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "base/buffer.h"
+#include "wire/value.h"
 
 #define PROGRAMS_MAX 32 /* that `doctor` looks at */
 
 /* {node, hooks: {"after-take": {at_ms, took_ms, failed, detail}}} */
-struct value *api_hook_own(const struct api_call *call)
+struct value *api_list_local_hook_runs(const struct api_call *call)
 {
     const struct api_hooks *hooks = call->daemon->hooks;
-    int slot = api_find_vip(call, api_arg_text(call, "name"));
-    struct value *runs = api_map(call);
+    int slot = api_resolve_vip(call, api_get_string_arg(call, "name"));
+    struct value *runs = value_map(call->arena);
 
     if (slot == SLOT_NONE) {
         return NULL;
@@ -20,10 +28,10 @@ struct value *api_hook_own(const struct api_call *call)
             continue;
         }
         value_put(call->arena, runs, hook_point_text((enum hook_point)i),
-                  api_row(call, "at_ms %jd, took_ms %u, failed %d, detail %s", last.at_ms, last.took_ms, last.failed,
-                          last.detail[0] != '\0' ? last.detail : NULL));
+                  value_row(call->arena, "at_ms %jd, took_ms %u, failed %d, detail %s", last.at_ms, last.took_ms, last.failed,
+                            last.detail[0] != '\0' ? last.detail : NULL));
     }
-    return api_row(call, "node %s, hooks %p", call->daemon->node, runs);
+    return value_row(call->arena, "node %s, hooks %p", call->daemon->node, runs);
 }
 
 /* ------------------------------------------------------------------------------------------------------------ doctor */
@@ -55,8 +63,8 @@ static void look_at_program(const struct api_call *call,  struct seen *seen,
     seen->programs[seen->n++] = program;
     if (!hooks->fit(hooks->ud, program, why, sizeof why)) {
         seen->unfit++;
-        api_wrong(call, "hooks", "put it into hooks-dir on every node; it belongs to root, and nobody else may write it",
-                  "hook program %s cannot be run here: %s", program, why);
+        api_add_problem(call, "hooks", "put it into hooks-dir on every node; it belongs to root, and nobody else may write it",
+                        "hook program %s cannot be run here: %s", program, why);
     }
 }
 
@@ -101,7 +109,7 @@ static void look_at_vip(const struct api_call *call,  struct seen *seen, int slo
     seen->vips += any;
 }
 
-void api_hook_doctor(const struct api_call *call)
+void api_add_hook_findings(const struct api_call *call)
 {
     const struct api_hooks *hooks = call->daemon->hooks;
     const struct table *table = call->table;
@@ -118,17 +126,17 @@ void api_hook_doctor(const struct api_call *call)
     }
     if (seen.failed > 0) {
         const char *vip = table->vips[seen.vip].name;
-        api_wrong(call, "hooks",
-                  api_phrase(call, "%s; vipctl vip show %s, on node %s", seen.point < HOOK_POINTS_N ? "the VIPs moved all the same" : "it is run again", vip,
-                             call->daemon->node),
-                  "%u hook%s failed when last run here, the latest %s of %s: %s", seen.failed, plural(seen.failed), hook_point_text(seen.point), vip,
-                  seen.last.detail[0] != '\0' ? seen.last.detail : "its words are no longer known");
+        api_add_problem(call, "hooks",
+                        api_format(call, "%s; vipctl vip show %s, on node %s", seen.point < HOOK_POINTS_N ? "the VIPs moved all the same" : "it is run again", vip,
+                                   call->daemon->node),
+                        "%u hook%s failed when last run here, the latest %s of %s: %s", seen.failed, plural(seen.failed), hook_point_text(seen.point), vip,
+                        seen.last.detail[0] != '\0' ? seen.last.detail : "its words are no longer known");
     }
     if (hooks->dropped_lately) {
-        api_wrong(call, "hooks", "make them faster, or give fewer VIPs one",
-                  "hooks were not run in the last ten minutes, because too many were asked for at a time (%ju since the start)", hooks->dropped);
+        api_add_problem(call, "hooks", "make them faster, or give fewer VIPs one",
+                        "hooks were not run in the last ten minutes, because too many were asked for at a time (%ju since the start)", hooks->dropped);
     }
     if (seen.vips > 0 && seen.failed == 0 && seen.unfit == 0 && !hooks->dropped_lately) {
-        api_well(call, "hooks", "the hooks of %u VIP%s can be run here", seen.vips, plural(seen.vips));
+        api_add_ok_finding(call, "hooks", "the hooks of %u VIP%s can be run here", seen.vips, plural(seen.vips));
     }
 }

@@ -2,7 +2,9 @@
 
 #include "api/vip/hook_event.h"
 
-#include "api/private.h"
+#include "base/buffer.h"
+#include "table/history.h"
+#include "wire/value.h"
 
 /* Who had it before the move, as far as history knows. */
 static const char *mover(const struct table *table, const struct hook_event *event)

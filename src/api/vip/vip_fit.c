@@ -1,8 +1,15 @@
 /* Checks the description of a VIP: its address, name, nodes, interface and group. */
 
+#include "api/vip/vip_fit.h"
+
+#include "api/api.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/refusal.h"
 #include "base/near.h"
-#include "api/private.h"
+#include "document/cluster_document.h"
 #include "table/lookup.h"
+#include "wire/value.h"
 
 static bool address_is_free(const struct api_call *call, const struct vip_spec *spec)
 {
@@ -16,27 +23,29 @@ static bool address_is_free(const struct api_call *call, const struct vip_spec *
         return true;
     }
     if (other == SLOT_NONE) {
-        return api_deny(call, CONTROL_UNSAFE,
-                        "choose an address that nobody has; --force does it nevertheless, where the VIP is to replace the gateway",
-                        "%s is the gateway of node %s, by %s", ADDR_TEXT(&address->addr), table->nodes[user].name, dev);
+        api_reject(call, CONTROL_UNSAFE,
+                   "choose an address that nobody has; --force does it nevertheless, where the VIP is to replace the gateway",
+                   "%s is the gateway of node %s, by %s", ADDR_TEXT(&address->addr), table->nodes[user].name, dev);
+        return false;
     }
     /* Released programs get no hint for a VIP that is there; vipctl adds its own. */
-    api_no(call, CONTROL_CONFLICT, table->vips[other].deleted ? "try again in a moment; vipctl vip del --wait waits for it" : NULL,
-           table->vips[other].deleted ? "%s is still being released by VIP %s, which was deleted" : "%s is the address of VIP %s",
-           ADDR_TEXT(&address->addr), table->vips[other].name);
+    api_reject(call, CONTROL_CONFLICT, table->vips[other].deleted ? "try again in a moment; vipctl vip del --wait waits for it" : NULL,
+               table->vips[other].deleted ? "%s is still being released by VIP %s, which was deleted" : "%s is the address of VIP %s",
+               ADDR_TEXT(&address->addr), table->vips[other].name);
     call->reply->retry = table->vips[other].deleted;
     return false;
 }
 
-bool api_name_is_free(const struct api_call *call, const char *name, int self)
+bool api_require_free_vip_name(const struct api_call *call, const char *name, int self)
 {
     int other = name[0] == '\0' ? SLOT_NONE : table_vip_by_name(call->table, name);
 
     if (other == SLOT_NONE || other == self) {
         return true;
     }
-    return api_deny(call, CONTROL_CONFLICT, api_phrase(call, "vipctl vip set %s changes that one, also its name (--name)", name), "the name %s is in use by the VIP with the address %s", name,
-                    ADDR_TEXT(&call->table->vips[other].address.addr));
+    api_reject(call, CONTROL_CONFLICT, api_format(call, "vipctl vip set %s changes that one, also its name (--name)", name), "the name %s is in use by the VIP with the address %s", name,
+               ADDR_TEXT(&call->table->vips[other].address.addr));
+    return false;
 }
 
 /* Whether some node that may own it has an interface for it, up or not. Unknown, and so true, as long as no node has
@@ -63,19 +72,19 @@ static bool refuse_routed(const struct api_call *call, const struct prefix *addr
         struct addr own;
 
         if (node_address_beside(node, &address->addr, &own)) {
-            api_no(call, CONTROL_UNSAFE, "leave out --bgp, or --force does it nevertheless",
-                   "%s is in the subnet of node %s, where clients need no route to it", text, node->name);
+            api_reject(call, CONTROL_UNSAFE, "leave out --bgp, or --force does it nevertheless",
+                       "%s is in the subnet of node %s, where clients need no route to it", text, node->name);
             return true;
         }
     }
     if (table->settings.bgp_as == 0) {
-        api_no(call, CONTROL_UNSAFE, "vipctl settings set bgp.as=65100", "the nodes have no AS number, so none can announce %s", text);
+        api_reject(call, CONTROL_UNSAFE, "vipctl settings set bgp.as=65100", "the nodes have no AS number, so none can announce %s", text);
         return true;
     }
     return false;
 }
 
-bool api_place_is_there(const struct api_call *call, const struct vip_spec *spec)
+bool api_require_node_for_vip(const struct api_call *call, const struct vip_spec *spec)
 {
     const char *among = spec->settings.nodes != 0 ? "of the given nodes " : "";
     char text[PREFIX_TEXT_MAX], dev[CLUSTER_DEV_SIZE];
@@ -84,7 +93,8 @@ bool api_place_is_there(const struct api_call *call, const struct vip_spec *spec
         return true;
     }
     if (spec->settings.every_node && !spec->settings.bgp) {
-        return api_deny(call, CONTROL_UNSAFE, "leave out --every-node, or add --bgp", "only a VIP that is announced by BGP can be announced by every node");
+        api_reject(call, CONTROL_UNSAFE, "leave out --every-node, or add --bgp", "only a VIP that is announced by BGP can be announced by every node");
+        return false;
     }
     if (spec->settings.bgp && refuse_routed(call, &spec->address)) {
         return false;
@@ -94,22 +104,27 @@ bool api_place_is_there(const struct api_call *call, const struct vip_spec *spec
     }
     prefix_format(&spec->address, text);
     if (spec->settings.bgp) {
-        return api_deny(call, CONTROL_UNSAFE, "vipctl bgp says why, or --force does it nevertheless",
-                        "no router takes a route to %s from a node %s", text, among[0] != '\0' ? "that is given" : "yet");
+        api_reject(call, CONTROL_UNSAFE, "vipctl bgp says why, or --force does it nevertheless",
+                   "no router takes a route to %s from a node %s", text, among[0] != '\0' ? "that is given" : "yet");
+        return false;
     }
     if (spec->settings.dev[0] == '\0' && spec->settings.attach[0] != '\0') {
-        return api_deny(call, CONTROL_UNSAFE, "--dev names an interface", "no node %shas a default route, by which %s could reach it", among, text);
+        api_reject(call, CONTROL_UNSAFE, "--dev names an interface", "no node %shas a default route, by which %s could reach it", among, text);
+        return false;
     }
     struct cluster_link_limit limit;
     if (cluster_find_link_limit(call->table, cluster_may_hold(call->table, spec), spec, &limit)) {
-        return api_deny(call, CONTROL_UNSAFE, limit.advice, "%s", limit.reason);
+        api_reject(call, CONTROL_UNSAFE, limit.advice, "%s", limit.reason);
+        return false;
     }
     if (spec->settings.dev[0] == '\0') {
-        return api_deny(call, CONTROL_UNSAFE, "--dev names an interface, --bgp announces it to routers, --attach has a cloud send it there, --force does it nevertheless",
-                     "no node %shas an interface whose network contains %s, so nobody could hold it", among, text);
+        api_reject(call, CONTROL_UNSAFE, "--dev names an interface, --bgp announces it to routers, --attach has a cloud send it there, --force does it nevertheless",
+                   "no node %shas an interface whose network contains %s, so nobody could hold it", among, text);
+        return false;
     }
-    return api_deny(call, CONTROL_UNSAFE, "--force does it nevertheless", "no node %shas an %s", among,
-                    cluster_say_dev(call->table, UINT64_MAX, spec, '"', dev));
+    api_reject(call, CONTROL_UNSAFE, "--force does it nevertheless", "no node %shas an %s", among,
+               cluster_say_dev(call->table, UINT64_MAX, spec, '"', dev));
+    return false;
 }
 
 /* Whether some node has it; what carries no VIPs is told of only once it is tracked. */
@@ -130,10 +145,10 @@ static bool is_told_of(const struct table *table, const char *dev)
 
 #define NAMES_MAX 1024 /* of interfaces; a host with more is looked at no further */
 
-void api_warn_of_links(const struct api_call *call, struct value *result)
+void api_warn_of_unknown_tracked_link(const struct api_call *call, struct value *result)
 {
     const struct api_daemon *daemon = call->daemon;
-    const struct value *set = api_arg(call, "set"), *vip = set != NULL ? set : value_first(api_arg(call, "vips"));
+    const struct value *set = api_get_arg(call, "set"), *vip = set != NULL ? set : value_first(api_get_arg(call, "vips"));
     const struct value *track = value_get(vip, "track"), *first = value_is(track, VALUE_STRING) ? track : value_first(track);
     const char *names[NAMES_MAX];
     char hint[NEAR_HINT_SIZE];
@@ -145,11 +160,11 @@ void api_warn_of_links(const struct api_call *call, struct value *result)
     for (const struct value *item = first; item != NULL; item = item == track ? NULL : item->next) {
         const char *dev = value_as_string(item, ""), *near = near_name(dev, names, n);
         if ((near == NULL || !streq(near, dev)) && !is_told_of(call->table, dev)) {
-            api_fill(call, result, "warning %p",
-                     api_text(call,
-                              "%s has no such interface, and no node has told of an interface \"%s\": a VIP that tracks it is held only "
-                              "where it is up%s",
-                              daemon->node, dev, near_hint(near, '"', hint)));
+            value_fill(call->arena, result, "warning %p",
+                       value_format(call->arena,
+                                    "%s has no such interface, and no node has told of an interface \"%s\": a VIP that tracks it is held only "
+                                    "where it is up%s",
+                                    daemon->node, dev, near_hint(near, '"', hint)));
             return;
         }
     }
@@ -165,7 +180,7 @@ static bool has_vip(const uint16_t *vips, unsigned n, int vip)
     return has;
 }
 
-bool api_group_can_be(const struct api_call *call, const struct vip_spec *spec, int self)
+bool api_validate_vip_group(const struct api_call *call, const struct vip_spec *spec, int self)
 {
     int group = spec->group[0] == '\0' ? SLOT_NONE : table_group_by_name(call->table, spec->group);
 
@@ -177,20 +192,21 @@ bool api_group_can_be(const struct api_call *call, const struct vip_spec *spec, 
 
         if (vip_is_there(other) && i != self && other->group == group &&
             (has_vip(spec->settings.apart, spec->settings.n_apart, i) || has_vip(other->settings.apart, other->settings.n_apart, self))) {
-            return api_deny(call, CONTROL_USAGE, "--group none leaves the group, --apart-from none ends the other",
-                            "it cannot be apart from VIP %s: both are in group %s, which moves together", other->name, spec->group);
+            api_reject(call, CONTROL_USAGE, "--group none leaves the group, --apart-from none ends the other",
+                       "it cannot be apart from VIP %s: both are in group %s, which moves together", other->name, spec->group);
+            return false;
         }
     }
     return true;
 }
 
-bool api_vip_spec(const struct api_call *call, const struct value *given, struct vip_spec *spec)
+bool api_parse_new_vip(const struct api_call *call, const struct value *given, struct vip_spec *spec)
 {
     struct vip_item item;
 
     memset(&item, 0, sizeof item);
     item.spec.settings = vip_settings_default();
-    bool good = api_given(call, "", given, cluster_read_vip, &item);
+    bool good = api_parse_attributes(call, "", given, cluster_read_vip, &item);
 
     *spec = item.spec;
     if (!good) {
@@ -199,11 +215,11 @@ bool api_vip_spec(const struct api_call *call, const struct value *given, struct
     if (!address_is_free(call, spec)) {
         return false;
     }
-    if (!api_name_is_free(call, spec->name, SLOT_NONE)) {
+    if (!api_require_free_vip_name(call, spec->name, SLOT_NONE)) {
         return false;
     }
-    if (!api_group_can_be(call, spec, SLOT_NONE)) {
+    if (!api_validate_vip_group(call, spec, SLOT_NONE)) {
         return false;
     }
-    return api_place_is_there(call, spec);
+    return api_require_node_for_vip(call, spec);
 }

@@ -1,6 +1,16 @@
 /* Changes that one VIP or many can have: `vip enable`, `vip disable`, `vip move`. Of many they are one entry of the log, as the items of a document. */
 
-#include "api/private.h"
+#include "api/vip/vip_many.h"
+
+#include "api/api.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/command.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "api/vip/explain.h"
+#include "placement/plan.h"
+#include "wire/value.h"
 
 #define MANY 2 /* format since which an apply without a name is no event of its own: before, it is one request for each VIP */
 
@@ -10,7 +20,7 @@ typedef bool wants(const struct api_call *call, int slot, struct vip_settings *r
 /* The items of `vips`, as far as the format takes many at a time, or NULL after the refusal. */
 static const struct value *many_vips(const struct api_call *call)
 {
-    return api_vips_argument(call, call->table->format >= MANY ? API_VIPS_MAX : 1);
+    return api_get_vips_arg(call, call->table->format >= MANY ? API_VIPS_MAX : 1);
 }
 
 /* Those that are so already, by name: for the answer. */
@@ -36,7 +46,7 @@ static bool set_many(const struct api_call *call, const struct value *first, str
 
     memset(scratch->taken, 0, sizeof scratch->taken);
     for (const struct value *named = first; named != NULL; named = named->next) {
-        int slot = api_find_vip(call, value_as_string(named, ""));
+        int slot = api_resolve_vip(call, value_as_string(named, ""));
         struct vip_item item = { .slot = (uint16_t)slot, .set = set, .spec.settings = vip_settings_default() };
 
         if (slot == SLOT_NONE || !wanted(call, slot, &item.spec.settings)) {
@@ -68,7 +78,7 @@ static bool wants_able(const struct api_call *call, int slot, struct vip_setting
     return true;
 }
 
-bool api_vip_able(const struct api_call *call, struct command *command)
+bool api_enable_or_disable_vips(const struct api_call *call, struct command *command)
 {
     const struct value *first = many_vips(call);
 
@@ -86,7 +96,7 @@ bool api_vip_able(const struct api_call *call, struct command *command)
 static int other_node(const struct api_view *view, int slot)
 {
     struct plan_candidate candidates[NODES_MAX];
-    struct plan_input input = api_plan_now(view), now = input;
+    struct plan_input input = api_make_plan_input(view), now = input;
     int8_t owner = view->table->vips[slot].owner;
     int to = SLOT_NONE, who;
 
@@ -101,15 +111,15 @@ static int other_node(const struct api_view *view, int slot)
 /* `from`, if the request names it, is where the VIP is. */
 static bool is_from(const struct api_call *call, const struct vip *vip)
 {
-    const char *name = api_arg_text(call, "from"), *owner = api_node_name(call->table, vip->owner);
-    int from = name != NULL ? api_find_node(call, name) : vip->owner;
+    const char *name = api_get_string_arg(call, "from"), *owner = api_get_node_name(call->table, vip->owner);
+    int from = name != NULL ? api_resolve_node(call, name) : vip->owner;
 
     if (name == NULL || (from != SLOT_NONE && from == vip->owner)) {
         return true;
     }
     if (from != SLOT_NONE) {
-        api_no(call, CONTROL_CONFLICT, api_phrase(call, "vipctl vip show %s tells where it is", vip->name), "%s is on %s%s, not on %s",
-               vip->name, owner != NULL ? "node " : "no node", owner != NULL ? owner : "", call->table->nodes[from].name);
+        api_reject(call, CONTROL_CONFLICT, api_format(call, "vipctl vip show %s tells where it is", vip->name), "%s is on %s%s, not on %s",
+                   vip->name, owner != NULL ? "node " : "no node", owner != NULL ? owner : "", call->table->nodes[from].name);
     }
     return false;
 }
@@ -117,29 +127,31 @@ static bool is_from(const struct api_call *call, const struct vip *vip)
 /* Where the VIP is to be pinned, or SLOT_NONE after the refusal. */
 static int target_of(const struct api_call *call, int slot)
 {
-    const char *name = api_arg_text(call, "to");
+    const char *name = api_get_string_arg(call, "to");
     const struct vip *vip = &call->table->vips[slot];
 
     if (!is_from(call, vip)) {
         return SLOT_NONE;
     }
     if (!vip->settings.enabled) {
-        return api_no(call, CONTROL_UNSAFE, api_phrase(call, "enable it first: vipctl vip enable %s", vip->name), "%s is disabled", vip->name);
+        api_reject(call, CONTROL_UNSAFE, api_format(call, "enable it first: vipctl vip enable %s", vip->name), "%s is disabled", vip->name);
+        return SLOT_NONE;
     }
-    int to = name != NULL ? api_find_owner(call, name) : other_node(call->view, slot);
+    int to = name != NULL ? api_resolve_owner_node(call, name) : other_node(call->view, slot);
     if (to == SLOT_NONE) {
         if (name == NULL) {
-            api_no(call, CONTROL_UNSAFE,
-                   vip->settings.nodes != 0
-                       ? api_phrase(call, "vipctl explain vip %s tells why; vipctl vip set %s --nodes all allows others", vip->name, vip->name)
-                       : api_phrase(call, "vipctl explain vip %s tells why; --to and --force move it nevertheless", vip->name),
-                   "no other node can hold %s now", vip->name);
+            api_reject(call, CONTROL_UNSAFE,
+                       vip->settings.nodes != 0
+                           ? api_format(call, "vipctl explain vip %s tells why; vipctl vip set %s --nodes all allows others", vip->name, vip->name)
+                           : api_format(call, "vipctl explain vip %s tells why; --to and --force move it nevertheless", vip->name),
+                       "no other node can hold %s now", vip->name);
         }
         return SLOT_NONE;
     }
     if (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, to)) {
-        return api_no(call, CONTROL_UNSAFE, api_phrase(call, "vipctl vip set %s --nodes all allows it", vip->name), "%s may not be on node %s",
-                      vip->name, call->table->nodes[to].name);
+        api_reject(call, CONTROL_UNSAFE, api_format(call, "vipctl vip set %s --nodes all allows it", vip->name), "%s may not be on node %s",
+                   vip->name, call->table->nodes[to].name);
+        return SLOT_NONE;
     }
     return to;
 }
@@ -150,8 +162,9 @@ static bool wants_pin(const struct api_call *call, int slot, struct vip_settings
 {
     const struct vip *vip = &call->table->vips[slot];
 
-    if (vip->group != SLOT_NONE || vip->settings.n_apart > 0 || api_arg_text(call, "to") == NULL) {
-        return api_deny(call, CONTROL_USAGE, "make a request for each VIP", "%s cannot be moved together with others", vip->name);
+    if (vip->group != SLOT_NONE || vip->settings.n_apart > 0 || api_get_string_arg(call, "to") == NULL) {
+        api_reject(call, CONTROL_USAGE, "make a request for each VIP", "%s cannot be moved together with others", vip->name);
+        return false;
     }
     ret->pinned = (int8_t)target_of(call, slot);
     return ret->pinned != SLOT_NONE;
@@ -159,7 +172,7 @@ static bool wants_pin(const struct api_call *call, int slot, struct vip_settings
 
 static bool move_many(const struct api_call *call, const struct value *first, struct command *command)
 {
-    struct plan_input input = api_plan_now(call->view);
+    struct plan_input input = api_make_plan_input(call->view);
     int who;
 
     if (!set_many(call, first, command, VIP_SET_PINNED, wants_pin)) {
@@ -169,14 +182,14 @@ static bool move_many(const struct api_call *call, const struct value *first, st
         call->request->force ? NULL : plan_first_barred(&input, &call->scratch->plan, command->apply.vips, command->apply.n_vips);
     if (barred != NULL) {
         const char *name = call->table->vips[barred->slot].name;
-        api_no(call, CONTROL_UNSAFE, api_phrase(call, "vipctl explain vip %s tells why", name), "node %s cannot hold VIP %s now",
-               call->table->nodes[barred->spec.settings.pinned].name, name);
+        api_reject(call, CONTROL_UNSAFE, api_format(call, "vipctl explain vip %s tells why", name), "node %s cannot hold VIP %s now",
+                   call->table->nodes[barred->spec.settings.pinned].name, name);
         call->reply->retry = plan_barred(&input, &call->scratch->plan, barred->slot, barred->spec.settings.pinned, &who) == PLAN_UNHEARD;
     }
     return barred == NULL;
 }
 
-bool api_vip_move(const struct api_call *call, struct command *command)
+bool api_move_vips(const struct api_call *call, struct command *command)
 {
     const struct value *first = many_vips(call);
 

@@ -1,0 +1,43 @@
+#ifndef VIPD_API_DOCUMENT_DOCUMENT_H
+#define VIPD_API_DOCUMENT_DOCUMENT_H
+
+/* The operations on the cluster's YAML document (docs/design/documents.md). This header covers all the files
+ * of api/document/. */
+
+#include "api/request/call.h"
+#include "base/buffer.h"
+
+/* Handles "diff", which shows what applying a document would change. Returns the result, or NULL after
+ * rejecting the request. */
+struct value *api_diff_document(const struct api_call *call);
+
+/* Translates "apply" or "rollback" into `command`. Returns false after rejecting the request. */
+bool api_apply_document(const struct api_call *call, struct command *command);
+
+/* Handles "export". Returns the document as an array of strings, or NULL after rejecting the request. */
+struct value *api_export_document(const struct api_call *call);
+
+/* Handles "revisions". Returns {rows}: the revisions that a rollback can restore, then the current one. */
+struct value *api_list_revisions(const struct api_call *call);
+
+/* Stores in `ret` the name that messages use for the request's document: its file name or "revision N". */
+void api_get_document_name(const struct control_request *request, char ret[API_SOURCE_SIZE]);
+
+/* Writes the table as a YAML document, without secrets if `hides` is true. Returns a buffer whose `bytes` the
+ * caller frees; `bytes` is NULL if memory ran out. */
+struct buffer api_write_document(const struct table *table, bool hides);
+
+/* Puts into `result` a row for each object that the validated `document` adds, changes or deletes. */
+void api_put_document_changes(const struct api_call *call, const struct cluster_document *document,
+                              struct value *result);
+
+/* Puts the revision, changes and warnings of a finished "apply" or "rollback" into `result`. */
+void api_put_apply_result(const struct api_call *call, const struct outcome *outcome, struct value *result);
+
+/* Moves the changes that were saved in the view's `note` into `result`. A second call adds nothing. */
+void api_put_saved_changes(const struct api_call *call, struct value *result);
+
+/* Fills the view's `note` with the result that the table stored when a repeated request was first applied. */
+void api_restore_saved_result(const struct api_call *call);
+
+#endif

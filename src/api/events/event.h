@@ -1,0 +1,64 @@
+#ifndef VIPD_API_EVENTS_EVENT_H
+#define VIPD_API_EVENTS_EVENT_H
+
+/* Describes the events of the history. `vipctl events`, `vipctl history`, the web page and notifications all
+ * use these messages. */
+
+#include "base/buffer.h"
+#include "table/table.h"
+
+#define API_EVENT_MESSAGE_SIZE 512
+#define API_MOVE_REASON_SIZE 160
+
+/* A search for the start or the cause of an event reads at most this many entries of the history. */
+#define API_HISTORY_SEARCH_ENTRIES_MAX 4096
+
+enum event_flags
+{
+    /* Notifications report the event. Internal steps of the leader and redundant events lack this flag. */
+    EVENT_NOTIFIED = 1,
+    EVENT_OF_VIP = 2,         /* The event's subject is a VIP. */
+    EVENT_ON_NODE = 4,        /* The event's row in the history names a node. */
+    EVENT_BEGINS_PROBLEM = 8, /* The event starts a problem that lasts until a later event ends it. */
+    EVENT_ENDS_PROBLEM = 16,  /* The event ends a problem that an earlier event started. */
+};
+
+/* The static properties of one kind of history event. */
+struct event_kind
+{
+    /* The template of the message, or NULL if a function writes the message. In a template, $ stands for the
+     * subject, @ for the node, # for the conflicting host's MAC address, and ^ for the entry's detail string.
+     */
+    const char *message;
+    enum event_flags flags;
+    enum severity severity;
+    const char *alert; /* the alert's name in Alertmanager, or NULL for "VipdEvent" */
+    const char *label; /* the Alertmanager label for the subject, or NULL for no such label */
+};
+
+/* This table has a row for each value of enum history_kind. */
+extern const struct event_kind EVENT_KINDS[];
+
+/* Writes the message for `entry` to `ret`, without a full stop. `detail` is the entry's string from
+ * table_history_was(), or "". `planned` is true if a node left or joined on purpose, not through a failure.
+ */
+void api_describe_event(const struct table *table, const struct history *entry, const char *detail,
+                        bool planned, char ret[API_EVENT_MESSAGE_SIZE]);
+
+/* Returns the name that `node` had at log index `index`. Returns a description such as "nobody" if the name
+ * is unknown, never NULL. */
+const char *api_get_node_name_at_index(const struct table *table, int node, uint64_t index);
+
+/* Returns whether `entry` records only that a VIP was pinned to a known node, or unpinned from one. */
+bool api_is_pin_event(const struct history *entry);
+
+/* Appends to `out` the names of the attributes that a HISTORY_VIP_SET entry changed, joined by `separator`.
+ */
+void api_write_changed_attributes(const struct history *entry, const char *separator, struct buffer *out);
+
+/* Explains why the VIP named `vip` left the node `from` at log index `index`. Returns a message that names
+ * the node or health check at fault; the message is either static or in `buf`. */
+const char *api_describe_move_reason(const struct table *table, enum reason reason, int from, const char *vip,
+                                     uint64_t index, char buf[API_MOVE_REASON_SIZE]);
+
+#endif

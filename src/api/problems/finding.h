@@ -1,0 +1,60 @@
+#ifndef VIPD_API_PROBLEMS_FINDING_H
+#define VIPD_API_PROBLEMS_FINDING_H
+
+/* Collects findings, the results of the diagnostics behind `vipctl doctor`. A finding is either a problem or
+ * a confirmation that something is in order. Functions that add findings need `call->findings` to be set. */
+
+#include "api/request/call.h"
+
+/* There is a category for each row of the table in finding.c, and a last one for all other findings. */
+#define FINDING_CATEGORIES_N 22
+
+/* The findings that have been collected so far. */
+struct findings
+{
+    /* If this is not NULL, findings about VIPs that the receiver's filters exclude are dropped. */
+    const struct receiver *receiver;
+    struct value *lists[2][FINDING_CATEGORIES_N]; /* arrays of rows, by `ok` and category; NULL if empty */
+};
+
+/* The details of one finding. Members that are NULL or 0 are left out of the finding's row. */
+struct finding
+{
+    const char *check;   /* the finding's category, for example "disk" */
+    bool ok;             /* false for a problem */
+    const char *node;    /* the name of the affected node */
+    const char *vip;     /* the name of the affected VIP */
+    int64_t since_ms;    /* Unix time at which the problem began */
+    const char *effect;  /* the problem's consequence */
+    const char *command; /* a command line that the user can copy */
+    const char *advice;  /* what the user should do; the default is `command` */
+};
+
+/* Adds a finding. `message` begins with the affected object and has no full stop. */
+void api_add_finding(const struct api_call *call, const char *message, const struct finding *finding);
+
+/* Adds a problem of the category `check` that has only a formatted message and `advice`. */
+void api_add_problem(const struct api_call *call, const char *check, const char *advice, const char *format,
+                     ...) PRINTF(4, 5);
+
+/* Adds a finding with a formatted message which confirms that the category `check` is in order. */
+void api_add_ok_finding(const struct api_call *call, const char *check, const char *format, ...) PRINTF(3, 4);
+
+/* Returns the row of the first problem in the category `check`, or NULL if the category has no problem. */
+struct value *api_get_first_problem(const struct api_call *call, const char *check);
+
+/* Adds the default confirmation for each category that has such a message and no finding yet. */
+void api_add_default_ok_findings(const struct api_call *call);
+
+/* Moves the collected confirmations (if `ok`) or problems to the end of the array `rows`, by category. */
+void api_move_findings_to_rows(const struct api_call *call, bool ok, struct value *rows);
+
+/* Returns the names of the nodes in the bit set `nodes` as a string like "a, b and 3 more". The list is cut
+ * after `max` names, unless that would leave out only one. */
+const char *api_join_node_names(const struct api_call *call, uint64_t nodes, unsigned max);
+
+/* Returns a string like " since 08:04:50", with the date unless it is today's. Returns "" if the Unix time
+ * `since_ms` is not positive. */
+const char *api_format_since_time(const struct api_call *call, int64_t since_ms);
+
+#endif

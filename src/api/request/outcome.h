@@ -1,0 +1,14 @@
+#ifndef VIPD_API_REQUEST_OUTCOME_H
+#define VIPD_API_REQUEST_OUTCOME_H
+
+/* Helpers for the result of a change, or of its dry run. */
+
+#include "api/api.h"
+
+/* Puts the predicted moves, effects on services, and warnings of a change into `result`. */
+void api_put_effects(struct value_arena *arena, struct value *result, const struct api_effects *effects);
+
+/* Puts the array `warnings` into `result`, unless the array is NULL or empty. */
+void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings);
+
+#endif

@@ -1,0 +1,21 @@
+#ifndef VIPD_API_REQUEST_REFUSAL_H
+#define VIPD_API_REQUEST_REFUSAL_H
+
+/* Functions that reject a request by storing an error in its reply. */
+
+#include "api/request/call.h"
+
+/* Rejects the request with the exit code `code` and a formatted error message. `hint` suggests what the user
+ * can do; it may be NULL or empty, and must live as long as the reply. */
+void api_reject(const struct api_call *call, enum control_code code, const char *hint, const char *format,
+                ...) PRINTF(4, 5);
+
+/* Turns the "not found" error in the call's reply into a retryable "no quorum" error. A node without a
+ * leader may have a stale table, so the object may exist after all. */
+void api_reject_without_leader(const struct api_call *call);
+
+/* Checks that the cluster uses at least data format `min_format`, which `feature` needs. Returns false after
+ * rejecting the request. */
+bool api_require_format(const struct api_call *call, uint32_t min_format, const char *feature);
+
+#endif

@@ -1,0 +1,17 @@
+#ifndef VIPD_API_SERVICE_SERVICE_REPORT_H
+#define VIPD_API_SERVICE_SERVICE_REPORT_H
+
+/* Access to the reports that nodes send about the backends of services. service.h has their structs. */
+
+#include "api/request/call.h"
+
+/* Returns the report of `node` on the service in `slot`. Returns NULL if `node` is SLOT_NONE or has sent no
+ * recent report. */
+const struct api_service *api_get_service_report(const struct api_call *call, int node, int slot);
+
+/* Returns whether `backend` runs on a node that may own a VIP of the service in `slot`, and that node has not
+ * checked the backend yet. Such a backend receives the clients' packets unchanged, so it works only after its
+ * node has loaded the service. */
+bool api_is_backend_node_unready(const struct api_call *call, int slot, const struct backend *backend);
+
+#endif

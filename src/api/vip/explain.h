@@ -1,0 +1,24 @@
+#ifndef VIPD_API_VIP_EXPLAIN_H
+#define VIPD_API_VIP_EXPLAIN_H
+
+/* Asks the planner why VIPs are where they are, and where they would move. */
+
+#include "api/request/call.h"
+#include "placement/plan.h"
+
+/* Returns the planner's input for the current state of the cluster, as if all pending moves had finished. */
+struct plan_input api_make_plan_input(const struct api_view *view);
+
+/* Handles "explain" for a VIP, a node or a service. Returns the result, or NULL after rejecting the request.
+ */
+struct value *api_explain_object(const struct api_call *call);
+
+/* Handles "plan", which predicts the moves that follow if nodes fail or are drained. Returns the result, or
+ * NULL after rejecting the request. */
+struct value *api_preview_moves(const struct api_call *call);
+
+/* Returns the row that describes `move`. `table` has the VIP's owner before the move. */
+struct value *api_make_move_row(const struct api_call *call, const struct table *table,
+                                const struct move *move);
+
+#endif
