@@ -1,4 +1,4 @@
-/* The arguments of a request, and the objects that it names: how they are found, listed, made, changed and deleted. */
+/* Reads and validates the arguments of a request. */
 
 #include "api/request/argument.h"
 
@@ -19,7 +19,8 @@ const char *api_get_string_arg(const struct api_call *call, const char *key)
     return value_as_string(api_get_arg(call, key), NULL);
 }
 
-const char *api_get_vip_name_after_change(const struct control_request *request, const struct value *item, char buffer[NAME_SIZE])
+const char *api_get_vip_name_after_change(const struct control_request *request, const struct value *item,
+                                          char buffer[NAME_SIZE])
 {
     const char *renamed = value_get_string(value_get(request->args, "set"), "name", "");
 
@@ -39,38 +40,58 @@ uint32_t api_get_row_limit(const struct api_call *call)
 {
     uint64_t max = value_as_uint(api_get_arg(call, "max"), API_ROWS_MAX);
 
-    return (uint32_t)(max < 1 ? 1 : MIN(max, API_ROWS_MAX));
+    if (max < 1) {
+        return 1;
+    }
+    return (uint32_t)MIN(max, API_ROWS_MAX);
 }
 
-/* ---------------------------------------------------------------------------------------------------- what is given */
+/* Returns a hint that names the help of the request's command: "vipctl vip set --help" for "vip.set". */
+static const char *format_help_hint(const struct api_call *call)
+{
+    const char *op = call->request->op;
+    int noun_len = (int)strcspn(op, ".");
+    const char *verb = op + noun_len;
 
-/* What a request gives of an object is read as the cluster's document reads it, and refused in the same words. */
+    if (*verb == '.') {
+        verb++;
+    }
+    return api_format(call, "vipctl %.*s %s --help lists the options, with examples", noun_len, op, verb);
+}
 
-bool api_parse_attributes(const struct api_call *call, const char *name, const struct value *map, cluster_reads *read, void *into)
+bool api_parse_attributes(const struct api_call *call, const char *name, const struct value *map,
+                          cluster_reads *read, void *into)
 {
     char error[CONFIG_ERROR_SIZE];
-    struct cluster_reader reader = { .config.error = error, .table = call->table, .code = CONTROL_USAGE };
+    struct cluster_reader reader = {.config.error = error, .table = call->table, .code = CONTROL_USAGE};
     const struct document_node *given;
-    int rv = config_given(&reader.config, call->arena, name, map, &given);
 
-    rv = rv != 0 ? rv : read(&reader, given, into);
-    if (rv != 0) {
-        const char *op = call->request->op; /* "vip.set" is `vipctl vip set` */
-        int noun = (int)strcspn(op, ".");
-        const char *help = api_format(call, "vipctl %.*s %s --help lists the options, with examples", noun, op, op + noun + (op[noun] == '.'));
-
-        api_reject(call, reader.code, reader.hint[0] != '\0' ? api_format(call, "%s", reader.hint) : reader.code == CONTROL_USAGE ? help : NULL, "%s", error);
+    int err = config_given(&reader.config, call->arena, name, map, &given);
+    if (err == 0) {
+        err = read(&reader, given, into);
     }
-    return rv == 0;
+    if (err == 0) {
+        return true;
+    }
+
+    const char *hint = NULL;
+    if (reader.hint[0] != '\0') {
+        hint = api_format(call, "%s", reader.hint);
+    } else if (reader.code == CONTROL_USAGE) {
+        hint = format_help_hint(call);
+    }
+    api_reject(call, reader.code, hint, "%s", error);
+    return false;
 }
 
+/* The user data of parse_name_attribute(). */
 struct new_name
 {
-    const char *what;
-    char *ret;
+    const char *what; /* the object's type in error messages, for example "a service" */
+    char *ret;        /* receives the validated name */
 };
 
-static int read_name(struct cluster_reader *reader, const struct document_node *map, void *into)
+static int parse_name_attribute(struct cluster_reader *reader, const struct document_node *map, void *into)
 {
     const struct new_name *name = into;
 
@@ -80,8 +101,12 @@ static int read_name(struct cluster_reader *reader, const struct document_node *
 bool api_parse_new_name(const struct api_call *call, const char *name, const char *what, char ret[NAME_SIZE])
 {
     struct value *map = value_map(call->arena);
-    struct new_name into = { what, ret };
+    struct new_name into = {what, ret};
 
     value_fill(call->arena, map, "name %s", name != NULL ? name : "");
-    return value_first(map) != NULL && api_parse_attributes(call, "", map, read_name, &into);
+    if (value_first(map) == NULL) {
+        return false; /* The arena is full. */
+    }
+
+    return api_parse_attributes(call, "", map, parse_name_attribute, &into);
 }

@@ -1,4 +1,4 @@
-/* What an attribute says, as answers have it. */
+/* Converts the attributes of objects into the values of a reply. */
 
 #include "api/request/attribute.h"
 
@@ -30,79 +30,133 @@ struct value *api_list_node_names(const struct api_call *call, uint64_t nodes)
     return names;
 }
 
-static struct value *prefers_of(const struct api_call *call, const struct prefer *prefers, unsigned n)
+static struct value *make_node_weights_map(const struct api_call *call, const struct prefer *prefers,
+                                           unsigned n)
 {
-    struct value *ret = value_map(call->arena);
+    struct value *weights = value_map(call->arena);
 
     FOR_FIRST(prefer, prefers, n) {
         const char *name = api_get_node_name(call->table, prefer->node);
         if (name != NULL) {
-            value_put_uint(call->arena, ret, name, prefer->weight);
+            value_put_uint(call->arena, weights, name, prefer->weight);
         }
     }
-    return ret;
+    return weights;
 }
 
-/* A list that is kept as "a,b". */
 struct value *api_split_comma_list(const struct api_call *call, const char *list)
 {
-    struct value *words = value_array(call->arena);
+    struct value *items = value_array(call->arena);
 
-    for (const char *at = list; *at != '\0';) {
-        size_t n = strcspn(at, ",");
-        value_push(call->arena, words, value_text(call->arena, at, n));
-        at += n + (at[n] == ',');
+    while (*list != '\0') {
+        size_t len = strcspn(list, ",");
+
+        value_push(call->arena, items, value_text(call->arena, list, len));
+        list += len;
+        if (*list == ',') {
+            list++;
+        }
     }
-    return words;
+    return items;
 }
 
-static struct value *apart_of(const struct api_call *call, const uint16_t *vips, unsigned n)
+static struct value *list_vip_names(const struct api_call *call, const uint16_t *vips, unsigned n)
 {
-    struct value *apart = value_array(call->arena);
+    struct value *names = value_array(call->arena);
 
     FOR_FIRST(vip, vips, n) {
         const struct vip *other = &call->table->vips[*vip];
         if (vip_is_there(other)) {
-            value_say(call->arena, apart, "%s", other->name);
+            value_say(call->arena, names, "%s", other->name);
         }
     }
-    return apart;
+    return names;
 }
 
 struct value *api_make_hooks_map(const struct api_call *call, const struct hook hooks[HOOK_POINTS_N])
 {
-    struct value *ret = value_map(call->arena);
+    struct value *map = value_map(call->arena);
 
     for (int i = 0; i < HOOK_POINTS_N; i++) {
         if (hooks[i].program[0] != '\0') {
-            value_put(call->arena, ret, hook_point_text((enum hook_point)i),
+            value_put(call->arena, map, hook_point_text((enum hook_point)i),
                       value_row(call->arena, "run %s, timeout_ms %u", hooks[i].program, hooks[i].timeout_ms));
         }
     }
-    return ret;
+    return map;
 }
 
-void api_put_attribute(const struct api_call *call, struct value *row, const struct attribute *attribute, const void *of)
+static struct value *make_attribute_value(const struct api_call *call, const struct attribute *attribute,
+                                          const void *object)
 {
     struct value_arena *arena = call->arena;
-    const void *field = (const char *)of + attribute->offset;
-    uint64_t number = attribute_number(attribute, of);
-    uint8_t n = *((const uint8_t *)of + attribute->n_offset);
-    char key[ATTRIBUTE_KEY_SIZE], failback[CLUSTER_SETTING_SIZE];
-    enum attribute_type type = attribute->type;
+    const char *field = (const char *)object + attribute->offset;
+    uint64_t number = attribute_number(attribute, object);
+    uint8_t n_items = *((const uint8_t *)object + attribute->n_offset);
+    char failback[CLUSTER_SETTING_SIZE];
 
-    value_put(arena, row, attribute_key(attribute, key),
-              type == ATTRIBUTE_BOOL || type == ATTRIBUTE_NOT ? value_bool(arena, attribute_says(attribute, of))
-              : type == ATTRIBUTE_WORD                        ? value_string(arena, attribute->words[number])
-              : type == ATTRIBUTE_FAILBACK                    ? value_string(arena, number != 0 ? cluster_failback((uint32_t)number - 1, failback) : "")
-              : type == ATTRIBUTE_FAILBACK_OF_ALL             ? value_row(call->arena, "mode %s", cluster_failback((uint32_t)number, failback))
-              : type == ATTRIBUTE_PINNED                      ? value_string(arena, api_get_node_name(call->table, (int8_t)number))
-              : type == ATTRIBUTE_NODES                       ? api_list_node_names(call, number)
-              : type == ATTRIBUTE_CHECKS                      ? api_list_check_names(call, number)
-              : type == ATTRIBUTE_PREFERS                     ? prefers_of(call, field, n)
-              : type == ATTRIBUTE_APART                       ? apart_of(call, field, n)
-              : type == ATTRIBUTE_HOOKS                       ? api_make_hooks_map(call, field)
-              : type == ATTRIBUTE_PROGRAM                     ? value_string(arena, field)
-              : attribute_is_text(attribute)                  ? api_split_comma_list(call, field)
-                                                              : value_uint(arena, number));
+    switch (attribute->type) {
+    case ATTRIBUTE_BOOL:
+    case ATTRIBUTE_NOT:
+        return value_bool(arena, attribute_says(attribute, object));
+    case ATTRIBUTE_WORD:
+        return value_string(arena, attribute->words[number]);
+    case ATTRIBUTE_FAILBACK:
+        /* The field is 0 if the object has no failback mode of its own, and otherwise the mode plus 1. */
+        if (number == 0) {
+            return value_string(arena, "");
+        }
+        return value_string(arena, cluster_failback((uint32_t)number - 1, failback));
+    case ATTRIBUTE_FAILBACK_OF_ALL:
+        return value_row(call->arena, "mode %s", cluster_failback((uint32_t)number, failback));
+    case ATTRIBUTE_PINNED:
+        return value_string(arena, api_get_node_name(call->table, (int8_t)number));
+    case ATTRIBUTE_NODES:
+        return api_list_node_names(call, number);
+    case ATTRIBUTE_CHECKS:
+        return api_list_check_names(call, number);
+    case ATTRIBUTE_PREFERS:
+        return make_node_weights_map(call, (const struct prefer *)field, n_items);
+    case ATTRIBUTE_APART:
+        return list_vip_names(call, (const uint16_t *)field, n_items);
+    case ATTRIBUTE_HOOKS:
+        return api_make_hooks_map(call, (const struct hook *)field);
+    case ATTRIBUTE_PROGRAM:
+        return value_string(arena, field);
+    case ATTRIBUTE_LINKS:
+    case ATTRIBUTE_ROUTES:
+    case ATTRIBUTE_RULES:
+        return api_split_comma_list(call, field);
+    case ATTRIBUTE_NUMBER:
+    case ATTRIBUTE_TIME:
+        break;
+    /* The callers format the attributes of the remaining types themselves. */
+    case ATTRIBUTE_DEV:
+    case ATTRIBUTE_VMAC:
+    case ATTRIBUTE_ADDRESS:
+    case ATTRIBUTE_NAME:
+    case ATTRIBUTE_GROUP:
+    case ATTRIBUTE_TARGET:
+    case ATTRIBUTE_TIMING:
+    case ATTRIBUTE_SECTION:
+    case ATTRIBUTE_SERVICE_VIPS:
+    case ATTRIBUTE_SERVICE_WORD:
+    case ATTRIBUTE_SERVICE_TIME:
+    case ATTRIBUTE_SERVICE_NUMBER:
+    case ATTRIBUTE_SERVICE_PROBE:
+    case ATTRIBUTE_SERVICE_LIST:
+    case ATTRIBUTE_SERVICE_BACKENDS:
+    case ATTRIBUTE_RECEIVER:
+    case ATTRIBUTE_RECEIVER_LIST:
+        break;
+    }
+    return value_uint(arena, number);
+}
+
+void api_put_attribute(const struct api_call *call, struct value *row, const struct attribute *attribute,
+                       const void *object)
+{
+    char key[ATTRIBUTE_KEY_SIZE];
+
+    value_put(call->arena, row, attribute_key(attribute, key), make_attribute_value(call, attribute, object));
 }

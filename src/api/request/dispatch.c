@@ -1,4 +1,5 @@
-/* From a request to the row of its operation, and what all answers have in common. */
+/* The entry points for requests: finds the handler of an operation, and does what all replies have in
+ * common. */
 
 #include "api/api.h"
 #include "api/document/document.h"
@@ -10,8 +11,8 @@
 #include "document/cluster_document.h"
 #include "wire/value.h"
 
-/* Without a leader to ask an answer may be old: it says so in itself, and each row of a list does. */
-static void say_local(const struct api_call *call)
+/* Marks a reply that was made without a leader, and each of its rows, as `local`: the data may be stale. */
+static void mark_reply_as_local(const struct api_call *call)
 {
     struct control_reply *reply = call->reply;
     struct value *result = (struct value *)reply->result;
@@ -25,41 +26,50 @@ static void say_local(const struct api_call *call)
         }
     }
     value_fill(call->arena, result, "local %d?",
-               reply->code == CONTROL_DONE && value_is(result, VALUE_MAP) && !streq(call->request->op, "status"));
+               reply->code == CONTROL_DONE && value_is(result, VALUE_MAP) &&
+                   !streq(call->request->op, "status"));
 }
 
 void api_read(const struct api_view *view, const struct control_request *request, struct value_arena *arena,
               struct control_reply *ret)
 {
-    struct control_reply reply = { .code = CONTROL_DONE, .index = view->table->applied, .local = view->local };
+    struct control_reply reply = {.code = CONTROL_DONE, .index = view->table->applied, .local = view->local};
     const struct api_call call = api_make_call(view, request, arena, &reply);
     const struct api_operation *operation = api_find_operation(request->op);
 
     if (operation == NULL || operation->read == NULL) {
         api_reject(&call, CONTROL_USAGE, "vipctl version tells which node runs which version",
-                   "node %s (vipd %s) does not know the operation \"%s\": upgrade it first", view->daemon->node, VIPD_VERSION, request->op);
-    } else if (view->table->cluster_id == 0 && operation->kind == API_READ && !streq(request->op, "status") && !streq(request->op, "doctor")) {
-        api_no_quorum(view, &reply); /* an empty table would be shown as the cluster's */
+                   "node %s (vipd %s) does not know the operation \"%s\": upgrade it first",
+                   view->daemon->node, VIPD_VERSION, request->op);
+    } else if (view->table->cluster_id == 0 && operation->kind == API_READ && !streq(request->op, "status") &&
+               !streq(request->op, "doctor")) {
+        /* Before the bootstrap, a reply would present the empty table as the cluster's state. */
+        api_no_quorum(view, &reply);
         reply.retry = false;
     } else {
         struct value *result = operation->read(&call);
-        reply.result = result != NULL ? result : reply.result;
+        if (result != NULL) {
+            reply.result = result;
+        }
         if (view->local) {
-            say_local(&call);
+            mark_reply_as_local(&call);
         }
     }
     if (value_failed(arena) && reply.code == CONTROL_DONE) {
-        reply = (struct control_reply){ .code = CONTROL_FAILED, .error = "the answer is beyond the limit of a reply" };
+        reply = (struct control_reply){.code = CONTROL_FAILED,
+                                       .error = "the answer is beyond the limit of a reply"};
     }
     reply.local = view->local;
     *ret = reply;
 }
 
-/* What this request did when it came the first time, by its id; false: it is new. The log holds too few entries that are not
- * applied yet for a client to be forgotten among them, so nothing is missed by looking here alone. */
-static bool done_before(const struct api_call *call)
+/* Replies to a request that the cluster has already applied, or may have. Returns false if the request is
+ * new.
+ *
+ * Checking the table is enough. The log holds too few unapplied entries to evict a client's session. */
+static bool reply_if_repeated_request(const struct api_call *call)
 {
-    struct outcome outcome = { .code = OUTCOME_DONE };
+    struct outcome outcome = {.code = OUTCOME_DONE};
 
     if (table_done_before(call->table, call->request->id, &outcome)) {
         if (outcome.code == OUTCOME_DONE && call->view->note != NULL) {
@@ -76,39 +86,98 @@ static bool done_before(const struct api_call *call)
     return false;
 }
 
-/* What is so already needs no entry in the log. */
-static bool is_so_already(const struct table *table, const struct command *command)
+/* Returns whether `command` would change nothing, so that it needs no entry in the log. */
+static bool is_noop_command(const struct table *table, const struct command *command)
 {
-    if (command->type == COMMAND_APPLY) {
+    switch (command->type) {
+    case COMMAND_APPLY:
         return !cluster_changes(&command->apply);
-    }
-    if (command->type == COMMAND_DRAIN) {
+    case COMMAND_DRAIN:
         return table->nodes[command->drain.node].draining == command->drain.on;
-    }
-    if (command->type == COMMAND_VIP_SET && command->vip_set.set == VIP_SET_ENABLED) {
-        return table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
-    }
-    if (command->type == COMMAND_SERVICE_SET || command->type == COMMAND_SERVICE_DRAIN) {
+    case COMMAND_VIP_SET:
+        return command->vip_set.set == VIP_SET_ENABLED &&
+               table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
+    case COMMAND_SERVICE_SET:
+    case COMMAND_SERVICE_DRAIN:
         return api_is_noop_service_command(table, command);
-    }
-    if (command->type == COMMAND_NOTIFY_SET) {
+    case COMMAND_NOTIFY_SET:
         return api_is_noop_receiver_command(table, command);
-    }
-    if (command->type == COMMAND_NODE_REMOVE) {
+    case COMMAND_NODE_REMOVE:
         return table->nodes[command->node_remove.node].removing;
-    }
-    if (command->type == COMMAND_NODE_SET) {
+    case COMMAND_NODE_SET:
         return command_node_is_so(&table->nodes[command->node_set.node], command);
+    case COMMAND_FOUND:
+    case COMMAND_FENCE:
+    case COMMAND_CLEAR:
+    case COMMAND_ADMIT:
+    case COMMAND_MOVE:
+    case COMMAND_VIP_ADD:
+    case COMMAND_VIP_DELETE:
+    case COMMAND_VIP_PURGE:
+    case COMMAND_NODE_REPORT:
+    case COMMAND_LEAVE:
+    case COMMAND_SETTINGS:
+    case COMMAND_GROUP_SET:
+    case COMMAND_CONFLICT:
+    case COMMAND_NODE_ADD:
+    case COMMAND_NODE_DELETE:
+    case COMMAND_VOTERS:
+    case COMMAND_VOTING:
+    case COMMAND_CHECK_SET:
+    case COMMAND_CHECK_DELETE:
+    case COMMAND_HEALTH:
+    case COMMAND_MAINTENANCE:
+    case COMMAND_FORMAT:
+    case COMMAND_REBALANCE:
+    case COMMAND_SERVICE_DELETE:
+    case COMMAND_REACHED:
+    case COMMAND_TIMING_DONE:
+    case COMMAND_NOTIFY_DELETE:
+    case COMMAND_NOTIFY_TEST:
+    case COMMAND_DELIVERY:
+    case COMMAND_TUNE:
+    case COMMAND_OUTAGE:
+    case COMMAND_RESTART:
+#if VIPD_PRETEND_FORMAT
+    case COMMAND_MARK:
+#endif
+        break;
     }
     return false;
+}
+
+/* Translates the request into `command`. Returns false if there is nothing to propose; the call's reply is
+ * complete in that case. */
+static bool translate_request(const struct api_call *call, struct command *command)
+{
+    const struct api_operation *operation = api_find_operation(call->request->op);
+
+    if (operation == NULL || operation->translate == NULL) {
+        api_reject(call, CONTROL_USAGE, "vipctl version tells which node runs which version",
+                   "node %s (vipd %s) does not know the change \"%s\": upgrade it first", call->daemon->node,
+                   VIPD_VERSION, call->request->op);
+        return false;
+    }
+    if (reply_if_repeated_request(call)) {
+        return false;
+    }
+    if (!operation->translate(call, command)) {
+        return false;
+    }
+    if (is_noop_command(call->table, command)) {
+        struct outcome unchanged = {.code = OUTCOME_DONE};
+
+        api_outcome(call->view, call->request, &unchanged, call->arena, call->reply);
+        return false;
+    }
+    return true;
 }
 
 int api_command(const struct api_view *view, const struct control_request *request, const char *who,
                 struct value_arena *arena, struct command *ret, struct control_reply *ret_reply)
 {
-    struct control_reply reply = { .code = CONTROL_FAILED };
+    struct control_reply reply = {.code = CONTROL_FAILED};
     const struct api_call call = api_make_call(view, request, arena, &reply);
-    const struct api_operation *operation = api_find_operation(request->op);
     struct command command;
 
     memset(&command, 0, sizeof command);
@@ -116,17 +185,11 @@ int api_command(const struct api_view *view, const struct control_request *reque
     command.at_ms = view->wall_ms;
     command.request = request->id;
     TEXT_COPY(command.who, who);
-    if (operation == NULL || operation->translate == NULL) {
-        api_reject(&call, CONTROL_USAGE, "vipctl version tells which node runs which version",
-                   "node %s (vipd %s) does not know the change \"%s\": upgrade it first", view->daemon->node, VIPD_VERSION, request->op);
-    } else if (!done_before(&call) && operation->translate(&call, &command)) {
-        if (!is_so_already(view->table, &command)) {
-            *ret = command;
-            return 0;
-        }
-        struct outcome nothing = { .code = OUTCOME_DONE };
-        api_outcome(view, request, &nothing, arena, &reply);
+    if (!translate_request(&call, &command)) {
+        *ret_reply = reply;
+        return API_ANSWERED;
     }
-    *ret_reply = reply;
-    return API_ANSWERED;
+
+    *ret = command;
+    return 0;
 }

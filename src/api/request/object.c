@@ -1,4 +1,5 @@
-/* Looks up, lists and changes the objects of the table (see object.h). */
+/* Looks up the objects of the table by name, and lists, shows, adds, changes and deletes checks, services and
+ * notifications. */
 
 #include "api/request/object.h"
 
@@ -15,6 +16,112 @@
 #include "table/zone.h"
 #include "wire/value.h"
 
+/* Comparing names is slow, so the search for a similar name stops after this many objects. */
+#define SIMILAR_NAMES_MAX 512
+
+/* Describes where the objects of one type are stored, and how requests change them. */
+struct object_type_info
+{
+    const char *name;         /* the type's name in messages and replies */
+    const char *command;      /* the type's command in vipctl, and the prefix of its operations */
+    size_t first_name_offset; /* offset in struct table of the name of the object in slot 0 */
+    size_t object_size;
+    int n_slots;
+
+    /* The remaining members are set only for checks, services and notifications. The structs of these objects
+     * begin with the name, which is empty in an unused slot. */
+    const char *name_with_article;
+    const char *attributes_arg; /* the request's argument that has the object's attributes */
+    enum command_type set_command;
+    enum command_type delete_command;
+    size_t spec_offset; /* offset of the object's specification in struct command */
+    size_t spec_size;
+    size_t changed_offset; /* offset of the member `changed` in the object's struct */
+    cluster_reads *parse;
+
+    /* This optional function completes and validates a parsed command. Returns false after rejecting the
+     * request. */
+    bool (*complete)(const struct api_call *call, struct command *command);
+    struct value *(*make_row)(const struct api_call *call, int slot);
+};
+
+/* clang-format off */
+static const struct object_type_info OBJECT_TYPES[] = {
+    [OBJECT_VIP] = {
+        .name = "VIP",
+        .command = "vip",
+        .first_name_offset = offsetof(struct table, vips),
+        .object_size = sizeof(struct vip),
+        .n_slots = VIPS_MAX,
+    },
+    [OBJECT_NODE] = {
+        .name = "node",
+        .command = "node",
+        .first_name_offset = offsetof(struct table, nodes) + offsetof(struct node, name),
+        .object_size = sizeof(struct node),
+        .n_slots = NODES_MAX,
+    },
+    [OBJECT_CHECK] = {
+        .name = "check",
+        .command = "check",
+        .first_name_offset = offsetof(struct table, checks),
+        .object_size = sizeof(struct check),
+        .n_slots = CHECKS_MAX,
+        .name_with_article = "a check",
+        .attributes_arg = "check",
+        .set_command = COMMAND_CHECK_SET,
+        .delete_command = COMMAND_CHECK_DELETE,
+        .spec_offset = offsetof(struct command, check.spec),
+        .spec_size = sizeof(struct check_spec),
+        .changed_offset = offsetof(struct check, changed),
+        .parse = cluster_read_check,
+        .make_row = api_make_check_row,
+    },
+    [OBJECT_SERVICE] = {
+        .name = "service",
+        .command = "service",
+        .first_name_offset = offsetof(struct table, services),
+        .object_size = sizeof(struct service),
+        .n_slots = SERVICES_MAX,
+        .name_with_article = "a service",
+        .attributes_arg = "set",
+        .set_command = COMMAND_SERVICE_SET,
+        .delete_command = COMMAND_SERVICE_DELETE,
+        .spec_offset = offsetof(struct command, service.spec),
+        .spec_size = sizeof(struct service),
+        .changed_offset = offsetof(struct service, changed),
+        .parse = cluster_read_service,
+        .complete = api_complete_service_command,
+        .make_row = api_make_service_row,
+    },
+    [OBJECT_NOTIFICATION] = {
+        .name = "notification",
+        .command = "notify",
+        .first_name_offset = offsetof(struct table, receivers),
+        .object_size = sizeof(struct receiver),
+        .n_slots = RECEIVERS_MAX,
+        .name_with_article = "a notification",
+        .attributes_arg = "set",
+        .set_command = COMMAND_NOTIFY_SET,
+        .delete_command = COMMAND_NOTIFY_DELETE,
+        .spec_offset = offsetof(struct command, notify.spec),
+        .spec_size = sizeof(struct receiver),
+        .changed_offset = offsetof(struct receiver, changed),
+        .parse = cluster_read_receiver,
+        .complete = api_validate_receiver_command,
+        .make_row = api_make_receiver_row,
+    },
+    [OBJECT_GROUP] = {
+        .name = "group",
+        .command = "group",
+        .first_name_offset = offsetof(struct table, groups),
+        .object_size = sizeof(struct group),
+        .n_slots = GROUPS_MAX,
+    },
+};
+/* clang-format on */
+_Static_assert(LENGTH(OBJECT_TYPES) == OBJECT_GROUP + 1, "each type of object has a row");
+
 int api_find_vip_slot(const struct table *table, const char *name)
 {
     struct prefix prefix;
@@ -26,271 +133,131 @@ int api_find_vip_slot(const struct table *table, const char *name)
     if (slot == SLOT_NONE && prefix_parse(name, &prefix, NULL) == 0) {
         slot = table_vip_by_addr(table, &prefix.addr);
     }
-    return slot != SLOT_NONE && table->vips[slot].deleted ? SLOT_NONE : slot;
+    if (slot != SLOT_NONE && table->vips[slot].deleted) {
+        return SLOT_NONE;
+    }
+
+    return slot;
 }
 
-/* ------------------------------------------------------------------------------------------------- objects of the table */
-
-/* With the commands of vipctl that they have. Checks, services, notifications and groups begin with their names, which are empty where there is none. */
-static const struct noun
+/* Returns the name of the object in `slot`. Except for a node, that is also the start of the object's
+ * struct. */
+static const char *get_object_name(const struct table *table, enum api_object_type type, int slot)
 {
-    const char *what, *command;
-    size_t first, size;
-    int n;
-    /* Of checks, services and notifications, which are made, changed and deleted in one way: */
-    const char *article, *set; /* the argument that has their attributes */
-    enum command_type changes, deletes;
-    size_t spec, spec_size, changed; /* in struct command; in the object */
-    cluster_reads *read;
-    bool (*settle)(const struct api_call *call, struct command *command); /* what else is to be looked at; false after the refusal */
-    struct value *(*row)(const struct api_call *call, int slot);
-} NOUNS[] = {
-    [OBJECT_VIP] = { "VIP", "vip", offsetof(struct table, vips), sizeof(struct vip), VIPS_MAX },
-    [OBJECT_NODE] = { "node", "node", offsetof(struct table, nodes) + offsetof(struct node, name), sizeof(struct node), NODES_MAX },
-    [OBJECT_CHECK] = { "check", "check", offsetof(struct table, checks), sizeof(struct check), CHECKS_MAX, "a check", "check",
-                     COMMAND_CHECK_SET, COMMAND_CHECK_DELETE, offsetof(struct command, check.spec), sizeof(struct check_spec),
-                     offsetof(struct check, changed), cluster_read_check, NULL, api_make_check_row },
-    [OBJECT_SERVICE] = { "service", "service", offsetof(struct table, services), sizeof(struct service), SERVICES_MAX, "a service", "set",
-                       COMMAND_SERVICE_SET, COMMAND_SERVICE_DELETE, offsetof(struct command, service.spec), sizeof(struct service),
-                       offsetof(struct service, changed), cluster_read_service, api_complete_service_command, api_make_service_row },
-    [OBJECT_NOTIFICATION] = { "notification", "notify", offsetof(struct table, receivers), sizeof(struct receiver), RECEIVERS_MAX,
-                            "a notification", "set", COMMAND_NOTIFY_SET, COMMAND_NOTIFY_DELETE, offsetof(struct command, notify.spec),
-                            sizeof(struct receiver), offsetof(struct receiver, changed), cluster_read_receiver, api_validate_receiver_command,
-                            api_make_receiver_row },
-    [OBJECT_GROUP] = { "group", "group", offsetof(struct table, groups), sizeof(struct group), GROUPS_MAX },
-};
+    const struct object_type_info *info = &OBJECT_TYPES[type];
 
-static const char *object_at(const struct table *table, enum api_object_type noun, int slot)
-{
-    return (const char *)table + NOUNS[noun].first + (size_t)slot * NOUNS[noun].size;
+    return (const char *)table + info->first_name_offset + (size_t)slot * info->object_size;
 }
 
-static int object_slot(const struct table *table, enum api_object_type noun, const char *name)
+static bool is_slot_used(const struct table *table, enum api_object_type type, int slot)
 {
-    for (int i = 0; i < NOUNS[noun].n && name[0] != '\0'; i++) {
-        if (streq(object_at(table, noun, i), name)) {
-            return i;
+    switch (type) {
+    case OBJECT_VIP:
+        return vip_is_there(&table->vips[slot]);
+    case OBJECT_NODE:
+        return table->nodes[slot].used;
+    case OBJECT_CHECK:
+    case OBJECT_SERVICE:
+    case OBJECT_NOTIFICATION:
+    case OBJECT_GROUP:
+        break;
+    }
+    return get_object_name(table, type, slot)[0] != '\0';
+}
+
+static int find_slot_by_name(const struct table *table, enum api_object_type type, const char *name)
+{
+    if (name[0] == '\0') {
+        return SLOT_NONE;
+    }
+    for (int slot = 0; slot < OBJECT_TYPES[type].n_slots; slot++) {
+        if (streq(get_object_name(table, type, slot), name)) {
+            return slot;
         }
     }
     return SLOT_NONE;
 }
 
-#define NEAR_NAMES_MAX 512 /* the near name is looked for among the first of a large table only: the comparison is not free */
-
-static int find(const struct table *table, enum api_object_type noun, const char *name)
+static int find_slot_by_name_or_address(const struct table *table, enum api_object_type type,
+                                        const char *name)
 {
-    return noun == OBJECT_VIP ? api_find_vip_slot(table, name) : noun == OBJECT_NODE ? table_node_find(table, name) : object_slot(table, noun, name);
+    switch (type) {
+    case OBJECT_VIP:
+        return api_find_vip_slot(table, name);
+    case OBJECT_NODE:
+        return table_node_find(table, name);
+    case OBJECT_CHECK:
+    case OBJECT_SERVICE:
+    case OBJECT_NOTIFICATION:
+    case OBJECT_GROUP:
+        break;
+    }
+    return find_slot_by_name(table, type, name);
 }
 
-int api_resolve_name(const struct api_call *call, enum api_object_type noun, const char *name)
+/* Returns the existing name that the user most likely meant by `name`, or NULL if no name is similar. */
+static const char *find_similar_name(const struct table *table, enum api_object_type type, const char *name)
+{
+    const char *names[SIMILAR_NAMES_MAX];
+    size_t n_names = 0;
+
+    for (int slot = 0; slot < OBJECT_TYPES[type].n_slots && n_names < SIMILAR_NAMES_MAX; slot++) {
+        if (is_slot_used(table, type, slot)) {
+            names[n_names++] = get_object_name(table, type, slot);
+        }
+    }
+    return near_name(name, names, n_names);
+}
+
+/* Rejects a request that names no existing object of `type`, with the most helpful message available. */
+static void reject_unknown_name(const struct api_call *call, enum api_object_type type, const char *name)
 {
     const struct table *table = call->table;
-    const char *names[NEAR_NAMES_MAX];
-    char hint[NEAR_HINT_SIZE];
-    size_t n = 0;
-
-    if (name == NULL) {
-        api_reject(call, CONTROL_USAGE, NULL, "the request names no %s", NOUNS[noun].what);
-        return SLOT_NONE;
-    }
-    int slot = find(table, noun, name);
-    if (slot == SLOT_NONE && noun == OBJECT_NODE && streq(name, "self")) { /* the node that the client is at */
-        slot = table_node_by_name(table, call->view->asked != NULL ? call->view->asked : call->daemon->node);
-    }
-    if (slot != SLOT_NONE) {
-        return slot;
-    }
+    const struct object_type_info *info = &OBJECT_TYPES[type];
     bool is_ambiguous = false;
-    if (noun == OBJECT_VIP && zone_find_vip(table, name, &is_ambiguous) == SLOT_NONE && is_ambiguous) {
-        api_reject(call, CONTROL_USAGE, api_format(call, "use the VIP's name, or add its interface: %.*s%%INTERFACE", (int)strcspn(name, "/"), name),
-                   "%.100s is a VIP on several interfaces", name);
+
+    if (type == OBJECT_VIP && zone_find_vip(table, name, &is_ambiguous) == SLOT_NONE && is_ambiguous) {
+        const char *hint = api_format(call, "use the VIP's name, or add its interface: %.*s%%INTERFACE",
+                                      (int)strcspn(name, "/"), name);
+        api_reject(call, CONTROL_USAGE, hint, "%.100s is a VIP on several interfaces", name);
+        return;
+    }
+
+    for (enum api_object_type other = 0; other < LENGTH(OBJECT_TYPES); other++) {
+        if (find_slot_by_name_or_address(table, other, name) == SLOT_NONE) {
+            continue;
+        }
+        bool is_node_for_vip = type == OBJECT_VIP && other == OBJECT_NODE;
+        const char *hint = api_format(call, "vipctl %s show %s shows it%s", OBJECT_TYPES[other].command, name,
+                                      is_node_for_vip ? "; vipctl vip move has it behind --to" : "");
+        api_reject(call, CONTROL_NOT_FOUND, hint, "there is no %s \"%.100s\": that is a %s", info->name, name,
+                   OBJECT_TYPES[other].name);
+        return;
+    }
+
+    char suggestion[NEAR_HINT_SIZE];
+    const char *similar = find_similar_name(table, type, name);
+    api_reject(call, CONTROL_NOT_FOUND, api_format(call, "vipctl %s list shows what there is", info->command),
+               "there is no %s \"%.100s\"%s", info->name, name, near_hint(similar, '"', suggestion));
+}
+
+int api_resolve_name(const struct api_call *call, enum api_object_type type, const char *name)
+{
+    if (name == NULL) {
+        api_reject(call, CONTROL_USAGE, NULL, "the request names no %s", OBJECT_TYPES[type].name);
         return SLOT_NONE;
     }
-    for (enum api_object_type other = OBJECT_VIP; other <= OBJECT_GROUP; other++) {
-        if (find(table, other, name) != SLOT_NONE) {
-            api_reject(call, CONTROL_NOT_FOUND,
-                       api_format(call, noun == OBJECT_VIP && other == OBJECT_NODE ? "vipctl %s show %s shows it; vipctl vip move has it behind --to"
-                                                                             : "vipctl %s show %s shows it", NOUNS[other].command, name),
-                       "there is no %s \"%.100s\": that is a %s", NOUNS[noun].what, name, NOUNS[other].what);
-            return SLOT_NONE;
-        }
+
+    int slot = find_slot_by_name_or_address(call->table, type, name);
+    if (slot == SLOT_NONE && type == OBJECT_NODE && streq(name, "self")) {
+        /* "self" means the node to which the client is connected, which may have forwarded the request. */
+        const char *client_node = call->view->asked != NULL ? call->view->asked : call->daemon->node;
+        slot = table_node_by_name(call->table, client_node);
     }
-    for (int i = 0; i < NOUNS[noun].n && n < NEAR_NAMES_MAX; i++) {
-        names[n] = object_at(table, noun, i);
-        n += noun == OBJECT_VIP ? vip_is_there(&table->vips[i]) : noun == OBJECT_NODE ? table->nodes[i].used : names[n][0] != '\0';
-    }
-    const char *near = near_name(name, names, n);
-    api_reject(call, CONTROL_NOT_FOUND, api_format(call, "vipctl %s list shows what there is", NOUNS[noun].command),
-               "there is no %s \"%.100s\"%s", NOUNS[noun].what, name, near_hint(near, '"', hint));
-    return SLOT_NONE;
-}
-
-const void *api_find_object(const struct table *table, enum api_object_type noun, const char *name)
-{
-    int slot = object_slot(table, noun, name);
-
-    return slot != SLOT_NONE ? object_at(table, noun, slot) : NULL;
-}
-
-bool api_get_object_type_of_op(const char *op, enum api_object_type *ret)
-{
-    size_t len = strcspn(op, ".");
-
-    for (int i = OBJECT_CHECK; i <= OBJECT_NOTIFICATION; i++) {
-        if (strlen(NOUNS[i].command) == len && memcmp(NOUNS[i].command, op, len) == 0) {
-            *ret = (enum api_object_type)i;
-            return true;
-        }
-    }
-    return false;
-}
-
-static enum api_object_type noun_of(const struct api_call *call)
-{
-    enum api_object_type noun = OBJECT_CHECK;
-
-    (void)api_get_object_type_of_op(call->request->op, &noun);
-    return noun;
-}
-
-static int compare_names(const void *a, const void *b, void *table)
-{
-    const struct service *services = ((const struct table *)table)->services;
-
-    return strcmp(services[*(const int *)a].name, services[*(const int *)b].name);
-}
-
-/* {rows}; services in the order of their names */
-struct value *api_list_objects(const struct api_call *call)
-{
-    enum api_object_type noun = noun_of(call);
-    struct value *rows = value_array(call->arena);
-    int order[SERVICES_MAX], n = 0;
-
-    for (int slot = 0; slot < NOUNS[noun].n; slot++) {
-        if (object_at(call->table, noun, slot)[0] != '\0') {
-            order[n++] = slot;
-        }
-    }
-    if (noun == OBJECT_SERVICE) {
-        qsort_r(order, (size_t)n, sizeof order[0], compare_names, (void *)call->table);
-    }
-    for (int i = 0; i < n; i++) {
-        value_push(call->arena, rows, NOUNS[noun].row(call, order[i]));
-    }
-    return value_row(call->arena, "rows %p", rows);
-}
-
-struct value *api_show_object(const struct api_call *call)
-{
-    enum api_object_type noun = noun_of(call);
-    int slot = api_resolve_name(call, noun, api_get_string_arg(call, "name"));
-
-    return slot != SLOT_NONE ? NOUNS[noun].row(call, slot) : NULL;
-}
-
-void api_put_changed_object(const struct api_call *call, struct value *result, enum api_object_type noun)
-{
-    const struct value *args = call->request->args;
-    int slot = object_slot(call->table, noun, value_get_string(args, "rename", value_get_string(args, "name", "")));
-
-    if (slot != SLOT_NONE || noun != OBJECT_CHECK) {
-        value_put(call->arena, result, NOUNS[noun].what, slot != SLOT_NONE ? NOUNS[noun].row(call, slot) : value_nil(call->arena));
-    }
-}
-
-/* What the request gives of it. */
-static bool read_object(const struct api_call *call, const struct noun *noun, struct command *command)
-{
-    char *spec = (char *)command + noun->spec;
-
-    command->type = noun->changes;
-    return api_parse_attributes(call, spec, api_get_arg(call, noun->set), noun->read, spec) && (noun->settle == NULL || noun->settle(call, command));
-}
-
-bool api_add_object(const struct api_call *call, struct command *command)
-{
-    enum api_object_type noun = noun_of(call);
-    const char *article = NOUNS[noun].article;
-    char *name = (char *)command + NOUNS[noun].spec;
-
-    if (noun == OBJECT_CHECK) {
-        command->check.spec = check_spec_default();
-    } else if (noun == OBJECT_SERVICE) {
-        service_default(&command->service.spec);
-    } else {
-        receiver_default(&command->notify.spec);
-    }
-    if (!api_parse_new_name(call, api_get_string_arg(call, "name"), article, name)) {
-        return false;
-    }
-    if (object_slot(call->table, noun, name) != SLOT_NONE) {
-        api_reject(call, CONTROL_CONFLICT, api_format(call, "vipctl %s set %s changes it", NOUNS[noun].command, name), "there is %s %s already",
-                   article, name);
-        return false;
-    }
-    return read_object(call, &NOUNS[noun], command);
-}
-
-/* As it is, for a change of it; false after the refusal. */
-static bool begin_change(const struct api_call *call, const struct noun *noun, struct command *command)
-{
-    int slot = api_resolve_name(call, (enum api_object_type)(noun - NOUNS), api_get_string_arg(call, "name"));
-
     if (slot == SLOT_NONE) {
-        return false;
+        reject_unknown_name(call, type, name);
     }
-    const char *object = object_at(call->table, (enum api_object_type)(noun - NOUNS), slot);
-    _Static_assert(offsetof(struct command, check.changed) == offsetof(struct command, service.changed) &&
-                       offsetof(struct command, notify.name) == offsetof(struct command, service.name),
-                   "they begin alike");
-    memcpy(&command->service.changed, object + noun->changed, sizeof command->service.changed);
-    if (noun != &NOUNS[OBJECT_CHECK]) {
-        memcpy(command->service.name, object, sizeof command->service.name);
-    }
-    memcpy((char *)command + noun->spec, object, noun->spec_size);
-    return true;
-}
-
-bool api_change_object(const struct api_call *call, struct command *command)
-{
-    const struct noun *noun = &NOUNS[noun_of(call)];
-    const char *renamed = noun == &NOUNS[OBJECT_CHECK] ? NULL : api_get_string_arg(call, "rename");
-
-    if (!begin_change(call, noun, command)) {
-        return false;
-    }
-    if (value_first(api_get_arg(call, noun->set)) == NULL && renamed == NULL && api_get_arg(call, "add") == NULL &&
-        api_get_arg(call, "remove") == NULL) {
-        api_reject(call, CONTROL_USAGE, api_format(call, "vipctl %s set --help lists them", noun->command), "nothing is to be changed");
-        return false;
-    }
-    return (renamed == NULL || api_parse_new_name(call, renamed, noun->article, (char *)command + noun->spec)) &&
-           read_object(call, noun, command);
-}
-
-bool api_delete_object(const struct api_call *call, struct command *command)
-{
-    const struct noun *noun = &NOUNS[noun_of(call)];
-
-    command->type = noun->deletes;
-    return begin_change(call, noun, command) && (noun != &NOUNS[OBJECT_CHECK] || api_require_unused_check(call, command->check.spec.name));
-}
-
-int api_resolve_owner_node(const struct api_call *call, const char *name)
-{
-    int node = api_resolve_node(call, name);
-
-    if (node != SLOT_NONE && call->table->nodes[node].witness) {
-        api_reject(call, CONTROL_USAGE, NULL, "node %s is a witness: it votes and never holds a VIP", name);
-        return SLOT_NONE;
-    }
-    return node;
-}
-
-const char *api_get_node_name(const struct table *table, int node)
-{
-    return node >= 0 && node < NODES_MAX && table->nodes[node].used ? table->nodes[node].name : NULL;
+    return slot;
 }
 
 int api_resolve_vip(const struct api_call *call, const char *name)
@@ -306,4 +273,230 @@ int api_resolve_node(const struct api_call *call, const char *name)
 int api_resolve_service(const struct api_call *call, const char *name)
 {
     return api_resolve_name(call, OBJECT_SERVICE, name);
+}
+
+int api_resolve_owner_node(const struct api_call *call, const char *name)
+{
+    int node = api_resolve_node(call, name);
+
+    if (node != SLOT_NONE && call->table->nodes[node].witness) {
+        api_reject(call, CONTROL_USAGE, NULL, "node %s is a witness: it votes and never holds a VIP", name);
+        return SLOT_NONE;
+    }
+    return node;
+}
+
+const void *api_find_object(const struct table *table, enum api_object_type type, const char *name)
+{
+    int slot = find_slot_by_name(table, type, name);
+
+    if (slot == SLOT_NONE) {
+        return NULL;
+    }
+    return get_object_name(table, type, slot);
+}
+
+const char *api_get_node_name(const struct table *table, int node)
+{
+    return node >= 0 && node < NODES_MAX && table->nodes[node].used ? table->nodes[node].name : NULL;
+}
+
+bool api_get_object_type_of_op(const char *op, enum api_object_type *ret)
+{
+    size_t prefix_len = strcspn(op, ".");
+
+    for (enum api_object_type type = OBJECT_CHECK; type <= OBJECT_NOTIFICATION; type++) {
+        const char *command = OBJECT_TYPES[type].command;
+
+        if (strlen(command) == prefix_len && memcmp(command, op, prefix_len) == 0) {
+            *ret = type;
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum api_object_type get_requested_object_type(const struct api_call *call)
+{
+    enum api_object_type type = OBJECT_CHECK;
+
+    /* This cannot fail: operation.c sends only operations on checks, services and notifications here. */
+    (void)api_get_object_type_of_op(call->request->op, &type);
+    return type;
+}
+
+static int compare_service_names(const void *a, const void *b, void *table)
+{
+    const struct service *services = ((const struct table *)table)->services;
+
+    return strcmp(services[*(const int *)a].name, services[*(const int *)b].name);
+}
+
+struct value *api_list_objects(const struct api_call *call)
+{
+    enum api_object_type type = get_requested_object_type(call);
+    struct value *rows = value_array(call->arena);
+    int slots[SERVICES_MAX];
+    size_t n_objects = 0;
+
+    _Static_assert(CHECKS_MAX <= SERVICES_MAX && RECEIVERS_MAX <= SERVICES_MAX, "slots[] fits each type");
+    for (int slot = 0; slot < OBJECT_TYPES[type].n_slots; slot++) {
+        if (is_slot_used(call->table, type, slot)) {
+            slots[n_objects++] = slot;
+        }
+    }
+    if (type == OBJECT_SERVICE) {
+        qsort_r(slots, n_objects, sizeof slots[0], compare_service_names, (void *)call->table);
+    }
+    for (size_t i = 0; i < n_objects; i++) {
+        value_push(call->arena, rows, OBJECT_TYPES[type].make_row(call, slots[i]));
+    }
+    return value_row(call->arena, "rows %p", rows);
+}
+
+struct value *api_show_object(const struct api_call *call)
+{
+    enum api_object_type type = get_requested_object_type(call);
+    int slot = api_resolve_name(call, type, api_get_string_arg(call, "name"));
+
+    if (slot == SLOT_NONE) {
+        return NULL;
+    }
+    return OBJECT_TYPES[type].make_row(call, slot);
+}
+
+void api_put_changed_object(const struct api_call *call, struct value *result, enum api_object_type type)
+{
+    const struct object_type_info *info = &OBJECT_TYPES[type];
+    const struct value *args = call->request->args;
+    const char *name = value_get_string(args, "rename", value_get_string(args, "name", ""));
+    int slot = find_slot_by_name(call->table, type, name);
+
+    if (slot != SLOT_NONE) {
+        value_put(call->arena, result, info->name, info->make_row(call, slot));
+    } else if (type != OBJECT_CHECK) {
+        value_put(call->arena, result, info->name, value_nil(call->arena));
+    }
+}
+
+/* Returns the object's specification within `command`. A specification begins with the object's name. */
+static char *get_command_spec(struct command *command, enum api_object_type type)
+{
+    return (char *)command + OBJECT_TYPES[type].spec_offset;
+}
+
+/* Parses the request's attributes on top of the specification that `command` already has. Returns false after
+ * rejecting the request. */
+static bool parse_object_attributes(const struct api_call *call, enum api_object_type type,
+                                    struct command *command)
+{
+    const struct object_type_info *info = &OBJECT_TYPES[type];
+    char *spec = get_command_spec(command, type);
+
+    command->type = info->set_command;
+    if (!api_parse_attributes(call, spec, api_get_arg(call, info->attributes_arg), info->parse, spec)) {
+        return false;
+    }
+    if (info->complete == NULL) {
+        return true;
+    }
+    return info->complete(call, command);
+}
+
+static void set_default_spec(struct command *command, enum api_object_type type)
+{
+    switch (type) {
+    case OBJECT_CHECK:
+        command->check.spec = check_spec_default();
+        break;
+    case OBJECT_SERVICE:
+        service_default(&command->service.spec);
+        break;
+    case OBJECT_NOTIFICATION:
+        receiver_default(&command->notify.spec);
+        break;
+    case OBJECT_VIP:
+    case OBJECT_NODE:
+    case OBJECT_GROUP:
+        break; /* Other files create the objects of these types. */
+    }
+}
+
+bool api_add_object(const struct api_call *call, struct command *command)
+{
+    enum api_object_type type = get_requested_object_type(call);
+    const struct object_type_info *info = &OBJECT_TYPES[type];
+    char *name = get_command_spec(command, type);
+
+    set_default_spec(command, type);
+    if (!api_parse_new_name(call, api_get_string_arg(call, "name"), info->name_with_article, name)) {
+        return false;
+    }
+    if (find_slot_by_name(call->table, type, name) != SLOT_NONE) {
+        api_reject(call, CONTROL_CONFLICT,
+                   api_format(call, "vipctl %s set %s changes it", info->command, name),
+                   "there is %s %s already", info->name_with_article, name);
+        return false;
+    }
+    return parse_object_attributes(call, type, command);
+}
+
+/* Copies the current state of the object that the request names into `command`. Returns false after rejecting
+ * the request. */
+static bool copy_object_to_command(const struct api_call *call, enum api_object_type type,
+                                   struct command *command)
+{
+    const struct object_type_info *info = &OBJECT_TYPES[type];
+    int slot = api_resolve_name(call, type, api_get_string_arg(call, "name"));
+
+    if (slot == SLOT_NONE) {
+        return false;
+    }
+
+    _Static_assert(offsetof(struct command, check.changed) == offsetof(struct command, service.changed) &&
+                       offsetof(struct command, notify.name) == offsetof(struct command, service.name),
+                   "the commands of checks and notifications can be filled through `service`");
+    const char *object = get_object_name(call->table, type, slot);
+    memcpy(&command->service.changed, object + info->changed_offset, sizeof command->service.changed);
+    if (type != OBJECT_CHECK) {
+        memcpy(command->service.name, object, sizeof command->service.name);
+    }
+    memcpy(get_command_spec(command, type), object, info->spec_size);
+    return true;
+}
+
+bool api_change_object(const struct api_call *call, struct command *command)
+{
+    enum api_object_type type = get_requested_object_type(call);
+    const struct object_type_info *info = &OBJECT_TYPES[type];
+    const char *new_name = type == OBJECT_CHECK ? NULL : api_get_string_arg(call, "rename");
+
+    if (!copy_object_to_command(call, type, command)) {
+        return false;
+    }
+    if (value_first(api_get_arg(call, info->attributes_arg)) == NULL && new_name == NULL &&
+        api_get_arg(call, "add") == NULL && api_get_arg(call, "remove") == NULL) {
+        api_reject(call, CONTROL_USAGE, api_format(call, "vipctl %s set --help lists them", info->command),
+                   "nothing is to be changed");
+        return false;
+    }
+    if (new_name != NULL &&
+        !api_parse_new_name(call, new_name, info->name_with_article, get_command_spec(command, type))) {
+        return false;
+    }
+    return parse_object_attributes(call, type, command);
+}
+
+bool api_delete_object(const struct api_call *call, struct command *command)
+{
+    enum api_object_type type = get_requested_object_type(call);
+
+    command->type = OBJECT_TYPES[type].delete_command;
+    if (!copy_object_to_command(call, type, command)) {
+        return false;
+    }
+    if (type == OBJECT_CHECK) {
+        return api_require_unused_check(call, command->check.spec.name);
+    }
+    return true;
 }

@@ -1,5 +1,7 @@
-/* Each operation of the control protocol, in one row: its name, where it is answered (see api.h), and by which function. Those
- * without one are answered by the daemon: it waits, or asks another node. */
+/* The table of all operations of the control protocol.
+ *
+ * A row has the operation's name, its kind (api.h says where each kind is handled) and its handler. The
+ * daemon itself handles the operations without a handler, because they wait or involve another node. */
 
 #include "api/request/operation.h"
 
@@ -25,7 +27,9 @@
 #include "api/vip/hook.h"
 #include "api/vip/vip_many.h"
 
-static const struct api_operation operations[] = {
+/* tests/layers/test_pages.py reads the rows of this table. */
+/* clang-format off */
+static const struct api_operation OPERATIONS[] = {
     { "status", API_READ, .read = api_show_status },
     { "vip.list", API_READ, .read = api_list_vips },
     { "vip.show", API_READ, .read = api_show_vip },
@@ -107,10 +111,11 @@ static const struct api_operation operations[] = {
     { "key.renew", .kind = API_NODE },
     { "key.drop", .kind = API_NODE },
 };
+/* clang-format on */
 
 const struct api_operation *api_find_operation(const char *op)
 {
-    FOR_ALL(operation, operations) {
+    FOR_ALL(operation, OPERATIONS) {
         if (streq(operation->op, op)) {
             return operation;
         }

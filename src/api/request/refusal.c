@@ -1,4 +1,4 @@
-/* Refusals that many operations have in common. */
+/* Builds the replies that reject a request. */
 
 #include "api/request/refusal.h"
 
@@ -8,48 +8,52 @@
 #include "table/upgrade.h"
 #include "wire/value.h"
 
-static void refuse(struct value_arena *arena, struct control_reply *ret, enum control_code code, const char *hint, const char *format,
-                   va_list args)
-{
-    char text[512];
+#define ERROR_MESSAGE_SIZE 512
 
-    vsnprintf(text, sizeof text, format, args);
-    *ret = (struct control_reply){ .code = code, .hint = hint != NULL && hint[0] != '\0' ? hint : NULL };
-    ret->error = value_as_string(value_string(arena, text), "refused; there was no memory to say why");
+static PRINTF(5, 0) void set_error_reply(struct value_arena *arena, struct control_reply *ret,
+                                         enum control_code code, const char *hint, const char *format,
+                                         va_list args)
+{
+    char message[ERROR_MESSAGE_SIZE];
+
+    vsnprintf(message, sizeof message, format, args);
+    *ret = (struct control_reply){.code = code, .hint = hint != NULL && hint[0] != '\0' ? hint : NULL};
+    ret->error = value_as_string(value_string(arena, message), "refused; there was no memory to say why");
 }
 
-void api_refuse(struct value_arena *arena, struct control_reply *ret, enum control_code code, const char *hint, const char *format, ...)
+void api_refuse(struct value_arena *arena, struct control_reply *ret, enum control_code code,
+                const char *hint, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    refuse(arena, ret, code, hint, format, args);
+    set_error_reply(arena, ret, code, hint, format, args);
     va_end(args);
 }
 
-void api_reject(const struct api_call *call, enum control_code code, const char *hint, const char *format, ...)
+void api_reject(const struct api_call *call, enum control_code code, const char *hint, const char *format,
+                ...)
 {
     va_list args;
 
     va_start(args, format);
-    refuse(call->arena, call->reply, code, hint, format, args);
+    set_error_reply(call->arena, call->reply, code, hint, format, args);
     va_end(args);
 }
 
 void api_no_quorum(const struct api_view *view, struct control_reply *ret)
 {
-    bool founded = view->table->cluster_id != 0, led = core_leader_of_others(view->core, view->now) != 0;
-
-    *ret = (struct control_reply){
-        .code = CONTROL_NO_QUORUM,
-        .error = !founded ? view->daemon->waits
-                 : led    ? "this node does not reach the leader, so nothing can be changed from here now"
-                          : "no quorum: there is no leader, so nothing can be changed now",
-        .hint = !founded ? "vipctl doctor tells what to do"
-                : led    ? "another node can; vipctl doctor tells what to do here"
-                         : "vipctl status and vipctl doctor show which nodes are missing",
-        .retry = true,
-    };
+    *ret = (struct control_reply){.code = CONTROL_NO_QUORUM, .retry = true};
+    if (view->table->cluster_id == 0) {
+        ret->error = view->daemon->waits;
+        ret->hint = "vipctl doctor tells what to do";
+    } else if (core_leader_of_others(view->core, view->now) != 0) {
+        ret->error = "this node does not reach the leader, so nothing can be changed from here now";
+        ret->hint = "another node can; vipctl doctor tells what to do here";
+    } else {
+        ret->error = "no quorum: there is no leader, so nothing can be changed now";
+        ret->hint = "vipctl status and vipctl doctor show which nodes are missing";
+    }
 }
 
 void api_unknown(struct control_reply *ret)
@@ -63,13 +67,14 @@ void api_unknown(struct control_reply *ret)
     };
 }
 
-bool api_require_format(const struct api_call *call, uint32_t since, const char *what)
+bool api_require_format(const struct api_call *call, uint32_t min_format, const char *feature)
 {
-    char why[192];
+    char why[API_EXPLANATION_SIZE];
 
-    if (format_lacks(call->table, since, why)) {
-        api_reject(call, CONTROL_FAILED, "vipctl version tells which node runs which version", "%s: %s", what,
-                                                         why[0] != '\0' ? why : "the cluster is about to go over to the format for that: try again");
+    if (format_lacks(call->table, min_format, why)) {
+        api_reject(
+            call, CONTROL_FAILED, "vipctl version tells which node runs which version", "%s: %s", feature,
+            why[0] != '\0' ? why : "the cluster is about to go over to the format for that: try again");
         return false;
     }
     return true;

@@ -38,8 +38,8 @@ void api_diagnose_node(const struct api_call *call, int slot, struct node_diagno
 const char *api_format_peer_rejection(const struct api_call *call, int slot);
 
 /* Returns whether the node in `slot` has no lease although it is no witness. For a node whose heartbeats
- * arrive, this means that it receives from no majority. Returns false unless this node leads with a quorum.
- */
+ * arrive, this means that it receives from no majority. Returns false unless this node leads with a
+ * quorum. */
 bool api_node_lacks_lease(const struct api_view *view, int slot);
 
 /* Returns whether at least one of the node's interfaces that may carry VIPs is up. */

@@ -1,4 +1,4 @@
-/* What a change would come to: it is applied to a copy of the table, and the planner says what it would move then. */
+/* Dry runs: applies a command to a copy of the table, and asks the planner which VIPs it would then move. */
 
 #include "api/request/trial.h"
 
@@ -13,8 +13,14 @@
 #include "table/vip_texts.h"
 #include "wire/value.h"
 
-/* The moves that would follow, as rows. */
-static struct value *plan_after(const struct api_call *call, const struct table *after)
+/* Above this many VIP slots, copying the table and planning take longer than the log entry that they save. */
+#define DRY_RUN_VIPS_MAX 1000
+
+/* The first data format in which COMMAND_VIP_ADD can carry the owners of the new VIPs. */
+#define FORMAT_WITH_INITIAL_OWNERS 5
+
+/* Plans the moves for the table `after` into call->scratch->moves. Returns the moves as an array of rows. */
+static struct value *predict_moves(const struct api_call *call, const struct table *after)
 {
     struct plan_input input = api_make_plan_input(call->view);
     struct value *rows = value_array(call->arena);
@@ -22,83 +28,97 @@ static struct value *plan_after(const struct api_call *call, const struct table 
     input.table = after;
     input.rebalance = plan_rebalances(after);
     input.patient = after->rebalance != 0;
-    uint32_t n = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
-    for (uint32_t i = 0; i < n && i < API_ROWS_MAX; i++) {
+    uint32_t n_moves = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
+    for (uint32_t i = 0; i < n_moves && i < API_ROWS_MAX; i++) {
         value_push(call->arena, rows, api_make_move_row(call, after, &call->scratch->moves[i]));
     }
     return rows;
 }
 
-/* A change of services, or what the moves do to them. */
-static struct value *services_after(const struct api_call *call, const struct table *after, const struct value *moves)
+/* Returns how the change affects services directly or, if it does not, how the predicted `moves` affect
+ * them. */
+static struct value *predict_service_effects(const struct api_call *call, const struct table *after,
+                                             const struct value *moves)
 {
-    uint64_t *nowhere = call->scratch->taken;
+    uint64_t *unheld_vips = call->scratch->taken;
     struct value *rows = api_predict_change_effects_on_services(call, after);
 
     if (rows == NULL || rows->n > 0 || moves == NULL) {
         return rows;
     }
-    memset(nowhere, 0, sizeof call->scratch->taken);
+    memset(unheld_vips, 0, sizeof call->scratch->taken);
     FOR_FIRST(move, call->scratch->moves, moves->n) {
-        bits_put(nowhere, move->vip, move->to == SLOT_NONE);
+        bits_put(unheld_vips, move->vip, move->to == SLOT_NONE);
     }
-    return api_predict_move_effects_on_services(call, call->scratch->moves, moves->n, nowhere, 0);
+    return api_predict_move_effects_on_services(call, call->scratch->moves, moves->n, unheld_vips, 0);
 }
 
-/* Interfaces that nothing tracked before: nodes tell of them once the change is done. Those that carry VIPs are as they are, others count as up, but for the loopback interface,
- * which is no uplink. */
-static void assume_tracked(struct table *after)
+/* Returns whether a dry run treats the interface `name` of `node` as up. A reported state is used if there is
+ * one. Other interfaces count as up, except for the loopback interface, which is no uplink. */
+static bool guess_link_is_up(const struct node *node, const char *name)
+{
+    bool up = !streq(name, "lo");
+
+    FOR_FIRST(link, node->links, node->n_links) {
+        if (streq(link->name, name)) {
+            up = link->up;
+        }
+    }
+    FOR_FIRST(tracked, node->tracked, node->n_tracked) {
+        if (streq(tracked->name, name)) {
+            up = tracked->up;
+        }
+    }
+    return up;
+}
+
+/* Gives each node in `after` a state for every tracked interface. Nodes report a newly tracked interface only
+ * after the change is committed, so a dry run has to guess. */
+static void guess_tracked_link_states(struct table *after)
 {
     char names[TRACKED_MAX][DEV_SIZE];
-    unsigned n = track_names(after, names);
+    unsigned n_names = track_names(after, names);
 
-    n = MIN(n, TRACKED_MAX);
-    for (int slot = 0; slot < NODES_MAX && n > 0; slot++) {
-        struct node *node = &after->nodes[slot];
-        struct tracked_link known[TRACKED_MAX];
-        unsigned n_known = node->n_tracked;
+    if (n_names == 0) {
+        return;
+    }
+    n_names = MIN(n_names, TRACKED_MAX);
+    FOR_ALL(node, after->nodes) {
+        struct tracked_link links[TRACKED_MAX];
 
-        memcpy(known, node->tracked, sizeof known);
-        for (unsigned i = 0; i < n; i++) {
-            struct tracked_link link = { .up = !streq(names[i], "lo") };
-
-            memcpy(link.name, names[i], sizeof link.name);
-            for (unsigned k = 0; k < node->n_links; k++) {
-                link.up = streq(node->links[k].name, names[i]) ? node->links[k].up : link.up;
-            }
-            for (unsigned k = 0; k < n_known; k++) {
-                link.up = streq(known[k].name, names[i]) ? known[k].up : link.up;
-            }
-            node->tracked[i] = link;
+        for (unsigned i = 0; i < n_names; i++) {
+            links[i] = (struct tracked_link){.up = guess_link_is_up(node, names[i])};
+            memcpy(links[i].name, names[i], sizeof links[i].name);
         }
-        node->n_tracked = (uint8_t)n;
+        memcpy(node->tracked, links, n_names * sizeof links[0]);
+        node->n_tracked = (uint8_t)n_names;
     }
 }
 
-struct api_effects api_trial(const struct api_view *view, const struct command *command, struct value_arena *arena, struct outcome *ret)
+struct api_effects api_trial(const struct api_view *view, const struct command *command,
+                             struct value_arena *arena, struct outcome *ret)
 {
     const struct api_call call = API_INTERNAL_CALL(view, arena);
     struct table *copy = calloc(1, sizeof *copy);
-    struct api_effects effects = { 0 };
+    struct api_effects effects = {0};
 
-    *ret = (struct outcome){ .code = OUTCOME_FAILED, .detail = "there is no memory to judge it" };
-    if (copy != NULL) {
-        table_copy(copy, view->table);
-        table_apply(copy, view->table->applied + 1, command, ret);
-        ret->index = 0;
-        assume_tracked(copy);
-        if (ret->code == OUTCOME_DONE) {
-            effects.moves = plan_after(&call, copy);
-            effects.services = services_after(&call, copy, effects.moves);
-            effects.warnings = api_warn_of_split_groups(copy, arena, NULL);
-            api_warn_of_unbracketed_ports(copy, arena, copy->applied, effects.warnings);
-        }
+    *ret = (struct outcome){.code = OUTCOME_FAILED, .detail = "there is no memory to judge it"};
+    if (copy == NULL) {
+        return effects;
+    }
+    table_copy(copy, view->table);
+    table_apply(copy, view->table->applied + 1, command, ret);
+    ret->index = 0;
+    guess_tracked_link_states(copy);
+    if (ret->code == OUTCOME_DONE) {
+        effects.moves = predict_moves(&call, copy);
+        effects.services = predict_service_effects(&call, copy, effects.moves);
+        effects.warnings = api_warn_of_split_groups(copy, arena, NULL);
+        api_warn_of_unbracketed_ports(copy, arena, copy->applied, effects.warnings);
     }
     free(copy);
     return effects;
 }
-
-#define TRIED_VIPS_MAX 1000 /* a copy of a larger table and its plan take longer than the log entry that they save */
 
 void api_choose_owners(const struct api_call *call, struct command *command)
 {
@@ -108,23 +128,28 @@ void api_choose_owners(const struct api_call *call, struct command *command)
     uint32_t n_vips = command->vip_add.n_vips;
     struct outcome outcome;
 
-    if (call->table->format < 5 || call->table->vips_end > TRIED_VIPS_MAX || n_vips > ADD_OWNERS_MAX) {
+    if (call->table->format < FORMAT_WITH_INITIAL_OWNERS || call->table->vips_end > DRY_RUN_VIPS_MAX ||
+        n_vips > ADD_OWNERS_MAX) {
         return;
     }
     table_copy(after, call->table);
     table_apply(after, after->applied + 1, command, &outcome);
     input.table = after;
     input.patient = true;
-    uint32_t n = outcome.code == OUTCOME_DONE ? plan_moves(&input, &call->scratch->plan, moves, VIPS_MAX) : 0;
-    FOR_FIRST(move, moves, n) {
-        uint32_t k = 0;
-        while (k < n_vips && table_vip_by_addr(after, &command->vip_add.vips[k].address.addr) != move->vip) {
-            k++;
+    uint32_t n_moves = 0;
+    if (outcome.code == OUTCOME_DONE) {
+        n_moves = plan_moves(&input, &call->scratch->plan, moves, VIPS_MAX);
+    }
+    FOR_FIRST(move, moves, n_moves) {
+        uint32_t index = 0;
+        while (index < n_vips &&
+               table_vip_by_addr(after, &command->vip_add.vips[index].address.addr) != move->vip) {
+            index++;
         }
-        if (k == n_vips) {
-            return;
+        if (index == n_vips) {
+            return; /* The planner would also move a VIP that already exists. */
         }
-        command->vip_add.owners[k] = (uint8_t)(move->to + 1);
+        command->vip_add.owners[index] = (uint8_t)(move->to + 1);
     }
     command->vip_add.planned = call->table->changed;
     command->vip_add.n_owners = (uint8_t)n_vips;
