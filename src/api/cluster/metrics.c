@@ -1,4 +1,5 @@
-/* "metrics": what this node has counted, as families of samples. The client writes them as Prometheus reads them. */
+/* Counts events for the "metrics" operation, and returns this node's counters as families of samples. The
+ * client prints them in the text format of Prometheus. */
 
 #include "api/cluster/metrics.h"
 
@@ -10,29 +11,37 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-/* ---------------------------------------------------------------------------------------------------------- counting */
-
-static void count_fence(struct api_metrics *metrics, const struct table *table, int node)
+static void count_node_fencing(struct api_metrics *metrics, const struct table *table, int node)
 {
     uint64_t id = table->nodes[node].id;
 
-    metrics->fences[node].n = metrics->fences[node].id == id ? metrics->fences[node].n + 1 : 1;
-    metrics->fences[node].id = id;
+    if (metrics->fences[node].id != id) {
+        /* Another node had this slot before. */
+        metrics->fences[node].id = id;
+        metrics->fences[node].n = 0;
+    }
+
+    metrics->fences[node].n++;
 }
 
-void api_metrics_history(struct api_metrics *metrics, const struct table *table, uint64_t before, int self, bool decided)
+void api_metrics_history(struct api_metrics *metrics, const struct table *table, uint64_t first_event,
+                         int self, bool proposed_here)
 {
     struct history_event event;
     struct history_walk walk;
 
-    history_go(&walk, table, before);
-    while (before < history_end(table) && history_next(&walk, &event)) {
+    if (first_event >= history_end(table)) {
+        return;
+    }
+
+    history_go(&walk, table, first_event);
+    while (history_next(&walk, &event)) {
         const struct history *entry = &table->history[event.entry % HISTORY_MAX];
-        int counts = event.to != SLOT_NONE ? event.to : event.from;
-        if (entry->kind == HISTORY_MOVE && self != SLOT_NONE && counts == self) {
+        int counting_node = event.to != SLOT_NONE ? event.to : event.from;
+        if (entry->kind == HISTORY_MOVE && self != SLOT_NONE && counting_node == self) {
             metrics->moves[entry->reason]++;
-        } else if (entry->kind == HISTORY_FENCE && decided && event.to != SLOT_NONE) {
-            count_fence(metrics, table, event.to);
+        } else if (entry->kind == HISTORY_FENCE && proposed_here && event.to != SLOT_NONE) {
+            count_node_fencing(metrics, table, event.to);
         }
     }
 }
@@ -43,108 +52,152 @@ struct api_check_count *api_metrics_check(struct api_metrics *metrics, const str
     const char *name = table->checks[check].spec.name;
 
     if (!streq(count->name, name)) {
-        *count = (struct api_check_count){ .name = "" };
+        *count = (struct api_check_count){.name = ""};
         memcpy(count->name, name, sizeof count->name);
     }
     return count;
 }
 
-/* ----------------------------------------------------------------------------------------------------------- telling */
-
-struct writing
+/* The state while the reply to "metrics" is being built. */
+struct metrics_writer
 {
     const struct api_call *call;
-    struct value *families, *samples;
+    struct value *families; /* the array of all metric families */
+    struct value *samples;  /* the array of samples of the family that was begun last */
 };
 
-static void family(struct writing *to, const char *name, const char *type, const char *help)
+static void begin_metric_family(struct metrics_writer *writer, const char *name, const char *type,
+                                const char *help)
 {
-    to->samples = value_array(to->call->arena);
-    value_push(to->call->arena, to->families, value_row(to->call->arena, "name %s, type %s, help %s, samples %p", name, type, help, to->samples));
+    writer->samples = value_array(writer->call->arena);
+    value_push(writer->call->arena, writer->families,
+               value_row(writer->call->arena, "name %s, type %s, help %s, samples %p", name, type, help,
+                         writer->samples));
 }
 
-/* Its labels are given as to value_row(). */
-#define sample(to, n, ...) value_push((to)->call->arena, (to)->samples, value_row((to)->call->arena, "value %ju, labels %p", n, value_row((to)->call->arena, __VA_ARGS__)))
-
-static void single(struct writing *to, const char *name, const char *type, const char *help, uint64_t n)
+static void add_sample(struct metrics_writer *writer, uint64_t value, struct value *labels)
 {
-    family(to, name, type, help);
-    value_push(to->call->arena, to->samples, value_row(to->call->arena, "value %ju, labels %p", n, value_map(to->call->arena)));
+    value_push(writer->call->arena, writer->samples,
+               value_row(writer->call->arena, "value %ju, labels %p", value, labels));
 }
 
-/* Bounds in microseconds, counts that include those of the lower bounds. */
-static void histogram(struct writing *to, const char *name, const char *help, const struct histogram *histogram)
+static void add_labelled_sample(struct metrics_writer *writer, uint64_t value, const char *label,
+                                const char *label_value)
 {
-    uint64_t n = 0;
+    struct value *labels = value_map(writer->call->arena);
 
-    family(to, name, "histogram", help);
-    for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++) {
-        n += histogram->counts[i];
-        value_push(to->call->arena, to->samples, i < HISTOGRAM_BOUNDS ? value_row(to->call->arena, "value %ju, le_us %ju", n, histogram_bound_us(i))
-                                                               : value_row(to->call->arena, "value %ju, sum_us %ju", n, histogram->sum_us));
+    value_put_string(writer->call->arena, labels, label, label_value);
+    add_sample(writer, value, labels);
+}
+
+/* Adds a metric family that has a single sample without labels. */
+static void add_single_metric(struct metrics_writer *writer, const char *name, const char *type,
+                              const char *help, uint64_t value)
+{
+    begin_metric_family(writer, name, type, help);
+    add_sample(writer, value, value_map(writer->call->arena));
+}
+
+/* Adds a histogram with cumulative buckets, whose bounds are in microseconds. The last sample has the total
+ * count and the sum. */
+static void add_histogram(struct metrics_writer *writer, const char *name, const char *help,
+                          const struct histogram *histogram)
+{
+    struct value_arena *arena = writer->call->arena;
+    uint64_t count = 0;
+
+    begin_metric_family(writer, name, "histogram", help);
+    for (unsigned i = 0; i < HISTOGRAM_BOUNDS; i++) {
+        count += histogram->counts[i];
+        value_push(arena, writer->samples,
+                   value_row(arena, "value %ju, le_us %ju", count, histogram_bound_us(i)));
     }
+    count += histogram->counts[HISTOGRAM_BOUNDS];
+    value_push(arena, writer->samples, value_row(arena, "value %ju, sum_us %ju", count, histogram->sum_us));
 }
 
-static void put_cluster(struct writing *to, const struct api_metrics *metrics)
+static void add_cluster_metrics(struct metrics_writer *writer, const struct api_metrics *metrics)
 {
-    const struct table *table = to->call->table;
+    const struct table *table = writer->call->table;
 
-    family(to, "moves_total", "counter", "Moves of VIPs to this node, or from it to none, by their reason.");
+    begin_metric_family(writer, "moves_total", "counter",
+                        "Moves of VIPs to this node, or from it to none, by their reason.");
     for (int i = 0; i < REASONS_N; i++) {
-        if (i != REASON_DELETED) { /* which is no move */
-            sample(to, metrics->moves[i], "reason %s", reason_text((enum reason)i));
+        if (i != REASON_DELETED) { /* Deleting a VIP is no move. */
+            add_labelled_sample(writer, metrics->moves[i], "reason", reason_text((enum reason)i));
         }
     }
-    family(to, "fences_total", "counter", "Times that this node, as the leader, fenced the node.");
+    begin_metric_family(writer, "fences_total", "counter",
+                        "Times that this node, as the leader, fenced the node.");
     FOR_NODES(i, table) {
-        sample(to, metrics->fences[i].id == table->nodes[i].id ? metrics->fences[i].n : 0, "node %s", table->nodes[i].name);
+        add_labelled_sample(writer, metrics->fences[i].id == table->nodes[i].id ? metrics->fences[i].n : 0,
+                            "node", table->nodes[i].name);
     }
-    single(to, "elections_total", "counter", "Elections that this node won: the cluster had another leader before, or none.",
-           metrics->elections);
-    single(to, "leases_lost_total", "counter", "Times that this node lost the right to hold VIPs.", metrics->leases_lost);
-    histogram(to, "outage_seconds", "How long the VIPs that this node took had been held by none.", core_outages(to->call->core));
-    histogram(to, "loop_delay_seconds", "How late the event loop got to what was due.", &metrics->delays);
-    histogram(to, "loop_work_seconds", "Processor time of the event loop between two times that it waits.", &metrics->work);
-    family(to, "loop_work_longest_seconds", "gauge", "The longest of these times since the start.");
-    value_push(to->call->arena, to->samples, value_row(to->call->arena, "us %ju", metrics->work_longest_us));
-    histogram(to, "disk_sync_seconds", "How long writes to the data directory took, with their syncs.", &metrics->syncs);
-    single(to, "disk_writable", "gauge", "Whether the last write to the data directory succeeded.", metrics->disk_error == 0);
-    single(to, "announcements_total", "counter", "Announcements of VIPs, by ARP or neighbour advertisements.", metrics->announcements);
-    single(to, "announcements_failed_total", "counter", "Announcements that could not be sent.", metrics->announcements_failed);
+    add_single_metric(writer, "elections_total", "counter",
+                      "Elections that this node won: the cluster had another leader before, or none.",
+                      metrics->elections);
+    add_single_metric(writer, "leases_lost_total", "counter",
+                      "Times that this node lost the right to hold VIPs.", metrics->leases_lost);
+    add_histogram(writer, "outage_seconds", "How long the VIPs that this node took had been held by none.",
+                  core_outages(writer->call->core));
+    add_histogram(writer, "loop_delay_seconds", "How late the event loop got to what was due.",
+                  &metrics->delays);
+    add_histogram(writer, "loop_work_seconds",
+                  "Processor time of the event loop between two times that it waits.", &metrics->work);
+    begin_metric_family(writer, "loop_work_longest_seconds", "gauge",
+                        "The longest of these times since the start.");
+    value_push(writer->call->arena, writer->samples,
+               value_row(writer->call->arena, "us %ju", metrics->work_longest_us));
+    add_histogram(writer, "disk_sync_seconds",
+                  "How long writes to the data directory took, with their syncs.", &metrics->syncs);
+    add_single_metric(writer, "disk_writable", "gauge",
+                      "Whether the last write to the data directory succeeded.", metrics->disk_error == 0);
+    add_single_metric(writer, "announcements_total", "counter",
+                      "Announcements of VIPs, by ARP or neighbour advertisements.", metrics->announcements);
+    add_single_metric(writer, "announcements_failed_total", "counter",
+                      "Announcements that could not be sent.", metrics->announcements_failed);
 }
 
-static void put_checks(struct writing *to, const struct api_metrics *metrics)
+static void add_health_check_metrics(struct metrics_writer *writer, const struct api_metrics *metrics)
 {
     static const struct
     {
-        const char *name, *type, *help;
-    } families[] = {
-        { "check_up", "gauge", "Whether the last run of the check on this node passed." },
-        { "check_runs_total", "counter", "Runs of the check on this node." },
-        { "check_failures_total", "counter", "Runs of the check on this node that failed." },
-        { "check_changes_total", "counter", "Times that the check began to fail, or to pass, on this node." },
+        const char *name;
+        const char *type;
+        const char *help;
+    } FAMILIES[] = {
+        {"check_up", "gauge", "Whether the last run of the check on this node passed."},
+        {"check_runs_total", "counter", "Runs of the check on this node."},
+        {"check_failures_total", "counter", "Runs of the check on this node that failed."},
+        {"check_changes_total", "counter", "Times that the check began to fail, or to pass, on this node."},
     };
-    const struct api_view *view = to->call->view;
+    const struct api_view *view = writer->call->view;
 
-    for (unsigned k = 0; k < LENGTH(families); k++) {
-        bool any = false;
-        for (int i = 0; i < CHECKS_MAX && view->daemon->checks != NULL; i++) {
+    if (view->daemon->checks == NULL) {
+        return;
+    }
+
+    for (unsigned k = 0; k < LENGTH(FAMILIES); k++) {
+        bool has_begun = false;
+        for (int i = 0; i < CHECKS_MAX; i++) {
             const struct api_check_count *count = &metrics->checks[i];
             const char *name = view->table->checks[i].spec.name;
             if (!view->daemon->checks[i].runs || !streq(name, count->name)) {
                 continue;
             }
-            if (!any) {
-                family(to, families[k].name, families[k].type, families[k].help);
-                any = true;
+            if (!has_begun) {
+                begin_metric_family(writer, FAMILIES[k].name, FAMILIES[k].type, FAMILIES[k].help);
+                has_begun = true;
             }
-            const uint64_t values[] = { view->daemon->checks[i].passed, count->runs, count->failures, count->changes };
-            sample(to, values[k], "check %s", name);
+            const uint64_t values[] = {view->daemon->checks[i].passed, count->runs, count->failures,
+                                       count->changes};
+            _Static_assert(LENGTH(values) == LENGTH(FAMILIES), "each family has a value");
+            add_labelled_sample(writer, values[k], "check", name);
         }
     }
 }
 
-enum backend_figure
+enum backend_counter
 {
     BACKEND_FLOWS = 0,
     BACKEND_PACKETS,
@@ -152,80 +205,130 @@ enum backend_figure
     BACKEND_CHECK_RUNS,
     BACKEND_CHECK_FAILURES,
     BACKEND_CHECK_CHANGES,
-    BACKEND_FIGURES_N
+    BACKEND_COUNTERS_N
 };
 
-/* false: this node has none. */
-static bool backend_figure(const struct api_services *services, int service, const struct endpoint *at, int figure, uint64_t *ret)
+/* Reads one counter of the backend `at` into `*ret`. Returns false if this node does not have the counter. */
+static bool read_backend_counter(const struct api_services *services, int service, const struct endpoint *at,
+                                 enum backend_counter counter, uint64_t *ret)
 {
-    struct api_traffic traffic = { 0 };
-    struct api_backend_checks checks = { 0 };
-    bool known = figure < BACKEND_CHECK_RUNS ? services->traffic != NULL && services->traffic(services->ud, service, at, &traffic)
-                                             : services->checks != NULL && services->checks(services->ud, service, at, &checks);
-    const uint64_t values[BACKEND_FIGURES_N] = { traffic.flows, traffic.packets, traffic.bytes, checks.runs, checks.failures, checks.changes };
+    struct api_traffic traffic = {0};
+    struct api_backend_checks checks = {0};
+    bool known = false;
 
-    *ret = values[figure];
+    switch (counter) {
+    case BACKEND_FLOWS:
+    case BACKEND_PACKETS:
+    case BACKEND_BYTES:
+        known = services->traffic != NULL && services->traffic(services->ud, service, at, &traffic);
+        break;
+    case BACKEND_CHECK_RUNS:
+    case BACKEND_CHECK_FAILURES:
+    case BACKEND_CHECK_CHANGES:
+        known = services->checks != NULL && services->checks(services->ud, service, at, &checks);
+        break;
+    case BACKEND_COUNTERS_N:
+        return false;
+    }
+
+    const uint64_t values[] = {traffic.flows, traffic.packets, traffic.bytes,
+                               checks.runs,   checks.failures, checks.changes};
+    _Static_assert(LENGTH(values) == BACKEND_COUNTERS_N, "each counter has a value");
+    *ret = values[counter];
     return known;
 }
 
-/* Of each backend that this node may send to. */
-static void put_backends(struct writing *to)
+/* Adds a sample of `counter` for each backend of the service in `slot` for which this node has the
+ * counter. */
+static void add_backend_samples(struct metrics_writer *writer, int slot, enum backend_counter counter)
 {
-    static const char *const families[BACKEND_FIGURES_N][2] = {
-        { "backend_flows_total", "Connections to the backend of a service that began through this node." },
-        { "backend_packets_total", "Packets of clients that this node sent to the backend of a service." },
-        { "backend_bytes_total", "Bytes of these packets, Ethernet headers included." },
-        { "backend_check_runs_total", "Runs of the check of the backend of a service on this node." },
-        { "backend_check_failures_total", "Runs of the check of the backend of a service on this node that failed." },
-        { "backend_check_changes_total", "Times that the backend of a service began to fail its check, or to pass it, on this node." },
-    };
-    const struct api_view *view = to->call->view;
-    const struct api_services *services = view->daemon->services;
-    uint64_t value;
+    const struct api_services *services = writer->call->daemon->services;
+    const struct service *service = &writer->call->table->services[slot];
 
-    for (int k = 0; k < BACKEND_FIGURES_N; k++) {
-        family(to, families[k][0], "counter", families[k][1]);
-        for (int i = 0; i < view->table->services_end; i++) {
-            const struct service *service = &view->table->services[i];
-            for (int b = 0; service->name[0] != '\0' && b < service->n_backends; b++) {
-                const struct backend *backend = &service->backends[b];
-                const struct endpoint asked = { .addr = backend->at.addr, .port = service_port_of(service, backend) };
-                if (services != NULL && backend_figure(services, i, &backend->at, k, &value)) {
-                    sample(to, value, "service %s, backend %s", service->name, ENDPOINT_TEXT(&asked));
-                }
-            }
+    if (services == NULL || service->name[0] == '\0') {
+        return;
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        const struct endpoint endpoint = {.addr = backend->at.addr,
+                                          .port = service_port_of(service, backend)};
+        uint64_t value;
+
+        if (read_backend_counter(services, slot, &backend->at, counter, &value)) {
+            add_sample(writer, value,
+                       value_row(writer->call->arena, "service %s, backend %s", service->name,
+                                 ENDPOINT_TEXT(&endpoint)));
         }
     }
 }
 
-static void put_services(struct writing *to, const struct api_metrics *metrics)
+static void add_backend_metrics(struct metrics_writer *writer)
 {
-    static const char *const drops[API_DROPS_N] = { "no_backend", "no_port", "not_allowed", "unknown", "unreadable" };
+    /* This table has the metric family for each value of enum backend_counter. */
+    static const struct
+    {
+        const char *name;
+        const char *help;
+    } FAMILIES[] = {
+        {"backend_flows_total", "Connections to the backend of a service that began through this node."},
+        {"backend_packets_total", "Packets of clients that this node sent to the backend of a service."},
+        {"backend_bytes_total", "Bytes of these packets, Ethernet headers included."},
+        {"backend_check_runs_total", "Runs of the check of the backend of a service on this node."},
+        {"backend_check_failures_total",
+         "Runs of the check of the backend of a service on this node that failed."},
+        {"backend_check_changes_total",
+         "Times that the backend of a service began to fail its check, or to pass it, on this node."},
+    };
+    _Static_assert(LENGTH(FAMILIES) == BACKEND_COUNTERS_N, "each counter has a family");
 
-    single(to, "service_packets_total", "counter", "Packets of services that this node sent on, in either direction.", metrics->packets);
-    family(to, "service_dropped_packets_total", "counter", "Packets of services that this node dropped, by the reason.");
-    for (int i = 0; i < API_DROPS_N; i++) {
-        sample(to, metrics->dropped[i], "reason %s", drops[i]);
+    for (enum backend_counter counter = 0; counter < BACKEND_COUNTERS_N; counter++) {
+        begin_metric_family(writer, FAMILIES[counter].name, "counter", FAMILIES[counter].help);
+        for (int slot = 0; slot < writer->call->table->services_end; slot++) {
+            add_backend_samples(writer, slot, counter);
+        }
     }
-    single(to, "service_flows_total", "counter", "Flows of services that began on this node.", metrics->flows);
-    single(to, "service_flows_moved_total", "counter", "Flows of services that their backend did not keep.", metrics->flows_moved);
-    single(to, "service_flows_known", "gauge", "Entries in this node's table of flows, which has room for 131072.", metrics->flows_known);
-    single(to, "service_flows_forgotten_total", "counter", "Flows that made room for new ones, as the table was full: those that were idle for longest.",
-           metrics->flows_forgotten);
+}
+
+static void add_service_metrics(struct metrics_writer *writer, const struct api_metrics *metrics)
+{
+    static const char *const DROP_REASONS[] = {
+        [API_DROP_NO_BACKEND] = "no_backend",   [API_DROP_NO_PORT] = "no_port",
+        [API_DROP_NOT_ALLOWED] = "not_allowed", [API_DROP_UNKNOWN] = "unknown",
+        [API_DROP_UNREADABLE] = "unreadable",
+    };
+    _Static_assert(LENGTH(DROP_REASONS) == API_DROPS_N, "each reason for a drop has a name");
+
+    add_single_metric(writer, "service_packets_total", "counter",
+                      "Packets of services that this node sent on, in either direction.", metrics->packets);
+    begin_metric_family(writer, "service_dropped_packets_total", "counter",
+                        "Packets of services that this node dropped, by the reason.");
+    for (int i = 0; i < API_DROPS_N; i++) {
+        add_labelled_sample(writer, metrics->dropped[i], "reason", DROP_REASONS[i]);
+    }
+    add_single_metric(writer, "service_flows_total", "counter", "Flows of services that began on this node.",
+                      metrics->flows);
+    add_single_metric(writer, "service_flows_moved_total", "counter",
+                      "Flows of services that their backend did not keep.", metrics->flows_moved);
+    add_single_metric(writer, "service_flows_known", "gauge",
+                      "Entries in this node's table of flows, which has room for 131072.",
+                      metrics->flows_known);
+    add_single_metric(
+        writer, "service_flows_forgotten_total", "counter",
+        "Flows that made room for new ones, as the table was full: those that were idle for longest.",
+        metrics->flows_forgotten);
 }
 
 struct value *api_show_metrics(const struct api_call *call)
 {
     const struct api_metrics *metrics = call->daemon->metrics;
-    struct writing to = { .call = call, .families = value_array(call->arena) };
+    struct metrics_writer writer = {.call = call, .families = value_array(call->arena)};
 
     if (metrics != NULL) {
-        put_cluster(&to, metrics);
-        put_checks(&to, metrics);
+        add_cluster_metrics(&writer, metrics);
+        add_health_check_metrics(&writer, metrics);
         if (call->table->services_end > 0) {
-            put_services(&to, metrics);
-            put_backends(&to);
+            add_service_metrics(&writer, metrics);
+            add_backend_metrics(&writer);
         }
     }
-    return value_row(call->arena, "families %p", to.families);
+    return value_row(call->arena, "families %p", writer.families);
 }

@@ -39,8 +39,8 @@ struct api_metrics
 {
     uint64_t moves[REASONS_N]; /* VIP moves to this node, or from this node to none, by reason */
 
-    /* This array counts, by node slot, how often this node has fenced another node while it was the leader.
-     */
+    /* This array counts, by node slot, how often this node has fenced another node while it was the
+     * leader. */
     struct
     {
         uint64_t id; /* the id of the node that was counted in this slot */

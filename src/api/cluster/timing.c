@@ -1,4 +1,4 @@
-/* The timing: how it is changed, and what is said of it. */
+/* Reports the cluster's timing, and the delays that determine it (docs/design/auto-timing.md). */
 
 #include "api/cluster/timing.h"
 
@@ -11,18 +11,29 @@
 #include "table/timing.h"
 #include "wire/value.h"
 
-/* "node c stood still for 230 ms" */
-static const char *delay_text(const struct api_call *call, const struct delay *delay, const char *more)
+/* Delays are a problem if this many occur within a minute. A single delay may be an accident. */
+#define PROBLEM_DELAYS_MIN 3
+
+/* Returns a message like "node c stood still for 230 ms", followed by `suffix`. */
+static const char *describe_delay(const struct api_call *call, const struct delay *delay, const char *suffix)
 {
-    return api_format(call,
-                      delay->cause == DELAY_LOOP      ? "node %s stood still for %u ms%s"
-                      : delay->cause == DELAY_SILENCE ? "node %s was silent for %u ms%s"
-                                                      : "node %s waited %u ms for the answers of others%s",
-                      api_get_node_name(call->table, delay->node), delay->ms, more);
+    const char *node = api_get_node_name(call->table, delay->node);
+
+    switch (delay->cause) {
+    case DELAY_LOOP:
+        return api_format(call, "node %s stood still for %u ms%s", node, delay->ms, suffix);
+    case DELAY_SILENCE:
+        return api_format(call, "node %s was silent for %u ms%s", node, delay->ms, suffix);
+    case DELAY_NETWORK:
+    case DELAY_NONE:
+        break;
+    }
+    return api_format(call, "node %s waited %u ms for the answers of others%s", node, delay->ms, suffix);
 }
 
-/* Returns the delay that keeps the timing slow: a pause that is remembered, or else the one for which it was slowed down. */
-static struct delay limiting_delay(const struct api_call *call)
+/* Returns the delay that keeps the timing slow. That is a remembered pause of a node if there is one, and
+ * otherwise the delay for which the leader slowed the timing down. */
+static struct delay get_limiting_delay(const struct api_call *call)
 {
     struct delay pause = core_pause(call->core, call->now);
 
@@ -32,8 +43,8 @@ static struct delay limiting_delay(const struct api_call *call)
     return call->table->tuned.delay;
 }
 
-/* Why the timing that the leader chose is what it is. */
-static const char *why_timing(const struct api_call *call)
+/* Returns a message that explains why the leader has chosen the current timing. */
+static const char *explain_automatic_timing(const struct api_call *call)
 {
     const struct table *table = call->table;
     const struct tuned *tuned = &table->tuned;
@@ -42,100 +53,117 @@ static const char *why_timing(const struct api_call *call)
     core_delay(call->core, call->now, &delay);
     struct delay pause = core_pause(call->core, call->now);
     if (pause.cause != DELAY_NONE && tuned->delay.cause != DELAY_NONE) {
-        return delay_text(call, &pause, api_format(call, ", for which it stays slow for %d days", PAUSE_MEMORY_DAYS));
+        return describe_delay(call, &pause,
+                              api_format(call, ", for which it stays slow for %d days", PAUSE_MEMORY_DAYS));
     }
     if (tuned->delay.cause != DELAY_NONE) {
-        return delay_text(call, &tuned->delay, ", for which it was slowed down");
+        return describe_delay(call, &tuned->delay, ", for which it was slowed down");
     }
     if (pause.cause != DELAY_NONE) {
-        return delay_text(call, &pause, api_format(call, " within the last %d days", PAUSE_MEMORY_DAYS));
+        return describe_delay(call, &pause, api_format(call, " within the last %d days", PAUSE_MEMORY_DAYS));
     }
     if (table->timing.interval_ms <= table->settings.range.fastest_ms) {
-        return api_format(call, "it is as fast as it may be, and no node was late by more than %u ms within a minute", delay.ms);
+        return api_format(
+            call, "it is as fast as it may be, and no node was late by more than %u ms within a minute",
+            delay.ms);
     }
-    if (delay.cause != DELAY_NONE && delay.ms > timing_bears_ms(timing_step(timing_step_of(table->timing.interval_ms) - 1))) {
-        return delay_text(call, &delay, ", too long for a faster one");
+    if (delay.cause != DELAY_NONE &&
+        delay.ms > timing_bears_ms(timing_step(timing_step_of(table->timing.interval_ms) - 1))) {
+        return describe_delay(call, &delay, ", too long for a faster one");
     }
     return "no delay speaks against a faster one, which follows when that has lasted";
 }
 
-/* The node that keeps the timing from being faster; NULL: none does. */
-static const char *limited_by(const struct api_call *call)
+/* Returns the name of the node that keeps the automatic timing from being faster, or NULL if no node does. */
+static const char *get_limiting_node_name(const struct api_call *call)
 {
     const struct table *table = call->table;
-    bool any = timing_is_auto(&table->settings) && table->tuned.delay.cause != DELAY_NONE;
 
-    return any ? api_get_node_name(table, limiting_delay(call).node) : NULL;
+    if (!timing_is_auto(&table->settings) || table->tuned.delay.cause == DELAY_NONE) {
+        return NULL;
+    }
+
+    return api_get_node_name(table, get_limiting_delay(call).node);
 }
 
 const char *api_describe_timing_slowdown(const struct api_call *call, int node)
 {
-    struct delay delay = limiting_delay(call);
+    struct delay delay = get_limiting_delay(call);
 
-    if (limited_by(call) == NULL || delay.node != node) {
+    if (get_limiting_node_name(call) == NULL || delay.node != node) {
         return NULL;
     }
-    return delay_text(call, &delay, ": the cluster's timing was slowed down for it");
+    return describe_delay(call, &delay, ": the cluster's timing was slowed down for it");
 }
 
-#define STRAINED 3 /* times within a minute: once is an accident */
-
-/* What the hosts and their network do not bear of the timing in force is a problem where the cluster cannot choose a slower one. */
 void api_add_timing_finding(const struct api_call *call)
 {
     const struct table *table = call->table;
     bool is_auto = timing_is_auto(&table->settings);
     struct delay delay;
-    char text[TIMING_TEXT_SIZE];
+    char timing[TIMING_TEXT_SIZE];
 
     core_delay(call->core, call->now, &delay);
-    timing_text(&table->timing, text);
-    bool too_long = delay.ms > timing_limit_ms(&table->timing); /* they may have been counted with a faster one */
-    if (delay.times >= STRAINED && too_long && !(is_auto && table->timing.interval_ms < table->settings.range.slowest_ms)) {
-        api_add_problem(call, "timing", "look at what else keeps that host busy; vipctl settings set timing=auto chooses one that these hosts bear",
-                        "%s, and was late %u times within a minute: the timing is too fast for that (%s)", delay_text(call, &delay, ""), delay.times, text);
+    timing_text(&table->timing, timing);
+
+    /* The delays may have been counted under a faster timing, so they are compared with the current limit. */
+    bool too_long = delay.ms > timing_limit_ms(&table->timing);
+    bool can_slow_down = is_auto && table->timing.interval_ms < table->settings.range.slowest_ms;
+    if (delay.times >= PROBLEM_DELAYS_MIN && too_long && !can_slow_down) {
+        api_add_problem(call, "timing",
+                        "look at what else keeps that host busy; vipctl settings set timing=auto chooses one "
+                        "that these hosts bear",
+                        "%s, and was late %u times within a minute: the timing is too fast for that (%s)",
+                        describe_delay(call, &delay, ""), delay.times, timing);
     } else if (is_auto) {
-        api_add_ok_finding(call, "timing", "the timing is auto, now %s: %s", text, why_timing(call));
+        api_add_ok_finding(call, "timing", "the timing is auto, now %s: %s", timing,
+                           explain_automatic_timing(call));
     } else {
-        api_add_ok_finding(call, "timing", "these hosts bear the timing (%s)", text);
+        api_add_ok_finding(call, "timing", "these hosts bear the timing (%s)", timing);
     }
 }
 
-/* The new timing is in force. Until everybody knows of it, what was promised by an earlier one counts, too. */
-static void put_change(const struct api_call *call, struct value *result)
+/* Puts the progress of a timing change into `result`. Promises under the old timing stay valid until every
+ * node knows the new timing. */
+static void put_timing_change(const struct api_call *call, struct value *result)
 {
-    uint64_t unaware = core_timing_awaits(call->core);
+    uint64_t unaware_nodes = core_timing_awaits(call->core);
     const char *why = "every node uses it; leases that began before it still end";
 
-    if (unaware != 0) {
-        int first = __builtin_ctzll(unaware);
+    if (unaware_nodes != 0) {
+        int first = __builtin_ctzll(unaware_nodes);
 
-        why = api_format(call, "node %s%s has yet to hear of it%s", api_get_node_name(call->table, first), unaware != 1ull << first ? " and others" : "",
-                         api_get_node_state(call->view, first) == NODE_STATE_DOWN ? ": start it, or remove it" : "");
+        why = api_format(call, "node %s%s has yet to hear of it%s", api_get_node_name(call->table, first),
+                         unaware_nodes != 1ull << first ? " and others" : "",
+                         api_get_node_state(call->view, first) == NODE_STATE_DOWN ? ": start it, or remove it"
+                                                                                  : "");
     }
-    value_fill(call->arena, result, "timing_change %p", value_row(call->arena, "awaits %p, why %s", api_list_node_names(call, unaware), why));
+    value_fill(call->arena, result, "timing_change %p",
+               value_row(call->arena, "awaits %p, why %s", api_list_node_names(call, unaware_nodes), why));
 }
 
 void api_put_timing(const struct api_call *call, struct value *result)
 {
     const struct table *table = call->table;
     struct value *timing = value_map(call->arena);
-    char text[TIMING_TEXT_SIZE];
+    char name[TIMING_TEXT_SIZE];
 
-    timing_text(&table->timing, text);
-    if (timing_profile(text) != NULL) {
-        value_fill(call->arena, timing, "profile %s", text);
+    timing_text(&table->timing, name);
+    if (timing_profile(name) != NULL) {
+        value_fill(call->arena, timing, "profile %s", name);
     }
     if (timing_is_auto(&table->settings)) {
-        value_fill(call->arena, timing, "mode %s, now %s, fastest %s, slowest %s, limited_by %s?, why %s", "auto",
-                   timing_step_name(table->timing.interval_ms), timing_step_name(table->settings.range.fastest_ms),
-                   timing_step_name(table->settings.range.slowest_ms), limited_by(call), why_timing(call));
+        value_fill(call->arena, timing, "mode %s, now %s, fastest %s, slowest %s, limited_by %s?, why %s",
+                   "auto", timing_step_name(table->timing.interval_ms),
+                   timing_step_name(table->settings.range.fastest_ms),
+                   timing_step_name(table->settings.range.slowest_ms), get_limiting_node_name(call),
+                   explain_automatic_timing(call));
     }
-    FOR_ALL(row, TIMING_ATTRIBUTES) {
-        api_put_attribute(call, timing, row, &table->timing);
+    FOR_ALL(attribute, TIMING_ATTRIBUTES) {
+        api_put_attribute(call, timing, attribute, &table->timing);
     }
     value_fill(call->arena, result, "timing %p", timing);
     if (table->timing_change.open && !table->timing_change.is_for_restart) {
-        put_change(call, result);
+        put_timing_change(call, result);
     }
 }

@@ -1,4 +1,4 @@
-/* The routers to which nodes announce routed VIPs, and how each session is. */
+/* Reports the BGP sessions by which nodes announce routed VIPs, and their problems. */
 
 #include "api/vip/bgp.h"
 
@@ -8,39 +8,46 @@
 #include "table/lookup.h"
 #include "wire/value.h"
 
-/* VIPs of each address family that a node announces. */
-struct announced
+/* The numbers of VIPs that one node announces, by address family. */
+struct announced_counts
 {
-    uint32_t n[NODES_MAX][2];
+    uint32_t ipv4;
+    uint32_t ipv6;
 };
 
-static void count_announced(const struct table *table, struct announced *ret)
+static void count_announced_vips(const struct table *table, struct announced_counts ret[NODES_MAX])
 {
-    memset(ret, 0, sizeof *ret);
+    memset(ret, 0, NODES_MAX * sizeof ret[0]);
     FOR_VIPS(slot, vip, table) {
         FOR_BITS(node, bgp_announcers(table, vip)) {
-            ret->n[node][vip->address.addr.family == 6]++;
+            if (vip->address.addr.family == 6) {
+                ret[node].ipv6++;
+            } else {
+                ret[node].ipv4++;
+            }
         }
     }
 }
 
-static const char *why_down(const struct neighbor *neighbor)
+static const char *describe_session_error(const struct neighbor *neighbor)
 {
     return neighbor->why[0] != '\0' ? neighbor->why : "it does not answer";
 }
 
-static void put_neighbor(const struct api_call *call, struct value *rows, const struct node *node, const struct neighbor *neighbor, const uint32_t vips[2])
+static void add_session_row(const struct api_call *call, struct value *rows, const struct node *node,
+                            const struct neighbor *neighbor, const struct announced_counts *announced)
 {
-    struct addr own;
+    uint32_t n_vips = neighbor->at.addr.family == 6 ? announced->ipv6 : announced->ipv4;
+    struct addr local_addr;
 
-    struct value *row = value_row(call->arena, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u", node->name,
-                                  ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as, neighbor->up ? "up" : "down",
-                                  neighbor->up ? vips[neighbor->at.addr.family == 6] : 0);
-    if (node_address_beside(node, &neighbor->at.addr, &own)) {
-        value_fill(call->arena, row, "address %s", ADDR_TEXT(&own));
+    struct value *row = value_row(call->arena, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u",
+                                  node->name, ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as,
+                                  neighbor->up ? "up" : "down", neighbor->up ? n_vips : 0);
+    if (node_address_beside(node, &neighbor->at.addr, &local_addr)) {
+        value_fill(call->arena, row, "address %s", ADDR_TEXT(&local_addr));
     }
     if (!neighbor->up) {
-        value_fill(call->arena, row, "why %s", why_down(neighbor));
+        value_fill(call->arena, row, "why %s", describe_session_error(neighbor));
     }
     value_push(call->arena, rows, row);
 }
@@ -48,58 +55,77 @@ static void put_neighbor(const struct api_call *call, struct value *rows, const 
 struct value *api_list_bgp_sessions(const struct api_call *call)
 {
     struct value *rows = value_array(call->arena);
-    struct announced announced;
+    struct announced_counts announced[NODES_MAX];
 
-    count_announced(call->table, &announced);
+    count_announced_vips(call->table, announced);
     FOR_EACH_NODE(slot, node, call->table) {
         FOR_FIRST(neighbor, node->neighbors, node->n_neighbors) {
-            put_neighbor(call, rows, node, neighbor, announced.n[slot]);
+            add_session_row(call, rows, node, neighbor, &announced[slot]);
         }
     }
-    return value_row(call->arena, "node %s, as %u, bfd %d, rows %p", call->daemon->node, call->table->settings.bgp_as,
-                     call->table->settings.bgp_bfd, rows);
+    return value_row(call->arena, "node %s, as %u, bfd %d, rows %p", call->daemon->node,
+                     call->table->settings.bgp_as, call->table->settings.bgp_bfd, rows);
 }
 
-/* --------------------------------------------------------------------------------------------------------- problems */
-
-const char *api_describe_missing_bgp_session(const struct api_call *call, int slot, unsigned i)
+const char *api_describe_missing_bgp_session(const struct api_call *call, int slot, unsigned neighbor_index)
 {
     const struct node *node = &call->table->nodes[slot];
 
     if (call->table->settings.bgp_as == 0 || node->witness || node->status != NODE_ADMITTED) {
         return NULL;
     }
-    if (node->n_neighbors == 0 && i == 0) {
+    if (node->n_neighbors == 0 && neighbor_index == 0) {
         return "no BGP session: it has no default gateway, and its file names no router";
     }
-    return i >= node->n_neighbors || node->neighbors[i].up
-               ? NULL
-               : api_format(call, "no BGP session with router %s: %s", ADDR_TEXT(&node->neighbors[i].at.addr), why_down(&node->neighbors[i]));
+    if (neighbor_index >= node->n_neighbors) {
+        return NULL;
+    }
+
+    const struct neighbor *neighbor = &node->neighbors[neighbor_index];
+    if (neighbor->up) {
+        return NULL;
+    }
+
+    return api_format(call, "no BGP session with router %s: %s", ADDR_TEXT(&neighbor->at.addr),
+                      describe_session_error(neighbor));
 }
 
-/* Routed VIPs that have left the node because its routers did not pass them. That cannot be tested again without a move. */
-static void find_refused(const struct api_call *call, int node)
+/* Adds a finding if routed VIPs have left `node` because its routers did not forward their traffic. Only
+ * moving a VIP back could show whether the fault persists. */
+static void add_rejected_routes_finding(const struct api_call *call, int node)
 {
-    const char *name = call->table->nodes[node].name, *first = NULL;
-    uint32_t n = 0;
+    const char *node_name = call->table->nodes[node].name;
+    const char *first_vip = NULL;
+    uint32_t n_vips = 0;
 
     FOR_VIPS(slot, vip, call->table) {
         if (vip->settings.bgp && vip->owner != node && has_bit(vip->unreached, node)) {
-            first = n++ == 0 ? vip->name : first;
+            if (n_vips == 0) {
+                first_vip = vip->name;
+            }
+            n_vips++;
         }
     }
-    if (n > 0) {
-        api_add_finding(call, api_format(call, "node %s: its router refused the route to VIP %s%s, or a firewall dropped its packets", name, first,
-                                         n == 1 ? "" : api_format(call, " and %u more", n - 1)),
-                        &(struct finding){
-                            .check = "bgp",
-                            .node = name,
-                            .vip = first,
-                            .effect = api_format(call, "%s may not go there for ten minutes or more", first),
-                            .command = "vipctl bgp router",
-                            .advice = "correct the router's filter; a new BGP session of the node ends the wait",
-                        });
+    if (n_vips == 0) {
+        return;
     }
+
+    const char *others = "";
+    if (n_vips > 1) {
+        others = api_format(call, " and %u more", n_vips - 1);
+    }
+    const char *message = api_format(
+        call, "node %s: its router refused the route to VIP %s%s, or a firewall dropped its packets",
+        node_name, first_vip, others);
+    api_add_finding(call, message,
+                    &(struct finding){
+                        .check = "bgp",
+                        .node = node_name,
+                        .vip = first_vip,
+                        .effect = api_format(call, "%s may not go there for ten minutes or more", first_vip),
+                        .command = "vipctl bgp router",
+                        .advice = "correct the router's filter; a new BGP session of the node ends the wait",
+                    });
 }
 
 void api_add_bgp_findings(const struct api_call *call, int slot)
@@ -108,7 +134,9 @@ void api_add_bgp_findings(const struct api_call *call, int slot)
     const char *effect = "no VIP with --bgp may go there";
 
     FOR_FIRST(neighbor, node->neighbors, node->n_neighbors) {
-        effect = neighbor->up ? NULL : effect;
+        if (neighbor->up) {
+            effect = NULL;
+        }
     }
     for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
         const char *missing = api_describe_missing_bgp_session(call, slot, i);
@@ -119,39 +147,43 @@ void api_add_bgp_findings(const struct api_call *call, int slot)
                                 .check = "bgp",
                                 .node = node->name,
                                 .effect = effect,
-                                .command = strstr(missing, "BIRD") != NULL ? "systemctl status vipd-bgp, there" : "vipctl bgp",
+                                .command = strstr(missing, "BIRD") != NULL
+                                               ? "systemctl status vipd-bgp, there"
+                                               : "vipctl bgp",
                             });
         }
     }
     if (call->table->settings.bgp_as != 0) {
-        find_refused(call, slot);
+        add_rejected_routes_finding(call, slot);
     }
 }
 
 const char *api_describe_routed_vip_in_subnet(const struct api_call *call, const struct vip *vip)
 {
-    struct addr own;
+    struct addr local_addr;
 
-    if (!vip->settings.bgp || vip->owner == SLOT_NONE || node_address_beside(&call->table->nodes[vip->owner], &vip->address.addr, &own)) {
+    if (!vip->settings.bgp || vip->owner == SLOT_NONE ||
+        node_address_beside(&call->table->nodes[vip->owner], &vip->address.addr, &local_addr)) {
         return NULL;
     }
     FOR_NODES(node, call->table) {
-        if (node_address_beside(&call->table->nodes[node], &vip->address.addr, &own)) {
-            return api_format(call, "VIP %s is in the subnet of node %s: hosts there use no route to it, and do not reach it on %s", vip->name,
-                              call->table->nodes[node].name, call->table->nodes[vip->owner].name);
+        if (node_address_beside(&call->table->nodes[node], &vip->address.addr, &local_addr)) {
+            return api_format(call,
+                              "VIP %s is in the subnet of node %s: hosts there use no route to it, and do "
+                              "not reach it on %s",
+                              vip->name, call->table->nodes[node].name, call->table->nodes[vip->owner].name);
         }
     }
     return NULL;
 }
 
-/* The first one: `vip add` refuses them, so it was forced, or the subnet came later. */
 void api_add_routed_in_subnet_finding(const struct api_call *call)
 {
     FOR_VIPS(slot, vip, call->table) {
-        const char *fault = api_describe_routed_vip_in_subnet(call, vip);
+        const char *message = api_describe_routed_vip_in_subnet(call, vip);
 
-        if (fault != NULL) {
-            api_add_finding(call, fault,
+        if (message != NULL) {
+            api_add_finding(call, message,
                             &(struct finding){
                                 .check = "bgp",
                                 .vip = vip->name,

@@ -16,8 +16,8 @@ const char *api_describe_missing_bgp_session(const struct api_call *call, int sl
  * subnet cannot reach the VIP. Returns NULL otherwise. */
 const char *api_describe_routed_vip_in_subnet(const struct api_call *call, const struct vip *vip);
 
-/* Adds findings for the missing BGP sessions of the node in `slot`, and for routes that its routers rejected.
- */
+/* Adds findings for the missing BGP sessions of the node in `slot`, and for routes that its routers
+ * rejected. */
 void api_add_bgp_findings(const struct api_call *call, int slot);
 
 /* Adds a finding for the first routed VIP that lies in a subnet of some node but not of its owner. "vip.add"

@@ -9,8 +9,8 @@
 /* Returns the planner's input for the current state of the cluster, as if all pending moves had finished. */
 struct plan_input api_make_plan_input(const struct api_view *view);
 
-/* Handles "explain" for a VIP, a node or a service. Returns the result, or NULL after rejecting the request.
- */
+/* Handles "explain" for a VIP, a node or a service. Returns the result, or NULL after rejecting the
+ * request. */
 struct value *api_explain_object(const struct api_call *call);
 
 /* Handles "plan", which predicts the moves that follow if nodes fail or are drained. Returns the result, or

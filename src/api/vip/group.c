@@ -1,4 +1,4 @@
-/* Groups as rows of a list. A group is there as long as a VIP is in it, or a document names it. */
+/* Lists and shows groups of VIPs, and warns of groups that cannot move together. */
 
 #include "api/vip/group.h"
 
@@ -10,31 +10,38 @@
 #include "table/attribute.h"
 #include "wire/value.h"
 
-/* The VIPs of a group. */
-struct members
+/* A summary of the VIPs in one group. */
+struct group_summary
 {
-    uint32_t vips, held;
-    const char *owner;
+    uint32_t n_vips;
+    uint32_t n_held;
+    const char *owner; /* the owner of the group's last VIP that has one, or NULL */
 };
 
-static void count_member(const struct api_call *call, int slot, struct members *members)
+static void add_vip_to_group_summary(const struct api_call *call, int slot, struct group_summary *summary)
 {
     const char *owner = api_get_node_name(call->table, call->table->vips[slot].owner);
-    char why[192];
+    char why[API_EXPLANATION_SIZE];
 
-    members->vips++;
-    members->held += api_get_vip_state(call->view, slot, why) == VIP_HELD;
-    members->owner = owner != NULL ? owner : members->owner;
+    summary->n_vips++;
+    if (api_get_vip_state(call->view, slot, why) == VIP_HELD) {
+        summary->n_held++;
+    }
+    if (owner != NULL) {
+        summary->owner = owner;
+    }
 }
 
-static struct value *row_of(const struct api_call *call, int slot, const struct members *members)
+static struct value *make_group_row(const struct api_call *call, int slot,
+                                    const struct group_summary *summary)
 {
     const struct group *group = &call->table->groups[slot];
-    struct value *row = value_row(call->arena, "name %s, vips %u, held %u, owner %s", group->name, members->vips, members->held, members->owner);
+    struct value *row = value_row(call->arena, "name %s, vips %u, held %u, owner %s", group->name,
+                                  summary->n_vips, summary->n_held, summary->owner);
 
-    FOR_FIRST(group_attribute, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N) {
-        if (!cluster_is_default(group_attribute, group)) {
-            api_put_attribute(call, row, group_attribute, group);
+    FOR_FIRST(attribute, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N) {
+        if (!cluster_is_default(attribute, group)) {
+            api_put_attribute(call, row, attribute, group);
         }
     }
     return row;
@@ -43,16 +50,16 @@ static struct value *row_of(const struct api_call *call, int slot, const struct 
 struct value *api_list_groups(const struct api_call *call)
 {
     struct value *rows = value_array(call->arena);
-    struct members members[GROUPS_MAX] = { { 0 } };
+    struct group_summary summaries[GROUPS_MAX] = {{0}};
 
     FOR_VIPS(slot, vip, call->table) {
         if (vip->group != SLOT_NONE) {
-            count_member(call, slot, &members[vip->group]);
+            add_vip_to_group_summary(call, slot, &summaries[vip->group]);
         }
     }
     for (int i = 0; i < GROUPS_MAX; i++) {
         if (call->table->groups[i].name[0] != '\0') {
-            value_push(call->arena, rows, row_of(call, i, &members[i]));
+            value_push(call->arena, rows, make_group_row(call, i, &summaries[i]));
         }
     }
     return value_row(call->arena, "rows %p", rows);
@@ -62,49 +69,49 @@ struct value *api_show_group(const struct api_call *call)
 {
     int group = api_resolve_name(call, OBJECT_GROUP, api_get_string_arg(call, "name"));
     struct value *names = value_array(call->arena);
-    struct members members = { 0 };
+    struct group_summary summary = {0};
 
     if (group == SLOT_NONE) {
         return NULL;
     }
     FOR_VIPS(slot, vip, call->table) {
         if (vip->group == group) {
-            count_member(call, slot, &members);
+            add_vip_to_group_summary(call, slot, &summary);
             value_say(call->arena, names, "%s", vip->name);
         }
     }
-    return value_fill(call->arena, row_of(call, group, &members), "members %p", names);
+    return value_fill(call->arena, make_group_row(call, group, &summary), "members %p", names);
 }
 
-/* ------------------------------------------------------------------------------------------- groups that cannot be together */
-
-static bool is_concerned(const struct value *rows, const char *group)
+static bool has_row_in_group(const struct value *vip_rows, const char *group)
 {
-    FOR_ITEMS(row, rows) {
+    FOR_ITEMS(row, vip_rows) {
         if (streq(value_get_string(row, "group", ""), group)) {
             return true;
         }
     }
-    return rows == NULL;
+    return false;
 }
 
-struct value *api_warn_of_split_groups(const struct table *table, struct value_arena *arena, const struct value *of)
+struct value *api_warn_of_split_groups(const struct table *table, struct value_arena *arena,
+                                       const struct value *vip_rows)
 {
-    struct value *ret = value_array(arena);
-    uint64_t common[GROUPS_MAX];
+    struct value *warnings = value_array(arena);
+    uint64_t common_nodes[GROUPS_MAX];
 
-    memset(common, 0xff, sizeof common);
+    memset(common_nodes, 0xff, sizeof common_nodes);
     FOR_VIPS(i, vip, table) {
         if (vip->settings.enabled && vip->group != SLOT_NONE && vip->settings.nodes != 0) {
-            common[vip->group] &= vip->settings.nodes;
+            common_nodes[vip->group] &= vip->settings.nodes;
         }
     }
     for (int i = 0; i < GROUPS_MAX; i++) {
-        if (common[i] == 0 && is_concerned(of, table->groups[i].name)) {
-            value_say(arena, ret,
-                      "group %s: its VIPs have no node in common (--nodes), so they do not move together: each goes its own way",
+        if (common_nodes[i] == 0 && (vip_rows == NULL || has_row_in_group(vip_rows, table->groups[i].name))) {
+            value_say(arena, warnings,
+                      "group %s: its VIPs have no node in common (--nodes), so they do not move together: "
+                      "each goes its own way",
                       table->groups[i].name);
         }
     }
-    return ret;
+    return warnings;
 }

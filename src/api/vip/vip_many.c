@@ -1,4 +1,7 @@
-/* Changes that one VIP or many can have: `vip enable`, `vip disable`, `vip move`. Of many they are one entry of the log, as the items of a document. */
+/* Translates "vip.enable", "vip.disable" and "vip.move".
+ *
+ * A request for one VIP becomes a COMMAND_VIP_SET. A request for several VIPs becomes a single COMMAND_APPLY,
+ * as if a document had changed them. */
 
 #include "api/vip/vip_many.h"
 
@@ -12,19 +15,23 @@
 #include "placement/plan.h"
 #include "wire/value.h"
 
-#define MANY 2 /* format since which an apply without a name is no event of its own: before, it is one request for each VIP */
+/* From this data format on, a COMMAND_APPLY without a name creates no history event of its own. With older
+ * formats, clients send a request for each VIP. */
+#define FORMAT_WITH_BULK_CHANGES 2
 
-/* What is wanted of a VIP; false after the refusal. */
-typedef bool wants(const struct api_call *call, int slot, struct vip_settings *ret);
+/* Stores in `*ret` the settings that the request wants for the VIP in `slot`. Returns false after rejecting
+ * the request. */
+typedef bool get_settings_fn(const struct api_call *call, int slot, struct vip_settings *ret);
 
-/* The items of `vips`, as far as the format takes many at a time, or NULL after the refusal. */
-static const struct value *many_vips(const struct api_call *call)
+/* Returns the first item of the `vips` argument, which may have several items if the cluster's format allows
+ * that. Returns NULL after rejecting the request. */
+static const struct value *get_first_requested_vip(const struct api_call *call)
 {
-    return api_get_vips_arg(call, call->table->format >= MANY ? API_VIPS_MAX : 1);
+    return api_get_vips_arg(call, call->table->format >= FORMAT_WITH_BULK_CHANGES ? API_VIPS_MAX : 1);
 }
 
-/* Those that are so already, by name: for the answer. */
-static void note_unchanged(const struct api_call *call, struct value *unchanged)
+/* Saves the names of the VIPs that already have the wanted settings, so that the reply can list them. */
+static void save_unchanged_vips(const struct api_call *call, struct value *unchanged)
 {
     struct api_note *note = call->view->note;
 
@@ -35,44 +42,53 @@ static void note_unchanged(const struct api_call *call, struct value *unchanged)
     }
 }
 
-/* A command that gives each of the VIPs the attributes `set` that are wanted of it; false after the refusal. */
-static bool set_many(const struct api_call *call, const struct value *first, struct command *command, uint32_t set, wants *wanted)
+/* Builds a COMMAND_APPLY that changes the attributes in the mask `set` for each VIP from `first` on. Returns
+ * false after rejecting the request. */
+static bool build_bulk_vip_command(const struct api_call *call, const struct value *first,
+                                   struct command *command, uint32_t set, get_settings_fn *get_settings)
 {
     const struct table *table = call->table;
     struct api_scratch *scratch = call->scratch;
     struct value_arena *arena = call->view->note != NULL ? call->view->note->arena : call->arena;
     struct value *unchanged = value_array(arena);
-    uint32_t n = 0;
+    uint32_t n_changed = 0;
 
     memset(scratch->taken, 0, sizeof scratch->taken);
     for (const struct value *named = first; named != NULL; named = named->next) {
         int slot = api_resolve_vip(call, value_as_string(named, ""));
-        struct vip_item item = { .slot = (uint16_t)slot, .set = set, .spec.settings = vip_settings_default() };
-
-        if (slot == SLOT_NONE || !wanted(call, slot, &item.spec.settings)) {
+        if (slot == SLOT_NONE) {
             return false;
         }
-        bool again = bits_have(scratch->taken, slot);
+
+        const struct vip *vip = &table->vips[slot];
+        struct vip_item item = {.slot = (uint16_t)slot, .set = set, .spec.settings = vip_settings_default()};
+        if (!get_settings(call, slot, &item.spec.settings)) {
+            return false;
+        }
+
+        if (bits_have(scratch->taken, slot)) {
+            continue; /* The request names this VIP twice. */
+        }
 
         bits_put(scratch->taken, slot, true);
-        item.spec.address = table->vips[slot].address;
-        if (!again && (vip_settings_differ(&table->vips[slot].settings, &item.spec.settings) & set) != 0) {
-            scratch->document.items[n++] = item;
-        } else if (!again) {
-            value_say(arena, unchanged, "%s", table->vips[slot].name);
+
+        item.spec.address = vip->address;
+        if ((vip_settings_differ(&vip->settings, &item.spec.settings) & set) != 0) {
+            scratch->document.items[n_changed++] = item;
+        } else {
+            value_say(arena, unchanged, "%s", vip->name);
         }
     }
     command->type = COMMAND_APPLY;
-    command->apply = (struct apply_command){ .revision = table->revision, .n_vips = n, .vips = scratch->document.items };
-    if (n > 0) {
-        note_unchanged(call, unchanged);
+    command->apply = (struct apply_command){
+        .revision = table->revision, .n_vips = n_changed, .vips = scratch->document.items};
+    if (n_changed > 0) {
+        save_unchanged_vips(call, unchanged);
     }
     return true;
 }
 
-/* ------------------------------------------------------------------------------------------------------ enable, disable */
-
-static bool wants_able(const struct api_call *call, int slot, struct vip_settings *ret)
+static bool get_enabled_setting(const struct api_call *call, int slot, struct vip_settings *ret)
 {
     ret->enabled = streq(call->request->op, "vip.enable");
     return true;
@@ -80,125 +96,191 @@ static bool wants_able(const struct api_call *call, int slot, struct vip_setting
 
 bool api_enable_or_disable_vips(const struct api_call *call, struct command *command)
 {
-    const struct value *first = many_vips(call);
+    const struct value *first = get_first_requested_vip(call);
 
-    if (first != NULL && first->next != NULL) {
-        return set_many(call, first, command, VIP_SET_ENABLED, wants_able);
+    if (first == NULL) {
+        return false;
     }
-    int slot = first != NULL ? api_begin_vip_set(call, command) : SLOT_NONE;
+    if (first->next != NULL) {
+        return build_bulk_vip_command(call, first, command, VIP_SET_ENABLED, get_enabled_setting);
+    }
+
+    int slot = api_begin_vip_set(call, command);
+    if (slot == SLOT_NONE) {
+        return false;
+    }
     command->vip_set.set = VIP_SET_ENABLED;
-    return slot != SLOT_NONE && wants_able(call, slot, &command->vip_set.spec.settings);
+    return get_enabled_setting(call, slot, &command->vip_set.spec.settings);
 }
 
-/* ----------------------------------------------------------------------------------------------------------------- move */
-
-/* Where the planner would put it if its owner were drained, or SLOT_NONE. What moves with it has to find a place there, too. */
-static int other_node(const struct api_view *view, int slot)
+/* Returns the node that the planner would choose for the VIP in `slot` if its owner were drained. Returns
+ * SLOT_NONE if there is no such node, or if a VIP that has to move along cannot go there. */
+static int choose_other_node(const struct api_view *view, int slot)
 {
     struct plan_candidate candidates[NODES_MAX];
-    struct plan_input input = api_make_plan_input(view), now = input;
+    struct plan_input current = api_make_plan_input(view);
+    struct plan_input drained = current;
     int8_t owner = view->table->vips[slot].owner;
-    int to = SLOT_NONE, who;
+    int target = SLOT_NONE;
 
-    input.drained = owner == SLOT_NONE ? 0 : 1ull << owner;
-    int n = plan_explain(&input, &view->scratch->plan, slot, candidates);
-    FOR_FIRST(candidate, candidates, n) {
-        to = candidate->step == PLAN_CHOSEN && candidate->node != owner ? candidate->node : to;
+    drained.drained = owner == SLOT_NONE ? 0 : 1ull << owner;
+    int n_candidates = plan_explain(&drained, &view->scratch->plan, slot, candidates);
+    FOR_FIRST(candidate, candidates, n_candidates) {
+        if (candidate->step == PLAN_CHOSEN && candidate->node != owner) {
+            target = (int)candidate->node;
+        }
     }
-    return to != SLOT_NONE && plan_barred(&now, &view->scratch->plan, slot, to, &who) != PLAN_CHOSEN && who != slot ? SLOT_NONE : to;
+    if (target == SLOT_NONE) {
+        return SLOT_NONE;
+    }
+
+    int barred_vip;
+    enum plan_step step = plan_barred(&current, &view->scratch->plan, slot, target, &barred_vip);
+    if (step != PLAN_CHOSEN && barred_vip != slot) {
+        return SLOT_NONE;
+    }
+    return target;
 }
 
-/* `from`, if the request names it, is where the VIP is. */
-static bool is_from(const struct api_call *call, const struct vip *vip)
+/* Checks that the optional argument `from` names the current owner of `vip`. Returns false after rejecting
+ * the request. */
+static bool validate_from_node(const struct api_call *call, const struct vip *vip)
 {
-    const char *name = api_get_string_arg(call, "from"), *owner = api_get_node_name(call->table, vip->owner);
-    int from = name != NULL ? api_resolve_node(call, name) : vip->owner;
+    const char *name = api_get_string_arg(call, "from");
 
-    if (name == NULL || (from != SLOT_NONE && from == vip->owner)) {
+    if (name == NULL) {
         return true;
     }
-    if (from != SLOT_NONE) {
-        api_reject(call, CONTROL_CONFLICT, api_format(call, "vipctl vip show %s tells where it is", vip->name), "%s is on %s%s, not on %s",
-                   vip->name, owner != NULL ? "node " : "no node", owner != NULL ? owner : "", call->table->nodes[from].name);
+    int from = api_resolve_node(call, name);
+    if (from == SLOT_NONE) {
+        return false;
     }
-    return false;
+    if (from != vip->owner) {
+        const char *owner = api_get_node_name(call->table, vip->owner);
+
+        api_reject(call, CONTROL_CONFLICT,
+                   api_format(call, "vipctl vip show %s tells where it is", vip->name),
+                   "%s is on %s%s, not on %s", vip->name, owner != NULL ? "node " : "no node",
+                   owner != NULL ? owner : "", call->table->nodes[from].name);
+        return false;
+    }
+    return true;
 }
 
-/* Where the VIP is to be pinned, or SLOT_NONE after the refusal. */
-static int target_of(const struct api_call *call, int slot)
+static void reject_move_without_target(const struct api_call *call, const struct vip *vip)
+{
+    const char *hint;
+
+    if (vip->settings.nodes != 0) {
+        hint =
+            api_format(call, "vipctl explain vip %s tells why; vipctl vip set %s --nodes all allows others",
+                       vip->name, vip->name);
+    } else {
+        hint = api_format(call, "vipctl explain vip %s tells why; --to and --force move it nevertheless",
+                          vip->name);
+    }
+    api_reject(call, CONTROL_UNSAFE, hint, "no other node can hold %s now", vip->name);
+}
+
+/* Returns the node to which the VIP in `slot` is to be pinned, or SLOT_NONE after rejecting the request. */
+static int resolve_move_target(const struct api_call *call, int slot)
 {
     const char *name = api_get_string_arg(call, "to");
     const struct vip *vip = &call->table->vips[slot];
 
-    if (!is_from(call, vip)) {
+    if (!validate_from_node(call, vip)) {
         return SLOT_NONE;
     }
     if (!vip->settings.enabled) {
-        api_reject(call, CONTROL_UNSAFE, api_format(call, "enable it first: vipctl vip enable %s", vip->name), "%s is disabled", vip->name);
+        api_reject(call, CONTROL_UNSAFE, api_format(call, "enable it first: vipctl vip enable %s", vip->name),
+                   "%s is disabled", vip->name);
         return SLOT_NONE;
     }
-    int to = name != NULL ? api_resolve_owner_node(call, name) : other_node(call->view, slot);
-    if (to == SLOT_NONE) {
-        if (name == NULL) {
-            api_reject(call, CONTROL_UNSAFE,
-                       vip->settings.nodes != 0
-                           ? api_format(call, "vipctl explain vip %s tells why; vipctl vip set %s --nodes all allows others", vip->name, vip->name)
-                           : api_format(call, "vipctl explain vip %s tells why; --to and --force move it nevertheless", vip->name),
-                       "no other node can hold %s now", vip->name);
+
+    int to;
+    if (name != NULL) {
+        to = api_resolve_owner_node(call, name);
+        if (to == SLOT_NONE) {
+            return SLOT_NONE;
         }
-        return SLOT_NONE;
+    } else {
+        to = choose_other_node(call->view, slot);
+        if (to == SLOT_NONE) {
+            reject_move_without_target(call, vip);
+            return SLOT_NONE;
+        }
     }
+
     if (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, to)) {
-        api_reject(call, CONTROL_UNSAFE, api_format(call, "vipctl vip set %s --nodes all allows it", vip->name), "%s may not be on node %s",
-                   vip->name, call->table->nodes[to].name);
+        api_reject(call, CONTROL_UNSAFE,
+                   api_format(call, "vipctl vip set %s --nodes all allows it", vip->name),
+                   "%s may not be on node %s", vip->name, call->table->nodes[to].name);
         return SLOT_NONE;
     }
     return to;
 }
 
-/* Of several VIPs. What becomes of one that takes its group along, or has to be apart from others, depends on the moves before it: it goes by a
- * request of its own. */
-static bool wants_pin(const struct api_call *call, int slot, struct vip_settings *ret)
+/* Pins one VIP of a bulk move. A VIP that is in a group or must stay apart from others needs a request of its
+ * own, because its move depends on the moves before it. Returns false after rejecting the request. */
+static bool get_pin_setting(const struct api_call *call, int slot, struct vip_settings *ret)
 {
     const struct vip *vip = &call->table->vips[slot];
 
     if (vip->group != SLOT_NONE || vip->settings.n_apart > 0 || api_get_string_arg(call, "to") == NULL) {
-        api_reject(call, CONTROL_USAGE, "make a request for each VIP", "%s cannot be moved together with others", vip->name);
+        api_reject(call, CONTROL_USAGE, "make a request for each VIP",
+                   "%s cannot be moved together with others", vip->name);
         return false;
     }
-    ret->pinned = (int8_t)target_of(call, slot);
+    ret->pinned = (int8_t)resolve_move_target(call, slot);
     return ret->pinned != SLOT_NONE;
 }
 
-static bool move_many(const struct api_call *call, const struct value *first, struct command *command)
+static bool build_bulk_move_command(const struct api_call *call, const struct value *first,
+                                    struct command *command)
 {
     struct plan_input input = api_make_plan_input(call->view);
-    int who;
+    int barred_vip;
 
-    if (!set_many(call, first, command, VIP_SET_PINNED, wants_pin)) {
+    if (!build_bulk_vip_command(call, first, command, VIP_SET_PINNED, get_pin_setting)) {
         return false;
     }
-    const struct vip_item *barred =
-        call->request->force ? NULL : plan_first_barred(&input, &call->scratch->plan, command->apply.vips, command->apply.n_vips);
-    if (barred != NULL) {
-        const char *name = call->table->vips[barred->slot].name;
-        api_reject(call, CONTROL_UNSAFE, api_format(call, "vipctl explain vip %s tells why", name), "node %s cannot hold VIP %s now",
-                   call->table->nodes[barred->spec.settings.pinned].name, name);
-        call->reply->retry = plan_barred(&input, &call->scratch->plan, barred->slot, barred->spec.settings.pinned, &who) == PLAN_UNHEARD;
+    if (call->request->force) {
+        return true;
     }
-    return barred == NULL;
+
+    const struct vip_item *barred =
+        plan_first_barred(&input, &call->scratch->plan, command->apply.vips, command->apply.n_vips);
+    if (barred == NULL) {
+        return true;
+    }
+    const char *name = call->table->vips[barred->slot].name;
+    api_reject(call, CONTROL_UNSAFE, api_format(call, "vipctl explain vip %s tells why", name),
+               "node %s cannot hold VIP %s now", call->table->nodes[barred->spec.settings.pinned].name, name);
+    call->reply->retry = plan_barred(&input, &call->scratch->plan, barred->slot, barred->spec.settings.pinned,
+                                     &barred_vip) == PLAN_UNHEARD;
+    return false;
 }
 
 bool api_move_vips(const struct api_call *call, struct command *command)
 {
-    const struct value *first = many_vips(call);
+    const struct value *first = get_first_requested_vip(call);
 
-    if (first != NULL && first->next != NULL) {
-        return move_many(call, first, command);
+    if (first == NULL) {
+        return false;
     }
-    int slot = first != NULL ? api_begin_vip_set(call, command) : SLOT_NONE;
-    int to = slot != SLOT_NONE ? target_of(call, slot) : SLOT_NONE;
+    if (first->next != NULL) {
+        return build_bulk_move_command(call, first, command);
+    }
+
+    int slot = api_begin_vip_set(call, command);
+    if (slot == SLOT_NONE) {
+        return false;
+    }
+    int to = resolve_move_target(call, slot);
+    if (to == SLOT_NONE) {
+        return false;
+    }
     command->vip_set.set = VIP_SET_PINNED;
     command->vip_set.spec.settings.pinned = (int8_t)to;
-    return to != SLOT_NONE;
+    return true;
 }
