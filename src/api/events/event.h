@@ -27,8 +27,8 @@ enum event_flags
 struct event_kind
 {
     /* The template of the message, or NULL if a function writes the message. In a template, $ stands for the
-     * subject, @ for the node, # for the conflicting host's MAC address, and ^ for the entry's detail string.
-     */
+     * subject, @ for the node, # for the conflicting host's MAC address, and ^ for the entry's detail
+     * string. */
     const char *message;
     enum event_flags flags;
     enum severity severity;
@@ -40,8 +40,8 @@ struct event_kind
 extern const struct event_kind EVENT_KINDS[];
 
 /* Writes the message for `entry` to `ret`, without a full stop. `detail` is the entry's string from
- * table_history_was(), or "". `planned` is true if a node left or joined on purpose, not through a failure.
- */
+ * table_history_was(), or "". `planned` is true if a node left or joined on purpose, not through a
+ * failure. */
 void api_describe_event(const struct table *table, const struct history *entry, const char *detail,
                         bool planned, char ret[API_EVENT_MESSAGE_SIZE]);
 
@@ -52,8 +52,8 @@ const char *api_get_node_name_at_index(const struct table *table, int node, uint
 /* Returns whether `entry` records only that a VIP was pinned to a known node, or unpinned from one. */
 bool api_is_pin_event(const struct history *entry);
 
-/* Appends to `out` the names of the attributes that a HISTORY_VIP_SET entry changed, joined by `separator`.
- */
+/* Appends to `out` the names of the attributes that a HISTORY_VIP_SET entry changed, joined by
+ * `separator`. */
 void api_write_changed_attributes(const struct history *entry, const char *separator, struct buffer *out);
 
 /* Explains why the VIP named `vip` left the node `from` at log index `index`. Returns a message that names

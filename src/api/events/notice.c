@@ -1,4 +1,5 @@
-/* The message of a notification, for somebody who is woken by it: what happened, how it is now, what to do. */
+/* Composes a notification for a person who may be woken by it: what happened, the current state of the
+ * cluster, and what to do. */
 
 #include "api/api.h"
 #include "api/events/event.h"
@@ -10,33 +11,38 @@
 #include "base/utf8.h"
 #include "wire/value.h"
 
-#define NAMES_SHOWN 8   /* VIPs of one item */
-#define TEXT_BYTES 16384
+#define ITEM_VIP_NAMES_MAX 8 /* VIPs that one item of a notification names */
+#define LISTED_OWNERS_MAX 20 /* held VIPs up to which a notification lists their owners */
+#define NOTICE_BODY_SIZE 16384
 
-/* ------------------------------------------------------------------ items */
-
-/* "web (10.1.0.50)"; one that has no other name than its address is that alone. */
-static void add_vip(const struct table *table, struct notice_item *item, const char *name)
+/* Appends a VIP to the list in item->text, as "web (10.1.0.50)". A VIP whose name is its address appears
+ * once. */
+static void append_vip_name(const struct table *table, struct notice_item *item, const char *name)
 {
     struct buffer names = {.bytes = item->text, .size = sizeof item->text, .used = strlen(item->text)};
     int slot = table_vip_by_name(table, name);
     const char *address = slot != SLOT_NONE ? ADDR_TEXT(&table->vips[slot].address.addr) : name;
 
-    buffer_print(&names, !streq(address, name) ? "%s%s (%s)" : "%s%s", names.used > 0 ? ", " : "", name, address);
+    buffer_print(&names, "%s%s", names.used > 0 ? ", " : "", name);
+    if (!streq(address, name)) {
+        buffer_print(&names, " (%s)", address);
+    }
 }
 
-static bool goes_with(const struct notice_item *item, const struct history *entry)
+/* Returns whether `entry` and `item` are VIP moves with the same source, target and reason. */
+static bool can_merge_move_into_item(const struct notice_item *item, const struct history *entry)
 {
-    return entry->kind == HISTORY_MOVE && item->entry->kind == HISTORY_MOVE && item->entry->reason == entry->reason &&
-           item->entry->from == entry->from && item->entry->to == entry->to;
+    return entry->kind == HISTORY_MOVE && item->entry->kind == HISTORY_MOVE &&
+           item->entry->reason == entry->reason && item->entry->from == entry->from &&
+           item->entry->to == entry->to;
 }
 
-static void add_event(struct notice *notice, const struct notice_event *event)
+static void add_event_to_notice(struct notice *notice, const struct notice_event *event)
 {
     const struct table *table = notice->view->table;
     struct notice_item *item = notice->items;
 
-    while (item < notice->items + notice->n_items && !goes_with(item, event->entry)) {
+    while (item < notice->items + notice->n_items && !can_merge_move_into_item(item, event->entry)) {
         item++;
     }
     if (item == notice->items + NOTICE_ITEMS_MAX) {
@@ -44,40 +50,45 @@ static void add_event(struct notice *notice, const struct notice_event *event)
         return;
     }
     if (item == notice->items + notice->n_items) {
-        *item = (struct notice_item){.entry = &item->event, .event = *event->entry, .severity = event->severity, .over = event->over};
+        *item = (struct notice_item){
+            .entry = &item->event, .event = *event->entry, .severity = event->severity, .over = event->over};
         notice->n_items++;
     }
     item->n++;
-    if (event->entry->kind == HISTORY_MOVE && item->n <= NAMES_SHOWN) {
-        add_vip(table, item, event->entry->subject);
+    if (event->entry->kind == HISTORY_MOVE && item->n <= ITEM_VIP_NAMES_MAX) {
+        append_vip_name(table, item, event->entry->subject);
     }
 }
 
-/* item->text has the names. */
-static void say_move(const struct table *table, struct notice_item *item)
+/* Replaces the list of VIP names in item->text by the complete description of the item's moves. */
+static void describe_move_item(const struct table *table, struct notice_item *item)
 {
     const struct history *entry = item->entry;
-    const char *from = api_get_node_name_at_index(table, entry->from, entry->index), *to = api_get_node_name_at_index(table, entry->to, entry->index);
-    char names[sizeof item->text], why[API_MOVE_REASON_SIZE];
-    const char *because = api_describe_move_reason(table, entry->reason, entry->from, entry->subject, entry->index, why);
+    const char *from = api_get_node_name_at_index(table, entry->from, entry->index);
+    const char *to = api_get_node_name_at_index(table, entry->to, entry->index);
+    char names[sizeof item->text];
+    char why[API_MOVE_REASON_SIZE];
+    const char *reason =
+        api_describe_move_reason(table, entry->reason, entry->from, entry->subject, entry->index, why);
 
     memcpy(names, item->text, sizeof names);
     struct buffer text = buffer_of(item->text, sizeof item->text);
     if (item->n == 1) {
-        buffer_print(&text, "VIP %s moved from %s to %s: %s", names, from, to, because);
-    } else {
-        buffer_print(&text, item->n > NAMES_SHOWN ? "%u VIPs moved from %s to %s (%.100s): %.900s and %u more" : "%u VIPs moved from %s to %s (%.100s): %.900s",
-                     item->n, from, to, because, names, item->n - NAMES_SHOWN);
+        buffer_print(&text, "VIP %s moved from %s to %s: %s", names, from, to, reason);
+        return;
+    }
+
+    buffer_print(&text, "%u VIPs moved from %s to %s (%.100s): %.900s", item->n, from, to, reason, names);
+    if (item->n > ITEM_VIP_NAMES_MAX) {
+        buffer_print(&text, " and %u more", item->n - ITEM_VIP_NAMES_MAX);
     }
 }
 
-/* ------------------------------------------------------------------ how it is now */
-
-static void count_vips(struct notice *notice)
+static void count_vips_by_state(struct notice *notice)
 {
     const struct api_view *view = notice->view;
     uint32_t counts[VIP_STATES_N] = {0};
-    char why[192];
+    char why[API_EXPLANATION_SIZE];
 
     for (int slot = 0; slot < view->table->vips_end; slot++) {
         if (!notice_filter_matches_vip(view->table, notice->receiver, slot)) {
@@ -92,76 +103,97 @@ static void count_vips(struct notice *notice)
     notice->disabled = counts[VIP_DISABLED];
 }
 
-static const struct notice_item *item_of(const struct notice *notice, enum history_kind kind, enum severity least)
+static const struct notice_item *find_outage_item(const struct notice *notice)
 {
     FOR_FIRST(item, notice->items, notice->n_items) {
-        if (item->entry->kind == kind && item->severity >= least) {
+        if (item->entry->kind == HISTORY_OUTAGE) {
             return item;
         }
     }
     return NULL;
 }
 
-/* "held: web on b, db on c", as long as there are few. */
-static void put_places(const struct notice *notice, struct buffer *text)
+/* Writes a line like "Where they are: web on b, db on c", unless too many VIPs are held. */
+static void write_vip_owners(const struct notice *notice, struct buffer *text)
 {
     const struct table *table = notice->view->table;
-    unsigned n = 0;
-    char why[192];
+    bool is_first = true;
+    char why[API_EXPLANATION_SIZE];
 
-    for (int slot = 0; slot < table->vips_end && notice->held > 0 && notice->held <= 20; slot++) {
-        if (notice_filter_matches_vip(table, notice->receiver, slot) && api_get_vip_state(notice->view, slot, why) == VIP_HELD) {
-            buffer_print(text, "%s%s on %s", n++ == 0 ? "  Where they are: " : ", ", table->vips[slot].name, api_get_node_name(table, table->vips[slot].owner));
+    if (notice->held == 0 || notice->held > LISTED_OWNERS_MAX) {
+        return;
+    }
+    for (int slot = 0; slot < table->vips_end; slot++) {
+        const struct vip *vip = &table->vips[slot];
+
+        if (notice_filter_matches_vip(table, notice->receiver, slot) &&
+            api_get_vip_state(notice->view, slot, why) == VIP_HELD) {
+            buffer_print(text, "%s%s on %s", is_first ? "  Where they are: " : ", ", vip->name,
+                         api_get_node_name(table, vip->owner));
+            is_first = false;
         }
     }
-    buffer_print(text, "%s", n > 0 ? "\n" : "");
+    if (!is_first) {
+        buffer_put(text, "\n");
+    }
 }
 
-/* A problem of the cluster's list: cause, effect, what to type. */
-static void put_problem(const struct value *row, struct buffer *text)
+static void write_detail_line(const char *line, struct buffer *text)
 {
-    static const char *const more[] = {"effect", "command", "advice"};
+    if (line[0] != '\0') {
+        buffer_print(text, "    %s\n", line);
+    }
+}
+
+/* Writes one row of the cluster's list of problems: its cause, its effect, and what to do. */
+static void write_problem(const struct value *row, struct buffer *text)
+{
     const char *command = value_get_string(row, "command", "");
+    const char *advice = value_get_string(row, "advice", "");
 
     buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
-    for (size_t i = 0; i < LENGTH(more); i++) {
-        const char *line = value_as_string(value_get(row, more[i]), "");
-        if (line[0] != '\0' && (i != 2 || !streq(line, command))) {
-            buffer_print(text, "    %s\n", line);
-        }
+    write_detail_line(value_get_string(row, "effect", ""), text);
+    write_detail_line(command, text);
+    if (!streq(advice, command)) {
+        write_detail_line(advice, text);
     }
 }
 
-/* What is wrong, as `vipctl status` says it. */
-static void put_problems(const struct notice *notice, struct buffer *text)
+/* Writes the cluster's current problems, in the words of `vipctl status`. */
+static void write_current_problems(const struct notice *notice, struct buffer *text)
 {
     struct value_arena arena;
     const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
 
     value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
     const struct value *row = value_first(api_list_problems(&call, notice->receiver));
-    buffer_print(text, "%s", row == NULL ? "  Nothing is wrong\n" : "");
+    if (row == NULL) {
+        buffer_put(text, "  Nothing is wrong\n");
+    }
     for (; row != NULL; row = row->next) {
-        put_problem(row, text);
+        write_problem(row, text);
     }
     value_arena_close(&arena);
 }
 
-static void put_now(struct notice *notice, struct buffer *text)
+static void write_current_state(struct notice *notice, struct buffer *text)
 {
     buffer_print(text, "\nNow\n");
     if (notice->unheld == 0 && notice->moving == 0 && notice->held > 0) {
-        buffer_print(text, notice->held == 1 ? "  Its VIP is held\n" : "  All %u VIPs are held\n", notice->held);
+        if (notice->held == 1) {
+            buffer_put(text, "  Its VIP is held\n");
+        } else {
+            buffer_print(text, "  All %u VIPs are held\n", notice->held);
+        }
     } else if (notice->held + notice->moving + notice->unheld > 0) {
-        buffer_print(text, "  %u VIP%s held, %u moving, %u held by nobody\n", notice->held, plural(notice->held), notice->moving, notice->unheld);
+        buffer_print(text, "  %u VIP%s held, %u moving, %u held by nobody\n", notice->held,
+                     plural(notice->held), notice->moving, notice->unheld);
     }
-    put_places(notice, text);
-    put_problems(notice, text);
+    write_vip_owners(notice, text);
+    write_current_problems(notice, text);
 }
 
-/* ------------------------------------------------------------------ the whole */
-
-static void put_what(const struct notice *notice, struct buffer *text)
+static void write_event_list(const struct notice *notice, struct buffer *text)
 {
     buffer_print(text, "What happened\n");
     FOR_FIRST(item, notice->items, notice->n_items) {
@@ -174,44 +206,52 @@ static void put_what(const struct notice *notice, struct buffer *text)
         buffer_print(text, "  ... and what was before, which the history no longer has\n");
     }
     if (notice->n_items == 0) {
-        buffer_print(text, notice->unheld > 0 ? "  VIPs are held by nobody\n" : "  Every VIP is held again\n");
+        buffer_put(text, notice->unheld > 0 ? "  VIPs are held by nobody\n" : "  Every VIP is held again\n");
     }
 }
 
-/* "node a failed", "nodes a and b failed", "3 nodes failed", behind `before`; false: none did. */
-static bool put_failed(const struct notice *notice, const char *before, struct buffer *title)
+/* Appends `prefix` and "node a failed", "nodes a and b failed" or "3 nodes failed" to `title`. Returns false,
+ * and appends nothing, if the notification reports no failed node. */
+static bool write_failed_nodes(const struct notice *notice, const char *prefix, struct buffer *title)
 {
     const char *names[2] = {"", ""};
-    unsigned n = 0;
-
-    for (const struct notice_item *item = notice->items; item < notice->items + notice->n_items; item++) {
-        if (item->entry->kind == HISTORY_FENCE && item->severity >= SEVERITY_WARNING) {
-            names[n++ % 2] = item->entry->subject;
-        }
-    }
-    if (n > 2) {
-        buffer_print(title, "%s%u nodes failed", before, n);
-    } else if (n > 0) {
-        buffer_print(title, n == 1 ? "%snode %s failed" : "%snodes %s and %s failed", before, names[0], names[1]);
-    }
-    return n > 0;
-}
-
-static uint32_t moved(const struct notice *notice)
-{
-    uint32_t n = 0;
+    unsigned n_failed = 0;
 
     FOR_FIRST(item, notice->items, notice->n_items) {
-        n += item->entry->kind == HISTORY_MOVE ? item->n : 0;
+        if (item->entry->kind == HISTORY_FENCE && item->severity >= SEVERITY_WARNING) {
+            if (n_failed < LENGTH(names)) {
+                names[n_failed] = item->entry->subject;
+            }
+            n_failed++;
+        }
     }
-    return n;
+    if (n_failed == 1) {
+        buffer_print(title, "%snode %s failed", prefix, names[0]);
+    } else if (n_failed == 2) {
+        buffer_print(title, "%snodes %s and %s failed", prefix, names[0], names[1]);
+    } else if (n_failed > 2) {
+        buffer_print(title, "%s%u nodes failed", prefix, n_failed);
+    }
+    return n_failed > 0;
 }
 
-static void write_title(struct notice *notice)
+static uint32_t count_moved_vips(const struct notice *notice)
 {
-    const struct notice_item *outage = item_of(notice, HISTORY_OUTAGE, SEVERITY_INFO);
+    uint32_t n_moved = 0;
+
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        if (item->entry->kind == HISTORY_MOVE) {
+            n_moved += item->n;
+        }
+    }
+    return n_moved;
+}
+
+static void write_notice_title(struct notice *notice)
+{
+    const struct notice_item *outage = find_outage_item(notice);
     struct buffer title = {.bytes = notice->title, .size = sizeof notice->title};
-    uint32_t n = moved(notice);
+    uint32_t n_moved = count_moved_vips(notice);
 
     buffer_print(&title, "[%s] ", notice->view->table->cluster);
     if (notice->test) {
@@ -219,20 +259,26 @@ static void write_title(struct notice *notice)
         return;
     }
     if (notice->unheld > 0) {
-        buffer_print(&title, "DOWN: %u VIP%s held by nobody", notice->unheld, notice->unheld == 1 ? " is" : "s are");
-        put_failed(notice, "; ", &title);
+        buffer_print(&title, "DOWN: %u VIP%s held by nobody", notice->unheld,
+                     notice->unheld == 1 ? " is" : "s are");
+        write_failed_nodes(notice, "; ", &title);
     } else if (outage != NULL) {
         buffer_print(&title, "%s", outage->text);
     } else if (notice->over) {
-        buffer_print(&title, "resolved: %s", notice->n_items > 0 ? notice->items[notice->n_items - 1].text : "every VIP is held again");
-    } else if (put_failed(notice, "", &title)) {
-        if (n > 0) {
-            buffer_print(&title, "; %u VIP%s moved, %s", n, plural(n), notice->moving == 0 ? "all are held" : "not all are held yet");
+        buffer_print(&title, "resolved: %s",
+                     notice->n_items > 0 ? notice->items[notice->n_items - 1].text
+                                         : "every VIP is held again");
+    } else if (write_failed_nodes(notice, "", &title)) {
+        if (n_moved > 0) {
+            buffer_print(&title, "; %u VIP%s moved, %s", n_moved, plural(n_moved),
+                         notice->moving == 0 ? "all are held" : "not all are held yet");
         }
     } else if (notice->n_items > 0) {
         const struct notice_item *worst = notice->items;
         for (unsigned i = 1; i < notice->n_items; i++) {
-            worst = notice->items[i].severity > worst->severity ? &notice->items[i] : worst;
+            if (notice->items[i].severity > worst->severity) {
+                worst = &notice->items[i];
+            }
         }
         buffer_print(&title, "%.150s", worst->text);
         if (notice->n_items > 1) {
@@ -241,31 +287,47 @@ static void write_title(struct notice *notice)
     }
 }
 
-/* It is over when all that failed has ended: the last word on each counts, and events come in their order. */
-static void judge(struct notice *notice)
+/* Returns whether the item at `index`, or a later item about the same node, ends a problem. */
+static bool is_item_resolved(const struct notice *notice, unsigned index)
 {
-    bool any = false;
+    for (unsigned i = index; i < notice->n_items; i++) {
+        if (notice->items[i].over && notice->items[i].entry->to == notice->items[index].entry->to) {
+            return true;
+        }
+    }
+    return false;
+}
 
-    notice->over = notice->unheld == 0;
+/* Derives the notification's `severity`, `test`, `missed` and `over` from its items. A notification counts as
+ * resolved if no VIP is unheld and every warning in it has ended. */
+static void classify_notice(struct notice *notice)
+{
+    bool has_recovery = false;
+    bool all_resolved = true;
+
     notice->severity = notice->unheld > 0 || notice->receiver->unheld > 0 ? SEVERITY_CRITICAL : SEVERITY_INFO;
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
+
         notice->severity = MAX(item->severity, notice->severity);
-        notice->test |= item->entry->kind == HISTORY_NOTIFY_TEST;
         notice->missed = MAX(item->entry->missed, notice->missed);
-        if (item->severity >= SEVERITY_WARNING) {
-            any = any || item->over;
-            bool ended = item->over;
-            for (unsigned k = i + 1; k < notice->n_items && !ended; k++) {
-                ended = notice->items[k].over && notice->items[k].entry->to == item->entry->to;
-            }
-            notice->over &= ended;
+        if (item->entry->kind == HISTORY_NOTIFY_TEST) {
+            notice->test = true;
+        }
+        if (item->severity < SEVERITY_WARNING) {
+            continue;
+        }
+        if (item->over) {
+            has_recovery = true;
+        }
+        if (!is_item_resolved(notice, i)) {
+            all_resolved = false;
         }
     }
-    notice->over &= any || notice->n_items == 0;
+    notice->over = notice->unheld == 0 && all_resolved && (has_recovery || notice->n_items == 0);
 }
 
-static void collect(struct notice *notice)
+static void collect_notice_items(struct notice *notice)
 {
     const struct table *table = notice->view->table;
     struct notice_event event;
@@ -274,39 +336,42 @@ static void collect(struct notice *notice)
     notice_start_walk(&walk, table, notice_first(table, notice->receiver), notice->receiver->end);
     while (notice_get_next_event(&walk, &event)) {
         if (notice_wants(table, notice->receiver, &event)) {
-            add_event(notice, &event);
+            add_event_to_notice(notice, &event);
         }
     }
     FOR_FIRST(item, notice->items, notice->n_items) {
         if (item->entry->kind == HISTORY_MOVE) {
-            say_move(table, item);
+            describe_move_item(table, item);
         } else {
             api_describe_event(table, item->entry, "", item->severity == SEVERITY_INFO, item->text);
         }
-        utf8_clean(item->text, ' '); /* the name of a document may have anything in it, and a mail's subject is one line */
+        /* A document's name may contain any bytes, but the subject of a mail must stay on one line. */
+        utf8_clean(item->text, ' ');
     }
 }
 
 struct notice *notice_make(const struct api_view *view, const struct receiver *receiver)
 {
-    struct notice *notice = calloc(1, sizeof *notice + TEXT_BYTES);
+    struct notice *notice = calloc(1, sizeof *notice + NOTICE_BODY_SIZE);
 
     if (notice == NULL) {
         return NULL;
     }
     notice->view = view;
     notice->receiver = receiver;
-    notice->text = (struct buffer){.bytes = (char *)(notice + 1), .size = TEXT_BYTES};
+    notice->text = (struct buffer){.bytes = (char *)(notice + 1), .size = NOTICE_BODY_SIZE};
     TEXT_PRINT(notice->id, "%s-%08jx-%s-%ju-%ju", view->table->cluster, view->table->cluster_id & 0xffffffff,
-             receiver->name, receiver->told, receiver->end);
-    collect(notice);
-    count_vips(notice);
-    judge(notice);
-    put_what(notice, &notice->text);
-    put_now(notice, &notice->text);
-    buffer_print(&notice->text, "\nMore: vipctl status, on any node, like %s\nCluster %s, %s; sent by %s to %s\n", view->daemon->node, view->table->cluster,
-               CLOCK_TEXT(view->wall_ms, "%F %T %Z"), view->daemon->node, receiver->name);
-    write_title(notice);
-    utf8_clean(notice->title, ' '); /* it may have been cut within a character */
+               receiver->name, receiver->told, receiver->end);
+    collect_notice_items(notice);
+    count_vips_by_state(notice);
+    classify_notice(notice);
+    write_event_list(notice, &notice->text);
+    write_current_state(notice, &notice->text);
+    buffer_print(&notice->text,
+                 "\nMore: vipctl status, on any node, like %s\nCluster %s, %s; sent by %s to %s\n",
+                 view->daemon->node, view->table->cluster, CLOCK_TEXT(view->wall_ms, "%F %T %Z"),
+                 view->daemon->node, receiver->name);
+    write_notice_title(notice);
+    utf8_clean(notice->title, ' '); /* The title may have been truncated within a character. */
     return notice;
 }

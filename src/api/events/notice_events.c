@@ -1,4 +1,4 @@
-/* Which events of the history a receiver of notifications is told of. */
+/* Classifies the events of the history, and decides which of them a receiver of notifications gets. */
 
 #include "api/api.h"
 #include "api/events/event.h"
@@ -6,8 +6,13 @@
 #include "api/request/call.h"
 #include "table/history.h"
 
-/* The last of these kinds that is about the node, before `number`; NULL: none that is known. */
-static const struct history *before(const struct table *table, uint64_t number, int node, uint64_t kinds, uint64_t *ret_number)
+#define KIND_BIT(kind) (1ull << (kind))
+_Static_assert(HISTORY_KINDS_N <= 64, "a set of event kinds fits into uint64_t");
+
+/* Finds the newest history entry before `number` that is about `node` and has a kind in the bit set `kinds`.
+ * Returns the entry and stores its number in `*ret_number`, or returns NULL. */
+static const struct history *find_previous_node_event(const struct table *table, uint64_t number, int node,
+                                                      uint64_t kinds, uint64_t *ret_number)
 {
     FOR_ENTRIES_BEFORE(entry, table, number, API_HISTORY_SEARCH_ENTRIES_MAX) {
         if (entry->to == node && has_bit(kinds, (int)entry->kind)) {
@@ -18,27 +23,35 @@ static const struct history *before(const struct table *table, uint64_t number, 
     return NULL;
 }
 
-#define KIND(kind) (1ull << (kind))
-
-/* A node that shut down in order is fenced, too: nobody need wake up for that. */
-static bool was_leaving(const struct table *table, uint64_t number, int node)
+/* Returns whether `node` was shutting down or being removed before the history entry `number`. The leader
+ * also fences such a node, but that should wake nobody. */
+static bool was_node_leaving(const struct table *table, uint64_t number, int node)
 {
-    const struct history *last = before(table, number, node,
-                                        KIND(HISTORY_LEAVE) | KIND(HISTORY_RETURN) | KIND(HISTORY_ADMIT) | KIND(HISTORY_NODE_REMOVE), &number);
+    uint64_t kinds = KIND_BIT(HISTORY_LEAVE) | KIND_BIT(HISTORY_RETURN) | KIND_BIT(HISTORY_ADMIT) |
+                     KIND_BIT(HISTORY_NODE_REMOVE);
+    const struct history *last = find_previous_node_event(table, number, node, kinds, &number);
+
     return last != NULL && (last->kind == HISTORY_LEAVE || last->kind == HISTORY_NODE_REMOVE);
 }
 
-static void judge_node(const struct table *table, struct notice_event *event)
+/* Lowers the severity of a HISTORY_FENCE or HISTORY_ADMIT event to info if no failure caused the event. */
+static void downgrade_planned_node_event(const struct table *table, struct notice_event *event)
 {
     int8_t node = event->entry->to;
-    uint64_t fence = event->number;
+    uint64_t fence_number = event->number;
 
-    if (event->entry->kind == HISTORY_ADMIT &&
-        (before(table, event->number, node, KIND(HISTORY_FENCE) | KIND(HISTORY_NODE_ADD), &fence) == NULL ||
-         history_entry(table, fence)->kind != HISTORY_FENCE)) {
-        event->severity = SEVERITY_INFO; /* a new one */
-        event->over = false;
-    } else if (was_leaving(table, fence, node)) {
+    if (event->entry->kind == HISTORY_ADMIT) {
+        const struct history *previous = find_previous_node_event(
+            table, event->number, node, KIND_BIT(HISTORY_FENCE) | KIND_BIT(HISTORY_NODE_ADD), &fence_number);
+
+        if (previous == NULL || previous->kind != HISTORY_FENCE) {
+            /* The node is new, so its admission ends no problem. */
+            event->severity = SEVERITY_INFO;
+            event->over = false;
+            return;
+        }
+    }
+    if (was_node_leaving(table, fence_number, node)) {
         event->severity = SEVERITY_INFO;
     }
 }
@@ -51,9 +64,12 @@ bool notice_judge(const struct table *table, uint64_t number, struct notice_even
     if ((kind->flags & EVENT_NOTIFIED) == 0) {
         return false;
     }
-    *ret = (struct notice_event){.number = number, .entry = entry, .severity = kind->severity, .over = (kind->flags & EVENT_ENDS_PROBLEM) != 0};
+    *ret = (struct notice_event){.number = number,
+                                 .entry = entry,
+                                 .severity = kind->severity,
+                                 .over = (kind->flags & EVENT_ENDS_PROBLEM) != 0};
     if (entry->kind == HISTORY_FENCE || entry->kind == HISTORY_ADMIT) {
-        judge_node(table, ret);
+        downgrade_planned_node_event(table, ret);
     }
     if (entry->kind == HISTORY_MOVE && (entry->reason == REASON_CRASH || entry->reason == REASON_HEALTH)) {
         ret->severity = SEVERITY_WARNING;
@@ -83,96 +99,137 @@ bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret)
     return false;
 }
 
-/* Of entries about many VIPs the names may be gone before they are. */
 uint64_t notice_first(const struct table *table, const struct receiver *receiver)
 {
-    struct history_walk whole;
+    struct history_walk oldest;
 
-    history_go(&whole, table, 0);
-    return MAX(receiver->told, whole.entry);
+    /* An entry about many VIPs can outlive their names. history_go() skips such incomplete entries. */
+    history_go(&oldest, table, 0);
+    return MAX(receiver->told, oldest.entry);
 }
 
-/* ------------------------------------------------------------------ filters */
-
-static bool has_node(const struct table *table, const struct receiver *receiver, int node)
+static bool node_filter_matches(const struct table *table, const struct receiver *receiver, int node)
 {
-    return receiver->nodes[0] == '\0' || (node >= 0 && receiver_filter_has(receiver->nodes, table->nodes[node].name));
+    if (receiver->nodes[0] == '\0') {
+        return true;
+    }
+    return node >= 0 && receiver_filter_has(receiver->nodes, table->nodes[node].name);
 }
 
-static const char *group_of(const struct table *table, int vip)
+static const char *get_vip_group_name(const struct table *table, int vip)
 {
-    return vip == SLOT_NONE || table->vips[vip].group == SLOT_NONE ? "" : table->groups[table->vips[vip].group].name;
+    if (vip == SLOT_NONE || table->vips[vip].group == SLOT_NONE) {
+        return "";
+    }
+    return table->groups[table->vips[vip].group].name;
 }
 
-bool notice_wants(const struct table *table, const struct receiver *receiver, const struct notice_event *event)
+bool notice_wants(const struct table *table, const struct receiver *receiver,
+                  const struct notice_event *event)
 {
     const struct history *entry = event->entry;
-    bool of_vip = (EVENT_KINDS[entry->kind].flags & EVENT_OF_VIP) != 0;
+    bool is_about_vip = (EVENT_KINDS[entry->kind].flags & EVENT_OF_VIP) != 0;
 
     if (entry->kind == HISTORY_NOTIFY_TEST) {
         return streq(entry->subject, receiver->name);
     }
     if (entry->kind == HISTORY_NOTIFY_LOST && streq(entry->subject, receiver->name)) {
-        return true; /* it hears of what it did not hear */
+        return true; /* A receiver always learns that one of its own messages was lost. */
     }
-    if (event->severity < receiver->severity || (!of_vip && (receiver->vips[0] != '\0' || receiver->groups[0] != '\0'))) {
+    if (event->severity < receiver->severity) {
         return false;
     }
-    return (!of_vip || receiver->vips[0] == '\0' || receiver_filter_has(receiver->vips, entry->subject)) &&
-           (!of_vip || receiver->groups[0] == '\0' ||
-            receiver_filter_has(receiver->groups, group_of(table, table_vip_by_name(table, entry->subject)))) &&
-           (has_node(table, receiver, entry->to) || (entry->from >= 0 && has_node(table, receiver, entry->from)));
+    if (!is_about_vip && (receiver->vips[0] != '\0' || receiver->groups[0] != '\0')) {
+        return false;
+    }
+    if (receiver->vips[0] != '\0' && !receiver_filter_has(receiver->vips, entry->subject)) {
+        return false;
+    }
+    if (receiver->groups[0] != '\0') {
+        const char *group = get_vip_group_name(table, table_vip_by_name(table, entry->subject));
+        if (!receiver_filter_has(receiver->groups, group)) {
+            return false;
+        }
+    }
+    return node_filter_matches(table, receiver, entry->to) ||
+           node_filter_matches(table, receiver, entry->from);
 }
 
 bool notice_filter_matches_vip(const struct table *table, const struct receiver *receiver, int slot)
 {
     const struct vip *vip = &table->vips[slot];
 
-    return vip_is_there(vip) && (receiver->vips[0] == '\0' || receiver_filter_has(receiver->vips, vip->name)) &&
-           (receiver->groups[0] == '\0' || receiver_filter_has(receiver->groups, group_of(table, slot))) &&
-           (has_node(table, receiver, vip->owner) || (vip->prev >= 0 && has_node(table, receiver, vip->prev)));
+    if (!vip_is_there(vip)) {
+        return false;
+    }
+    if (receiver->vips[0] != '\0' && !receiver_filter_has(receiver->vips, vip->name)) {
+        return false;
+    }
+    if (receiver->groups[0] != '\0' &&
+        !receiver_filter_has(receiver->groups, get_vip_group_name(table, slot))) {
+        return false;
+    }
+    return node_filter_matches(table, receiver, vip->owner) ||
+           node_filter_matches(table, receiver, vip->prev);
 }
 
-/* ------------------------------------------------------------------ what is due */
-
-static uint32_t count_unheld(const struct api_view *view, const struct receiver *receiver)
+static uint32_t count_unheld_vips(const struct api_view *view, const struct receiver *receiver)
 {
-    uint32_t n = 0;
-    char why[192];
+    uint32_t n_unheld = 0;
+    char why[API_EXPLANATION_SIZE];
 
     for (int slot = 0; slot < view->table->vips_end; slot++) {
-        n += view->table->vips[slot].used && api_get_vip_state(view, slot, why) == VIP_UNHELD && notice_filter_matches_vip(view->table, receiver, slot);
+        if (view->table->vips[slot].used && api_get_vip_state(view, slot, why) == VIP_UNHELD &&
+            notice_filter_matches_vip(view->table, receiver, slot)) {
+            n_unheld++;
+        }
     }
-    return n;
+    return n_unheld;
 }
 
-/* What was lost is told with the next message, and by itself only to one that can be reached: else those that cannot would give each other
- * something to lose for ever. */
-static bool is_idle(const struct receiver *receiver, const struct history *entry)
+/* Returns whether `entry` reports a lost message and should wait for the receiver's next message.
+ *
+ * A loss triggers a message only to another receiver whose last delivery worked. Otherwise unreachable
+ * receivers would keep producing losses for each other. */
+static bool is_deferred_loss_event(const struct receiver *receiver, const struct history *entry)
 {
-    return entry->kind == HISTORY_NOTIFY_LOST && (streq(entry->subject, receiver->name) || receiver->lost_ms > receiver->sent_ms);
+    return entry->kind == HISTORY_NOTIFY_LOST &&
+           (streq(entry->subject, receiver->name) || receiver->lost_ms > receiver->sent_ms);
 }
 
-/* A VIP that nobody holds is told whatever the event was by which it came to that, and so is that all are held again. */
-void notice_due(const struct api_view *view, const struct receiver *receiver, uint64_t end, struct notice_due *ret)
+void notice_due(const struct api_view *view, const struct receiver *receiver, uint64_t end,
+                struct notice_due *ret)
 {
     struct notice_event event;
     struct notice_walk walk;
 
-    ret->unheld = count_unheld(view, receiver);
+    /* A message is due when more VIPs are unheld, whatever the cause, and when all are held again. */
+    ret->unheld = count_unheld_vips(view, receiver);
     ret->any = ret->unheld > receiver->unheld || (ret->unheld == 0 && receiver->unheld > 0);
     notice_start_walk(&walk, view->table, notice_first(view->table, receiver), end);
     while (notice_get_next_event(&walk, &event)) {
-        bool wanted = notice_wants(view->table, receiver, &event);
-        ret->any = ret->any || (wanted && !is_idle(receiver, event.entry));
-        /* what nobody could be told of in time is told as if it went on, and then as over */
-        ret->unheld = wanted && event.entry->kind == HISTORY_OUTAGE && event.entry->missed > ret->unheld ? event.entry->missed : ret->unheld;
+        if (!notice_wants(view->table, receiver, &event)) {
+            continue;
+        }
+
+        if (!is_deferred_loss_event(receiver, event.entry)) {
+            ret->any = true;
+        }
+
+        /* An outage that ended before it could be reported is first reported as ongoing, then as resolved. */
+        if (event.entry->kind == HISTORY_OUTAGE && event.entry->missed > ret->unheld) {
+            ret->unheld = event.entry->missed;
+        }
     }
 }
 
 bool notice_has_test(const struct table *table, const struct receiver *receiver, uint64_t from, uint64_t end)
 {
-    FOR_ENTRIES_BEFORE(entry, table, end, end > from ? end - from : 0) {
+    if (end <= from) {
+        return false;
+    }
+
+    FOR_ENTRIES_BEFORE(entry, table, end, end - from) {
         if (entry->kind == HISTORY_NOTIFY_TEST && streq(entry->subject, receiver->name)) {
             return true;
         }

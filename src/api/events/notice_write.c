@@ -1,4 +1,4 @@
-/* A message of a notification as it goes out: as mail, as JSON for chats, programs and Alertmanager. */
+/* Encodes a notification as mail, or as JSON for chat systems, programs and Alertmanager. */
 
 #include <time.h>
 
@@ -9,124 +9,156 @@
 #include "base/utf8.h"
 #include "wire/value.h"
 
-#define LINE_MAX_COLUMNS 78 /* RFC 5322, 2.1.1; servers refuse a line above 998 bytes */
-#define ENCODED_MAX 54      /* characters of an encoded word: with the rest of its line 76 at most */
-#define FOLDED "      "     /* before the rest of a longer line */
-#define CLOCKS_APART_MS 60000 /* at most, this node's and Alertmanager's */
-#define HOUR_MS 3600000
+/* RFC 5322, section 2.1.1, recommends this line length. Servers reject lines of more than 998 bytes. */
+#define MAIL_LINE_COLUMNS_MAX 78
 
-static const char *status_of(bool over)
+/* This length of an RFC 2047 encoded word keeps its header line within 76 characters. */
+#define ENCODED_WORD_CHARS_MAX 54
+
+/* The continuation of a wrapped line in a mail's body begins with this indent. */
+#define CONTINUATION_INDENT "      "
+
+/* The clocks of this node and of Alertmanager are assumed to differ by at most this much. */
+#define CLOCK_SKEW_MAX_MS 60000
+
+#define HOUR_MS 3600000
+#define TIMESTAMP_SIZE 32
+
+static const char *get_alert_status(bool over)
 {
     return over ? "resolved" : "firing";
 }
 
-/* ------------------------------------------------------------------ mail */
-
-/* RFC 5322 wants English names, whatever the locale. */
-static void put_date(struct buffer *to, int64_t ms)
+/* Writes the Date header. RFC 5322 requires English names, so the locale's strftime() cannot be used. */
+static void write_date_header(struct buffer *out, int64_t ms)
 {
     static const char DAYS[7][4] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-    static const char MONTHS[12][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+    static const char MONTHS[12][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                       "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
     time_t seconds = (time_t)(ms / 1000);
     struct tm tm;
 
     if (gmtime_r(&seconds, &tm) != NULL) {
-        buffer_print(to, "Date: %s, %d %s %d %02d:%02d:%02d +0000\r\n", DAYS[tm.tm_wday], tm.tm_mday, MONTHS[tm.tm_mon], tm.tm_year + 1900,
-                   tm.tm_hour, tm.tm_min, tm.tm_sec);
+        buffer_print(out, "Date: %s, %d %s %d %02d:%02d:%02d +0000\r\n", DAYS[tm.tm_wday], tm.tm_mday,
+                     MONTHS[tm.tm_mon], tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec);
     }
 }
 
-/* RFC 2047: other characters than ASCII are encoded, in words that each have whole ones; so is what looks like such a word. */
-static void put_subject(struct buffer *to, const char *title)
+/* Returns whether `title` needs RFC 2047 encoding: it is not printable ASCII, or resembles an encoded
+ * word. */
+static bool subject_needs_encoding(const char *title)
 {
-    const char *at = title;
-    size_t used = 0;
-
-    while (*at >= ' ' && *at <= '~' && strncmp(at, "=?", 2) != 0) {
-        at++;
+    for (const char *c = title; *c != '\0'; c++) {
+        if (*c < ' ' || *c > '~' || strncmp(c, "=?", 2) == 0) {
+            return true;
+        }
     }
-    if (*at == '\0') {
-        buffer_print(to, "Subject: %s\r\n", title);
+    return false;
+}
+
+/* Writes the Subject header. If the title is encoded, no UTF-8 character is split between encoded words. */
+static void write_subject_header(struct buffer *out, const char *title)
+{
+    size_t word_len = 0;
+
+    if (!subject_needs_encoding(title)) {
+        buffer_print(out, "Subject: %s\r\n", title);
         return;
     }
-    buffer_print(to, "Subject: =?utf-8?Q?");
+    buffer_print(out, "Subject: =?utf-8?Q?");
     while (*title != '\0') {
         uint32_t code;
-        size_t n = utf8_take(title, &code);
-        bool plain = (code >= '0' && code <= '9') || (code >= 'A' && code <= 'Z') || (code >= 'a' && code <= 'z');
+        size_t n_bytes = utf8_take(title, &code);
+        bool is_plain =
+            (code >= '0' && code <= '9') || (code >= 'A' && code <= 'Z') || (code >= 'a' && code <= 'z');
+        size_t encoded_len = is_plain ? 1 : strlen("=XX") * n_bytes;
 
-        if (used + (plain ? 1 : 3 * n) > ENCODED_MAX) {
-            buffer_print(to, "?=\r\n =?utf-8?Q?");
-            used = 0;
+        if (word_len + encoded_len > ENCODED_WORD_CHARS_MAX) {
+            buffer_print(out, "?=\r\n =?utf-8?Q?");
+            word_len = 0;
         }
-        used += plain ? 1 : 3 * n;
-        for (; n > 0; n--, title++) {
-            buffer_print(to, plain ? "%c" : "=%02X", (unsigned char)*title);
+        word_len += encoded_len;
+        for (size_t i = 0; i < n_bytes; i++) {
+            buffer_print(out, is_plain ? "%c" : "=%02X", (unsigned char)title[i]);
         }
+        title += n_bytes;
     }
-    buffer_print(to, "?=\r\n");
+    buffer_print(out, "?=\r\n");
 }
 
-/* So many of the line's bytes go on one of `columns` characters: up to its last blank, or what fits of a longer word. */
-static size_t fold(const char *line, size_t len, size_t columns)
+/* Returns how many bytes of `line` fit into `columns` characters. The line breaks at the last space that
+ * fits, or within a word that is too long. */
+static size_t find_line_break(const char *line, size_t len, size_t columns)
 {
-    size_t at = 0, blank = 0, indent = strspn(line, " ");
+    size_t offset = 0;
+    size_t last_space = 0;
+    size_t indent = strspn(line, " ");
 
-    for (size_t n = 0; at < len; n++) {
+    for (size_t column = 0; offset < len; column++) {
         uint32_t code;
 
-        blank = line[at] == ' ' && at > indent ? at : blank;
-        if (n == columns) {
-            return blank > 0 ? blank : at;
+        if (line[offset] == ' ' && offset > indent) {
+            last_space = offset;
         }
-        at += utf8_take(line + at, &code);
+        if (column == columns) {
+            return last_space > 0 ? last_space : offset;
+        }
+        offset += utf8_take(line + offset, &code);
     }
     return len;
 }
 
-static void put_line(struct buffer *to, const char *line, size_t len)
+static void write_wrapped_line(struct buffer *out, const char *line, size_t len)
 {
-    size_t n = fold(line, len, LINE_MAX_COLUMNS);
+    const char *end = line + len;
+    const char *indent = "";
 
-    buffer_print(to, "%.*s\r\n", (int)n, line);
-    while ((n += strspn(line + n, " ")) < len) {
-        line += n;
-        len -= n;
-        n = fold(line, len, LINE_MAX_COLUMNS - strlen(FOLDED));
-        buffer_print(to, FOLDED "%.*s\r\n", (int)n, line);
-    }
+    do {
+        size_t part_len = find_line_break(line, (size_t)(end - line), MAIL_LINE_COLUMNS_MAX - strlen(indent));
+
+        buffer_print(out, "%s%.*s\r\n", indent, (int)part_len, line);
+        line += part_len;
+        line += strspn(line, " ");
+        indent = CONTINUATION_INDENT;
+    } while (line < end);
 }
 
-void notice_mail(const struct notice *notice, struct buffer *to)
+void notice_mail(const struct notice *notice, struct buffer *out)
 {
-    const char *at = notice->receiver->target;
+    const char *address = notice->receiver->target;
 
-    buffer_print(to, "To: ");
-    while (*at != '\0') {
-        size_t n = strcspn(at, ",");
-        buffer_print(to, "%s<%.*s>", at == notice->receiver->target ? "" : ",\r\n ", (int)n, at);
-        at += n + (at[n] == ',');
+    buffer_print(out, "To: ");
+    while (*address != '\0') {
+        size_t len = strcspn(address, ",");
+        buffer_print(out, "%s<%.*s>", address == notice->receiver->target ? "" : ",\r\n ", (int)len, address);
+        address += len;
+        if (*address == ',') {
+            address++;
+        }
     }
-    buffer_print(to, "\r\n");
-    put_subject(to, notice->title);
-    put_date(to, notice->view->wall_ms);
-    buffer_print(to, "Message-ID: <%s@vipd.invalid>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n", notice->id);
-    buffer_print(to, "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n%s\r\n",
-               notice->severity == SEVERITY_CRITICAL && !notice->over ? "Importance: high\r\n" : "");
+    buffer_print(out, "\r\n");
+    write_subject_header(out, notice->title);
+    write_date_header(out, notice->view->wall_ms);
+    buffer_print(out,
+                 "Message-ID: <%s@vipd.invalid>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n",
+                 notice->id);
+    buffer_print(out, "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n%s\r\n",
+                 notice->severity == SEVERITY_CRITICAL && !notice->over ? "Importance: high\r\n" : "");
     for (const char *line = notice->text.bytes; *line != '\0';) {
-        size_t n = strcspn(line, "\n");
-        put_line(to, line, n);
-        line += n + (line[n] == '\n');
+        size_t len = strcspn(line, "\n");
+        write_wrapped_line(out, line, len);
+        line += len;
+        if (*line == '\n') {
+            line++;
+        }
     }
 }
 
-/* ------------------------------------------------------------------ JSON */
-
-static const char *stamp_of(const struct api_call *call, int64_t ms)
+static const char *format_rfc3339_time(const struct api_call *call, int64_t ms)
 {
     time_t seconds = (time_t)(ms / 1000);
     struct tm tm;
-    char text[32] = "";
+    char text[TIMESTAMP_SIZE] = "";
 
     if (gmtime_r(&seconds, &tm) != NULL) {
         strftime(text, sizeof text, "%FT%T", &tm);
@@ -134,48 +166,76 @@ static const char *stamp_of(const struct api_call *call, int64_t ms)
     return api_format(call, "%s.%03dZ", text, (int)(ms % 1000));
 }
 
-/* What an event and its end have in common, so that the end finds its beginning. */
-static struct value *labels_of(const struct api_call *call, const struct notice_item *item)
+/* Returns the labels of an item's alert. The start and the end of a problem get the same labels, because
+ * Alertmanager matches them by their labels. */
+static struct value *make_alert_labels(const struct api_call *call, const struct notice_item *item)
 {
     const struct history *entry = item->entry;
     const struct event_kind *kind = &EVENT_KINDS[entry->kind];
-    bool is_move = entry->kind == HISTORY_MOVE, is_conflict = entry->kind >= HISTORY_TAKEN && entry->kind <= HISTORY_CONFLICT_END;
-    const char *label = kind->alert == NULL ? "subject" : item->n == 1 ? kind->label : NULL;
-    struct value *labels = value_row(call->arena, "alertname %s, cluster %s, node %s?", kind->alert != NULL ? kind->alert : "VipdEvent", call->table->cluster,
-                                     table_name_at(call->table, is_move ? entry->from : entry->to, entry->index));
+    bool is_move = entry->kind == HISTORY_MOVE;
+    bool is_conflict = entry->kind >= HISTORY_TAKEN && entry->kind <= HISTORY_CONFLICT_END;
+    const char *label = NULL;
+
+    if (kind->alert == NULL) {
+        label = "subject";
+    } else if (item->n == 1) {
+        label = kind->label;
+    }
+
+    struct value *labels = value_row(
+        call->arena, "alertname %s, cluster %s, node %s?", kind->alert != NULL ? kind->alert : "VipdEvent",
+        call->table->cluster, table_name_at(call->table, is_move ? entry->from : entry->to, entry->index));
 
     if (label != NULL) {
         value_put_string(call->arena, labels, label, entry->subject);
     }
-    /* Alerts with the same labels would be one. A conflict is told once as critical, once not, and ends once. */
-    return value_fill(call->arena, labels, "to %s?, severity %s", is_move && entry->to >= 0 ? api_get_node_name_at_index(call->table, entry->to, entry->index) : NULL,
-                      severity_text(is_conflict ? SEVERITY_CRITICAL : item->severity));
+    /* The label `to` keeps moves to different nodes apart. Address conflicts are always labelled critical, so
+     * that one end resolves a conflict whatever its severity was. */
+    return value_fill(
+        call->arena, labels, "to %s?, severity %s",
+        is_move && entry->to >= 0 ? api_get_node_name_at_index(call->table, entry->to, entry->index) : NULL,
+        severity_text(is_conflict ? SEVERITY_CRITICAL : item->severity));
 }
 
-/* What has no end of its own is over after an hour; the rest after a day, should its end never be told. An end has the time of its event:
- * Alertmanager ignores one that by its own clock is yet to come, so `at_ms` of an end may be earlier. */
-static struct value *alert_of(const struct api_call *call, struct value *labels, struct value *annotations, int64_t at_ms, bool over, bool lasts)
+/* Returns one alert in Alertmanager's format.
+ *
+ * A resolved alert ends at `at_ms`. Alertmanager ignores an end that lies in its own future, so the caller
+ * may pass an earlier time. A firing alert expires after an hour or, if an event should end it, after a
+ * day. */
+static struct value *make_alert(const struct api_call *call, struct value *labels, struct value *annotations,
+                                int64_t at_ms, bool over, bool has_end_event)
 {
-    return value_row(call->arena, "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s", status_of(over), labels, annotations,
-                     stamp_of(call, at_ms), stamp_of(call, over ? at_ms : call->view->wall_ms + (lasts ? 24 : 1) * HOUR_MS), "");
+    int64_t lifetime_ms = has_end_event ? 24 * HOUR_MS : HOUR_MS;
+    int64_t end_ms = over ? at_ms : call->view->wall_ms + lifetime_ms;
+
+    return value_row(call->arena,
+                     "status %s, labels %p, annotations %p, startsAt %s, endsAt %s, generatorURL %s",
+                     get_alert_status(over), labels, annotations, format_rfc3339_time(call, at_ms),
+                     format_rfc3339_time(call, end_ms), "");
 }
 
-/* An end that comes later in the same message, and has the same labels. */
-static bool has_ended(const struct notice *notice, unsigned i)
+/* Returns whether the item at `index` starts a problem that a later item of the same notification ends. */
+static bool is_ended_by_later_item(const struct notice *notice, unsigned index)
 {
-    const struct notice_item *item = &notice->items[i];
+    const struct notice_item *item = &notice->items[index];
 
-    for (unsigned k = i + 1; k < notice->n_items && (EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0; k++) {
-        const struct history *other = notice->items[k].entry;
-        if (notice->items[k].over && other->to == item->entry->to && streq(other->subject, item->entry->subject)) {
+    if ((EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) == 0) {
+        return false;
+    }
+
+    for (unsigned i = index + 1; i < notice->n_items; i++) {
+        const struct history *other = notice->items[i].entry;
+        if (notice->items[i].over && other->to == item->entry->to &&
+            streq(other->subject, item->entry->subject)) {
             return true;
         }
     }
     return false;
 }
 
-/* Ends are `apart_ms` earlier than they were. */
-static struct value *alerts_of(const struct api_call *call, const struct notice *notice, int64_t apart_ms)
+/* Returns the notification's alerts. Resolved alerts are dated `skew_ms` before their event. */
+static struct value *make_alert_list(const struct api_call *call, const struct notice *notice,
+                                     int64_t skew_ms)
 {
     struct value *alerts = value_array(call->arena);
     bool all_held = notice->unheld == 0;
@@ -183,46 +243,67 @@ static struct value *alerts_of(const struct api_call *call, const struct notice 
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
 
-        if (!has_ended(notice, i)) {
-            value_push(call->arena, alerts, alert_of(call, labels_of(call, item), value_row(call->arena, "summary %s", item->text),
-                                              item->entry->at_ms - (item->over ? apart_ms : 0), item->over,
-                                              (EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0));
+        if (is_ended_by_later_item(notice, i)) {
+            continue;
         }
+        struct value *labels = make_alert_labels(call, item);
+        struct value *annotations = value_row(call->arena, "summary %s", item->text);
+        int64_t at_ms = item->entry->at_ms - (item->over ? skew_ms : 0);
+        bool has_end_event = (EVENT_KINDS[item->entry->kind].flags & EVENT_BEGINS_PROBLEM) != 0;
+        value_push(call->arena, alerts,
+                   make_alert(call, labels, annotations, at_ms, item->over, has_end_event));
     }
+
     if (!all_held || notice->receiver->unheld > 0 || notice->n_items == 0) {
-        value_push(call->arena, alerts, alert_of(call, value_row(call->arena, "alertname %s, cluster %s, severity %s", "VipdVipDown", call->table->cluster, "critical"),
-                                          value_row(call->arena, "summary %p, description %s",
-                                                    value_format(call->arena, "%u VIP%s held by nobody", notice->unheld, notice->unheld == 1 ? " is" : "s are"),
-                                                    notice->text.bytes),
-                                          call->view->wall_ms - (all_held ? apart_ms : 0), all_held, true));
+        struct value *labels = value_row(call->arena, "alertname %s, cluster %s, severity %s", "VipdVipDown",
+                                         call->table->cluster, "critical");
+        struct value *summary = value_format(call->arena, "%u VIP%s held by nobody", notice->unheld,
+                                             notice->unheld == 1 ? " is" : "s are");
+        struct value *annotations =
+            value_row(call->arena, "summary %p, description %s", summary, notice->text.bytes);
+        int64_t at_ms = call->view->wall_ms - (all_held ? skew_ms : 0);
+        value_push(call->arena, alerts, make_alert(call, labels, annotations, at_ms, all_held, true));
     }
     return alerts;
 }
 
-/* From "version" on as Alertmanager tells its receivers. */
-static struct value *message_of(const struct api_call *call, const struct notice *notice)
+/* Returns the body of a webhook. Its keys from `version` on are those of Alertmanager's own webhooks. */
+static struct value *make_webhook_body(const struct api_call *call, const struct notice *notice)
 {
     const struct receiver *receiver = notice->receiver;
+    struct value *text = value_format(call->arena, "*%s*\n```\n%s```", notice->title, notice->text.bytes);
+    struct value *vips = value_row(call->arena, "held %u, moving %u, unheld %u, disabled %u", notice->held,
+                                   notice->moving, notice->unheld, notice->disabled);
+    struct value *body =
+        value_row(call->arena, "text %p, id %s, cluster %s, title %s, severity %s", text, notice->id,
+                  call->table->cluster, notice->title, severity_text(notice->severity));
 
-    return value_row(call->arena,
-                     "text %p, id %s, cluster %s, title %s, severity %s, first_event %ju, next_event %ju, vips %p, version %s, status %s, groupKey %s, "
-                     "receiver %s, truncatedAlerts %u, groupLabels %p, commonLabels %p, commonAnnotations %p, externalURL %s, alerts %p",
-                     value_format(call->arena, "*%s*\n```\n%s```", notice->title, notice->text.bytes), notice->id, call->table->cluster, notice->title,
-                     severity_text(notice->severity), receiver->told, receiver->end,
-                     value_row(call->arena, "held %u, moving %u, unheld %u, disabled %u", notice->held, notice->moving, notice->unheld, notice->disabled), "4",
-                     status_of(notice->over), notice->id, receiver->name, notice->n_more, value_map(call->arena), value_row(call->arena, "cluster %s", call->table->cluster),
-                     value_map(call->arena), "", alerts_of(call, notice, 0));
+    value_fill(call->arena, body, "first_event %ju, next_event %ju, vips %p", receiver->told, receiver->end,
+               vips);
+    value_fill(call->arena, body, "version %s, status %s, groupKey %s, receiver %s, truncatedAlerts %u", "4",
+               get_alert_status(notice->over), notice->id, receiver->name, notice->n_more);
+    value_fill(call->arena, body, "groupLabels %p, commonLabels %p, commonAnnotations %p",
+               value_map(call->arena), value_row(call->arena, "cluster %s", call->table->cluster),
+               value_map(call->arena));
+    return value_fill(call->arena, body, "externalURL %s, alerts %p", "", make_alert_list(call, notice, 0));
 }
 
-void notice_json(const struct notice *notice, bool alerts, struct buffer *to)
+void notice_json(const struct notice *notice, bool alerts_only, struct buffer *out)
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
-    char *json = to->bytes + to->used;
+    char *json = out->bytes + out->used;
 
-    value_json(alerts ? alerts_of(&call, notice, CLOCKS_APART_MS) : message_of(&call, notice), to);
-    buffer_put(to, "\n");
-    while ((json = strpbrk(json, "<>&")) != NULL) { /* Slack takes them for links */
-        *json = '\'';
+    if (alerts_only) {
+        value_json(make_alert_list(&call, notice, CLOCK_SKEW_MAX_MS), out);
+    } else {
+        value_json(make_webhook_body(&call, notice), out);
+    }
+
+    buffer_put(out, "\n");
+
+    /* Slack would interpret the characters <, > and & as markup for links. */
+    for (char *c = strpbrk(json, "<>&"); c != NULL; c = strpbrk(c, "<>&")) {
+        *c = '\'';
     }
 }

@@ -1,4 +1,4 @@
-/* Receivers of notifications: lists, changes, what `status` and `doctor` say of them. */
+/* Shows, validates and diagnoses the receivers of notifications. */
 
 #include "api/events/receiver.h"
 
@@ -16,27 +16,42 @@
 #include "table/upgrade.h"
 #include "wire/value.h"
 
-/* ------------------------------------------------------------------------------------------------------------- rows */
+/* A lost message counts as a problem for one day. */
+#define LOSS_REPORT_PERIOD_MS (24 * 60 * 60 * 1000)
 
-static bool state_of(const struct api_view *view, int slot, struct api_notice_state *ret)
+/* This is the first data format that can store receivers of notifications. */
+#define FORMAT_WITH_NOTIFICATIONS 2
+
+/* Stores the delivery state of the receiver in `slot` in `*ret`. Returns false if this node does not know
+ * it. */
+static bool get_delivery_state(const struct api_view *view, int slot, struct api_notice_state *ret)
 {
     const struct api_notices *notices = view->daemon->notices;
 
-    return notices != NULL && !view->local && notices->state(notices->ud, slot, ret);
+    if (notices == NULL || view->local) {
+        return false;
+    }
+
+    return notices->state(notices->ud, slot, ret);
 }
 
-static void put_state(const struct api_call *call, struct value *row, int slot)
+static void put_delivery_state(const struct api_call *call, struct value *row, int slot)
 {
     const struct receiver *receiver = &call->table->receivers[slot];
-    struct api_notice_state state = { .why = "" };
-    bool known = state_of(call->view, slot, &state);
+    struct api_notice_state state = {.why = ""};
+    bool known = get_delivery_state(call->view, slot, &state);
 
-    value_fill(call->arena, row, "state %s, sent %ju, sent_ms %jd, lost %ju",
-               !known               ? "unknown"
-               : state.tries > 0    ? "failing"
-               : receiver->end != 0 ? "sending"
-                                    : "idle",
-               receiver->sent, receiver->sent_ms, receiver->lost);
+    const char *state_name = "idle";
+    if (!known) {
+        state_name = "unknown";
+    } else if (state.tries > 0) {
+        state_name = "failing";
+    } else if (receiver->end != 0) {
+        state_name = "sending";
+    }
+
+    value_fill(call->arena, row, "state %s, sent %ju, sent_ms %jd, lost %ju", state_name, receiver->sent,
+               receiver->sent_ms, receiver->lost);
     if (receiver->lost > 0) {
         value_fill(call->arena, row, "lost_ms %jd, lost_why %s", receiver->lost_ms, receiver->why);
     }
@@ -52,46 +67,61 @@ struct value *api_make_receiver_row(const struct api_call *call, int slot)
     const struct receiver *receiver = &call->table->receivers[slot];
     char target[RECEIVER_TARGET_SIZE];
 
-    struct value *row = value_row(call->arena, "name %s, way %s, to %s, severity %s", receiver->name, RECEIVER_ATTRIBUTES[receiver->way].name,
-                                  receiver_public(receiver, target), severity_text(receiver->severity));
-    value_fill(call->arena, row, "vips %p, groups %p, nodes %p", api_split_comma_list(call, receiver->vips), api_split_comma_list(call, receiver->groups),
-               api_split_comma_list(call, receiver->nodes));
-    put_state(call, row, slot);
+    struct value *row = value_row(call->arena, "name %s, way %s, to %s, severity %s", receiver->name,
+                                  RECEIVER_ATTRIBUTES[receiver->way].name, receiver_public(receiver, target),
+                                  severity_text(receiver->severity));
+    value_fill(call->arena, row, "vips %p, groups %p, nodes %p", api_split_comma_list(call, receiver->vips),
+               api_split_comma_list(call, receiver->groups), api_split_comma_list(call, receiver->nodes));
+    put_delivery_state(call, row, slot);
     return row;
 }
 
-/* ---------------------------------------------------------------------------------------------------------- changes */
-
-/* Names without a star that nothing has are likely to be mistyped. */
-static bool names_exist(const struct api_call *call, int key, const char *filter)
+/* Checks that each name without a wildcard in the receiver's filter `key` exists, to catch typing errors. A
+ * filter that the request does not set is not checked. Returns false after rejecting the request. */
+static bool validate_filter_names(const struct api_call *call, const struct receiver *receiver, int key,
+                                  enum api_object_type type)
 {
+    const char *filter = receiver_value(receiver, key);
     char name[NAME_SIZE];
 
+    if (value_get(api_get_arg(call, "set"), RECEIVER_ATTRIBUTES[key].name) == NULL) {
+        return true;
+    }
     while (*filter != '\0' && receiver_next(&filter, name)) {
-        if (strchr(name, '*') == NULL &&
-            api_resolve_name(call, key == RECEIVER_KEY_VIPS ? OBJECT_VIP : key == RECEIVER_KEY_NODES ? OBJECT_NODE : OBJECT_GROUP, name) == SLOT_NONE) {
+        if (strchr(name, '*') == NULL && api_resolve_name(call, type, name) == SLOT_NONE) {
             return false;
         }
     }
     return true;
 }
 
+static bool validate_receiver_filters(const struct api_call *call, const struct receiver *receiver)
+{
+    _Static_assert(RECEIVER_KEYS_N - RECEIVER_KEY_VIPS == 3, "each filter is validated here");
+    if (!validate_filter_names(call, receiver, RECEIVER_KEY_VIPS, OBJECT_VIP)) {
+        return false;
+    }
+    if (!validate_filter_names(call, receiver, RECEIVER_KEY_GROUPS, OBJECT_GROUP)) {
+        return false;
+    }
+    return validate_filter_names(call, receiver, RECEIVER_KEY_NODES, OBJECT_NODE);
+}
+
 bool api_validate_receiver_command(const struct api_call *call, struct command *command)
 {
     const struct receiver *receiver = &command->notify.spec;
-    const char *wrong = receiver_wrong(receiver);
+    const char *error = receiver_wrong(receiver);
 
-    for (int key = RECEIVER_KEY_VIPS; key < RECEIVER_KEYS_N && !call->request->force; key++) {
-        if (value_get(api_get_arg(call, "set"), RECEIVER_ATTRIBUTES[key].name) != NULL &&
-            !names_exist(call, key, receiver_value(receiver, key))) {
-            return false;
-        }
-    }
-    if (wrong != NULL) {
-        api_reject(call, CONTROL_USAGE, "vipctl notify add --help has examples", "notification %s %s", receiver->name, wrong);
+    if (!call->request->force && !validate_receiver_filters(call, receiver)) {
         return false;
     }
-    return api_require_format(call, 2, "notifications");
+
+    if (error != NULL) {
+        api_reject(call, CONTROL_USAGE, "vipctl notify add --help has examples", "notification %s %s",
+                   receiver->name, error);
+        return false;
+    }
+    return api_require_format(call, FORMAT_WITH_NOTIFICATIONS, "notifications");
 }
 
 bool api_send_test_notification(const struct api_call *call, struct command *command)
@@ -108,15 +138,25 @@ bool api_send_test_notification(const struct api_call *call, struct command *com
 
 bool api_is_noop_receiver_command(const struct table *table, const struct command *command)
 {
-    int slot = command->notify.name[0] == '\0' ? SLOT_NONE : table_receiver_by_name(table, command->notify.name);
-
-    return command->type == COMMAND_NOTIFY_SET && slot != SLOT_NONE &&
-           streq(command->notify.spec.name, command->notify.name) && receiver_equal(&command->notify.spec, &table->receivers[slot]);
+    if (command->notify.name[0] == '\0') {
+        return false; /* The command adds a new receiver. */
+    }
+    int slot = table_receiver_by_name(table, command->notify.name);
+    if (slot == SLOT_NONE) {
+        return false;
+    }
+    return streq(command->notify.spec.name, command->notify.name) &&
+           receiver_equal(&command->notify.spec, &table->receivers[slot]);
 }
 
-void api_put_test_event_number(const struct api_call *call, const struct outcome *outcome, struct value *result)
+void api_put_test_event_number(const struct api_call *call, const struct outcome *outcome,
+                               struct value *result)
 {
-    FOR_ENTRIES_BEFORE(entry, call->table, call->table->n_history, outcome->index != 0 ? HISTORY_MAX : 0) {
+    if (outcome->index == 0) {
+        return;
+    }
+
+    FOR_ENTRIES_BEFORE(entry, call->table, call->table->n_history, HISTORY_MAX) {
         if (entry->index < outcome->index) {
             return;
         }
@@ -126,13 +166,10 @@ void api_put_test_event_number(const struct api_call *call, const struct outcome
     }
 }
 
-/* ------------------------------------------------------------------------------------------------- status and doctor */
-
-#define LATELY_MS 86400000 /* for so long a loss is told */
-
 void api_add_notification_findings(const struct api_call *call)
 {
-    unsigned n = 0, well = 0;
+    unsigned n_receivers = 0;
+    unsigned n_healthy = 0;
 
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
         const struct receiver *receiver = &call->table->receivers[slot];
@@ -142,16 +179,20 @@ void api_add_notification_findings(const struct api_call *call)
             continue;
         }
         const char *advice = api_format(call, "vipctl notify test %s tries it at once", receiver->name);
-        if (state_of(call->view, slot, &state) && state.tries > 0) {
-            api_add_problem(call, "notifications", advice, "notification %s cannot be delivered (tries: %u): %s", receiver->name, state.tries, state.why);
-        } else if (receiver->lost > 0 && call->view->wall_ms - receiver->lost_ms < LATELY_MS) {
-            api_add_problem(call, "notifications", advice, "a message of notification %s was lost: %s", receiver->name, receiver->why);
+        if (get_delivery_state(call->view, slot, &state) && state.tries > 0) {
+            api_add_problem(call, "notifications", advice,
+                            "notification %s cannot be delivered (tries: %u): %s", receiver->name,
+                            state.tries, state.why);
+        } else if (receiver->lost > 0 && call->view->wall_ms - receiver->lost_ms < LOSS_REPORT_PERIOD_MS) {
+            api_add_problem(call, "notifications", advice, "a message of notification %s was lost: %s",
+                            receiver->name, receiver->why);
         } else {
-            well++;
+            n_healthy++;
         }
-        n++;
+        n_receivers++;
     }
-    if (n > 0 && well == n) {
-        api_add_ok_finding(call, "notifications", "%u notification%s, none lost a message in the last day", n, plural(n));
+    if (n_receivers > 0 && n_healthy == n_receivers) {
+        api_add_ok_finding(call, "notifications", "%u notification%s, none lost a message in the last day",
+                           n_receivers, plural(n_receivers));
     }
 }

@@ -17,8 +17,8 @@ bool api_send_test_notification(const struct api_call *call, struct command *com
 /* Returns whether the COMMAND_NOTIFY_SET `command` would leave the table unchanged. */
 bool api_is_noop_receiver_command(const struct table *table, const struct command *command);
 
-/* Puts into `result` the number of the history entry that a "notify.test" request created, if there is one.
- */
+/* Puts into `result` the number of the history entry that a "notify.test" request created, if there is
+ * one. */
 void api_put_test_event_number(const struct api_call *call, const struct outcome *outcome,
                                struct value *result);
 
