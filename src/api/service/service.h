@@ -71,8 +71,8 @@ struct api_services
     /* Stores the traffic to the backend `at` in `*ret`. Returns false if this node has no counters for it. */
     bool (*traffic)(const void *ud, int service, const struct endpoint *at, struct api_traffic *ret);
 
-    /* Stores the check counters of the backend `at` in `*ret`. Returns false if this node does not check it.
-     */
+    /* Stores the check counters of the backend `at` in `*ret`. Returns false if this node does not check
+     * it. */
     bool (*checks)(const void *ud, int service, const struct endpoint *at, struct api_backend_checks *ret);
 };
 

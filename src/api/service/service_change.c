@@ -1,4 +1,4 @@
-/* Changes of services. */
+/* Translates changes of services and their backends into commands for the Raft log. */
 
 #include "api/service/service_change.h"
 
@@ -12,157 +12,236 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-static bool read_backend(const struct api_call *call, struct service *service, const char *text)
-{
-    const char *wrong = service_read(service, SERVICE_TO, text);
+/* service_backend() returns this value if an address without a port matches several backends. */
+#define BACKEND_AMBIGUOUS (-2)
 
-    if (wrong != NULL) {
-        api_reject(call, CONTROL_USAGE, NULL, "add: '%.60s' %s", text, wrong);
+/* Parses a backend like "10.0.0.11:8443=50", and adds it to `service`. Returns false after rejecting the
+ * request. */
+static bool parse_backend(const struct api_call *call, struct service *service, const char *string)
+{
+    const char *error = service_read(service, SERVICE_TO, string);
+
+    if (error != NULL) {
+        api_reject(call, CONTROL_USAGE, NULL, "add: '%.60s' %s", string, error);
         return false;
     }
     return true;
 }
 
-/* -------------------------------------------------------------------------------------------------- single backends */
-
-static bool say_no_backend(const struct api_call *call, const struct service *service, int found, const char *text)
+/* Returns the index of the backend that `string` names, as "10.0.0.11" or "10.0.0.11:8443". Returns SLOT_NONE
+ * or BACKEND_AMBIGUOUS if `string` names no single backend. `*ret_endpoint` receives the parsed string. */
+static int find_backend_by_string(const struct service *service, const char *string,
+                                  struct endpoint *ret_endpoint)
 {
-    api_reject(call, found == SLOT_NONE ? CONTROL_NOT_FOUND : CONTROL_USAGE,
-               api_format(call, "vipctl service show %s lists them", service->name),
-               found == SLOT_NONE ? "service %s has no backend \"%.80s\""
-                                  : "service %s has several backends %.80s: say which port, too",
-               service->name, text);
-    return false;
+    if (!service_endpoint(string, ret_endpoint)) {
+        return SLOT_NONE;
+    }
+    return service_backend(service, ret_endpoint);
 }
 
-/* Takes "10.0.0.11" or "10.0.0.11:8443" out of the service. */
-static bool remove_backend(const struct api_call *call, struct service *service, const char *text)
+/* Rejects a request that names no single backend. `index` is the negative result of
+ * find_backend_by_string(). */
+static void reject_unknown_backend(const struct api_call *call, const struct service *service, int index,
+                                   const char *string)
+{
+    const char *hint = api_format(call, "vipctl service show %s lists them", service->name);
+
+    if (index == SLOT_NONE) {
+        api_reject(call, CONTROL_NOT_FOUND, hint, "service %s has no backend \"%.80s\"", service->name,
+                   string);
+    } else {
+        api_reject(call, CONTROL_USAGE, hint, "service %s has several backends %.80s: say which port, too",
+                   service->name, string);
+    }
+}
+
+/* Removes a backend like "10.0.0.11" or "10.0.0.11:8443" from `service`. Returns false after rejecting the
+ * request. */
+static bool remove_backend(const struct api_call *call, struct service *service, const char *string)
 {
     struct endpoint at;
-    int found = service_endpoint(text, &at) ? service_backend(service, &at) : SLOT_NONE;
+    int index = find_backend_by_string(service, string, &at);
 
-    if (found < 0) {
-        return say_no_backend(call, service, found, text);
+    if (index < 0) {
+        reject_unknown_backend(call, service, index, string);
+        return false;
     }
     service->n_backends--;
-    memmove(&service->backends[found], &service->backends[found + 1], (size_t)(service->n_backends - found) * sizeof service->backends[0]);
+    memmove(&service->backends[index], &service->backends[index + 1],
+            (size_t)(service->n_backends - index) * sizeof service->backends[0]);
     memset(&service->backends[service->n_backends], 0, sizeof service->backends[0]);
     return true;
 }
 
-/* "10.0.0.11:8443=50"; one that is there keeps its weight, unless another is given. */
-static bool add_backend(const struct api_call *call, struct service *service, const char *text)
+/* Adds a backend like "10.0.0.11:8443=50" to `service`. A backend that the service already has keeps its
+ * weight, unless `string` gives a new one. Returns false after rejecting the request. */
+static bool add_backend(const struct api_call *call, struct service *service, const char *string)
 {
-    char host[ENDPOINT_TEXT_MAX];
-    size_t len = strcspn(text, "=");
+    char address[ENDPOINT_TEXT_MAX];
+    size_t address_len = strcspn(string, "=");
+    bool has_weight = string[address_len] == '=';
     struct endpoint at;
-    int found = SLOT_NONE;
+    int index = SLOT_NONE;
 
-    if (len < sizeof host) {
-        memcpy(host, text, len);
-        host[len] = '\0';
-        found = service_endpoint(host, &at) ? service_backend(service, &at) : SLOT_NONE;
+    if (address_len < sizeof address) {
+        memcpy(address, string, address_len);
+        address[address_len] = '\0';
+        index = find_backend_by_string(service, address, &at);
     }
-    if (found == -2) {
-        return say_no_backend(call, service, found, host);
+    if (index == BACKEND_AMBIGUOUS) {
+        reject_unknown_backend(call, service, index, address);
+        return false;
     }
-    if (found >= 0 && (text[len] == '=' || at.port != 0 || service->backends[found].at.port == 0)) {
-        struct service one = { .n_backends = 0 };
 
-        if (!read_backend(call, &one, text)) {
-            return false;
-        }
-        service->backends[found].weight = text[len] == '=' ? one.backends[0].weight : service->backends[found].weight;
-        return true;
+    /* A bare address is a new backend if the existing backend with that address has a port. */
+    bool exists = index >= 0 && (has_weight || at.port != 0 || service->backends[index].at.port == 0);
+    if (!exists) {
+        return parse_backend(call, service, string);
     }
-    return read_backend(call, service, text);
+
+    struct service parsed = {.n_backends = 0};
+    if (!parse_backend(call, &parsed, string)) {
+        return false;
+    }
+    if (has_weight) {
+        service->backends[index].weight = parsed.backends[0].weight;
+    }
+    return true;
 }
 
-/* Each item of a list of texts, in which commas part more of them. */
-static bool change_backends(const struct api_call *call, struct service *service, const char *key,
-                            bool (*change)(const struct api_call *, struct service *, const char *))
+/* Calls `change` for each backend in the request's argument `key`, an array of comma-separated lists. Returns
+ * false after rejecting the request. */
+static bool change_listed_backends(const struct api_call *call, struct service *service, const char *key,
+                                   bool (*change)(const struct api_call *, struct service *, const char *))
 {
-    const struct value *list = api_get_arg(call, key);
+    const struct value *lists = api_get_arg(call, key);
 
-    for (const struct value *one = value_is(list, VALUE_ARRAY) ? value_first(list) : NULL; one != NULL; one = one->next) {
-        for (const char *text = value_as_string(one, ""), *end; text != NULL; text = *end == ',' ? end + 1 : NULL) {
-            text += strspn(text, " ");
-            end = text + strcspn(text, ",");
-            if (!change(call, service, PHRASE("%.*s", (int)(end - text), text))) {
+    if (!value_is(lists, VALUE_ARRAY)) {
+        return true;
+    }
+    FOR_ITEMS(list, lists) {
+        const char *rest = value_as_string(list, "");
+
+        while (true) {
+            rest += strspn(rest, " ");
+            size_t len = strcspn(rest, ",");
+            if (!change(call, service, PHRASE("%.*s", (int)len, rest))) {
                 return false;
             }
+            if (rest[len] != ',') {
+                break;
+            }
+            rest += len + 1;
         }
     }
     return true;
 }
 
-/* ---------------------------------------------------------------------------------------------------------- changes */
+/* Returns what an incomplete service lacks, in words for an error message, or NULL if the service is
+ * complete. */
+static const char *find_missing_service_option(const struct api_call *call, const struct service *service)
+{
+    if (service->n_vips == 0) {
+        return "--vip";
+    }
+    if (service->n_ports == 0) {
+        return "--port";
+    }
+    if (service->n_backends == 0) {
+        return api_get_arg(call, "remove") != NULL ? "a backend" : "--to";
+    }
+    return NULL;
+}
 
 bool api_complete_service_command(const struct api_call *call, struct command *command)
 {
     struct service *service = &command->service.spec;
 
-    if (!change_backends(call, service, "remove", remove_backend) || !change_backends(call, service, "add", add_backend)) {
+    if (!change_listed_backends(call, service, "remove", remove_backend)) {
         return false;
     }
-    const char *lacks = service->n_vips == 0       ? "--vip"
-                        : service->n_ports == 0    ? "--port"
-                        : service->n_backends > 0  ? NULL
-                        : api_get_arg(call, "remove")  ? "a backend"
-                                                   : "--to";
-    if (lacks != NULL) {
-        api_reject(call, CONTROL_USAGE, "vipctl service add --help has examples", "a service needs %s", lacks);
+
+    if (!change_listed_backends(call, service, "add", add_backend)) {
+        return false;
+    }
+    const char *missing = find_missing_service_option(call, service);
+    if (missing != NULL) {
+        api_reject(call, CONTROL_USAGE, "vipctl service add --help has examples", "a service needs %s",
+                   missing);
         return false;
     }
     return true;
 }
 
-void api_warn_of_unbracketed_ports(const struct table *table, struct value_arena *arena, uint64_t since, struct value *warnings)
+void api_warn_of_unbracketed_ports(const struct table *table, struct value_arena *arena, uint64_t min_index,
+                                   struct value *warnings)
 {
-    struct endpoint at;
+    struct endpoint intended;
 
     FOR_FIRST(service, table->services, table->services_end) {
-        for (int i = 0; service->name[0] != '\0' && service->changed >= since && i < service->n_backends; i++) {
-            if (service_hides_port(service, &service->backends[i], &at)) {
-                value_say(arena, warnings, "service %s: backend %s is one address, without a port; with port %u it is written %s",
-                          service->name, SERVICE_ENDPOINT_TEXT(&service->backends[i].at), at.port, ENDPOINT_TEXT(&at));
+        if (service->name[0] == '\0' || service->changed < min_index) {
+            continue;
+        }
+
+        for (int i = 0; i < service->n_backends; i++) {
+            if (service_hides_port(service, &service->backends[i], &intended)) {
+                value_say(
+                    arena, warnings,
+                    "service %s: backend %s is one address, without a port; with port %u it is written %s",
+                    service->name, SERVICE_ENDPOINT_TEXT(&service->backends[i].at), intended.port,
+                    ENDPOINT_TEXT(&intended));
             }
         }
     }
 }
 
-/* Whether somebody is left for new connections of the backend's address family, those that fail aside. */
-static bool others_take(const struct service *service, int but, uint32_t failing)
+/* Returns whether another backend of the same address family as the backend `self` accepts new connections.
+ * Backends in the bit set `failing` do not count. */
+static bool has_other_active_backend(const struct service *service, int self, uint32_t failing)
 {
     for (int i = 0; i < service->n_backends; i++) {
-        if (i != but && !service->backends[i].draining && !has_bit(failing, i) &&
-            service->backends[i].at.addr.family == service->backends[but].at.addr.family) {
+        if (i != self && !service->backends[i].draining && !has_bit(failing, i) &&
+            service->backends[i].at.addr.family == service->backends[self].at.addr.family) {
             return true;
         }
     }
     return false;
 }
 
-static bool may_drain(const struct api_call *call, int slot, int backend, const char *text)
+/* Checks that draining `backend` leaves another backend for new connections. --force skips the check. Returns
+ * false after rejecting the request. */
+static bool validate_backend_drain(const struct api_call *call, int slot, int backend, const char *string)
 {
     const struct service *service = &call->table->services[slot];
     uint32_t failing = api_service_health(service, api_get_primary_service_report(call, slot)).failing;
-    bool last = !others_take(service, backend, 0), last_good = !has_bit(failing, backend) && !others_take(service, backend, failing);
+    bool is_last = !has_other_active_backend(service, backend, 0);
+    bool is_last_healthy = !has_bit(failing, backend) && !has_other_active_backend(service, backend, failing);
 
-    if (service->backends[backend].draining || call->request->force || (!last && !last_good)) {
+    if (service->backends[backend].draining || call->request->force) {
         return true;
     }
-    api_reject(call, CONTROL_UNSAFE, "--force does it nevertheless",
-               last ? "%s is the last backend that takes new connections: they would get no answer"
-                    : "%s is the last backend that does not fail its check: new connections would go to those that do",
-               text);
-    return false;
+
+    if (is_last) {
+        api_reject(call, CONTROL_UNSAFE, "--force does it nevertheless",
+                   "%s is the last backend that takes new connections: they would get no answer", string);
+        return false;
+    }
+
+    if (is_last_healthy) {
+        api_reject(
+            call, CONTROL_UNSAFE, "--force does it nevertheless",
+            "%s is the last backend that does not fail its check: new connections would go to those that do",
+            string);
+        return false;
+    }
+
+    return true;
 }
 
 bool api_set_backend_draining(const struct api_call *call, struct command *command)
 {
     bool on = streq(call->request->op, "service.drain");
-    const char *text = api_get_string_arg(call, "backend");
+    const char *string = api_get_string_arg(call, "backend");
     int slot = api_resolve_service(call, api_get_string_arg(call, "name"));
     struct endpoint at;
 
@@ -170,11 +249,15 @@ bool api_set_backend_draining(const struct api_call *call, struct command *comma
         return false;
     }
     const struct service *service = &call->table->services[slot];
-    int backend = text == NULL || !service_endpoint(text, &at) ? SLOT_NONE : service_backend(service, &at);
-    if (backend < 0) {
-        return say_no_backend(call, service, backend, text != NULL ? text : "");
+    int backend = SLOT_NONE;
+    if (string != NULL) {
+        backend = find_backend_by_string(service, string, &at);
     }
-    if (on && !may_drain(call, slot, backend, text)) {
+    if (backend < 0) {
+        reject_unknown_backend(call, service, backend, string != NULL ? string : "");
+        return false;
+    }
+    if (on && !validate_backend_drain(call, slot, backend, string)) {
         return false;
     }
     command->type = COMMAND_SERVICE_DRAIN;
@@ -186,17 +269,18 @@ bool api_set_backend_draining(const struct api_call *call, struct command *comma
 
 bool api_is_noop_service_command(const struct table *table, const struct command *command)
 {
-    const char *name = command->type == COMMAND_SERVICE_DRAIN ? command->service_drain.name : command->service.name;
+    const char *name =
+        command->type == COMMAND_SERVICE_DRAIN ? command->service_drain.name : command->service.name;
     int slot = name[0] == '\0' ? SLOT_NONE : table_service_by_name(table, name);
 
     if (slot == SLOT_NONE) {
         return false;
     }
-    const struct service *now = &table->services[slot];
+    const struct service *current = &table->services[slot];
     if (command->type == COMMAND_SERVICE_DRAIN) {
-        int backend = service_backend(now, &command->service_drain.at);
-        return backend >= 0 && now->backends[backend].draining == command->service_drain.on;
+        int backend = service_backend(current, &command->service_drain.at);
+        return backend >= 0 && current->backends[backend].draining == command->service_drain.on;
     }
-    return command->type == COMMAND_SERVICE_SET && streq(command->service.spec.name, now->name) &&
-           service_equal(&command->service.spec, now);
+    return command->type == COMMAND_SERVICE_SET && streq(command->service.spec.name, current->name) &&
+           service_equal(&command->service.spec, current);
 }

@@ -9,8 +9,8 @@
  * that the service is complete. Returns false after rejecting the request. */
 bool api_complete_service_command(const struct api_call *call, struct command *command);
 
-/* Translates "service.drain" or "service.undrain" into `command`. Returns false after rejecting the request.
- */
+/* Translates "service.drain" or "service.undrain" into `command`. Returns false after rejecting the
+ * request. */
 bool api_set_backend_draining(const struct api_call *call, struct command *command);
 
 /* Returns whether a COMMAND_SERVICE_SET or COMMAND_SERVICE_DRAIN would leave the table unchanged. */

@@ -1,4 +1,4 @@
-/* Which backend a client of a service gets, and why. */
+/* Explains which backend a client of a service gets, and why. */
 
 #include "api/service/service_explain.h"
 
@@ -13,56 +13,70 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-static const char *because(const struct service *service, const struct service_health *health, uint32_t used, int i)
+#define IPV4_LOOPBACK_NET 127
+
+/* Explains why a backend does or does not get new connections. `used` is the bit set of those that do. */
+static const char *explain_backend_use(const struct service *service, const struct service_health *health,
+                                       uint32_t used, int index)
 {
-    uint32_t bit = 1u << i;
-
-    return service->backends[i].draining    ? "it is drained"
-           : (health->failing & bit) != 0   ? (used & bit) != 0 ? "it fails its check, as all do: all are used" : "it fails its check"
-           : (used & bit) == 0              ? "it waits for the first check that passes"
-           : (health->passing & bit) != 0   ? "it passes its check"
-                                            : "it has not been checked yet";
-}
-
-static bool is_allowed(const struct service *service, const struct addr *client)
-{
-    bool allowed = service->n_allow == 0;
-
-    for (int i = 0; i < service->n_allow && !allowed; i++) {
-        allowed = prefix_contains(&service->allow[i], client);
+    if (service->backends[index].draining) {
+        return "it is drained";
     }
-    return allowed;
-}
-
-/* Whether somebody serves the VIPs of that address family. */
-static bool is_held(const struct table *table, const struct service *service, unsigned family, bool *ret_any)
-{
-    bool held = false;
-
-    *ret_any = false;
-    for (int i = 0; i < service->n_vips; i++) {
-        const struct vip *vip = &table->vips[service->vips[i]];
-
-        *ret_any |= vip->address.addr.family == family;
-        held |= vip->address.addr.family == family && vip->owner != SLOT_NONE;
+    if (has_bit(health->failing, index)) {
+        return has_bit(used, index) ? "it fails its check, as all do: all are used" : "it fails its check";
     }
-    return held;
+    if (!has_bit(used, index)) {
+        return "it waits for the first check that passes";
+    }
+    return has_bit(health->passing, index) ? "it passes its check" : "it has not been checked yet";
 }
 
-/* Why the client gets no answer; NULL: it gets one. */
-static const char *why_none(const struct table *table, const struct service *service, const struct addr *client, bool allowed, unsigned n_used)
+static bool is_client_allowed(const struct service *service, const struct addr *client)
 {
-    bool any, held = is_held(table, service, client->family, &any);
-
-    return !any                                     ? client->family == 6 ? "the service has no IPv6 VIP" : "the service has no IPv4 VIP"
-           : !held                                  ? "no node holds its VIP"
-           : !allowed                               ? "the service does not allow this client"
-           : n_used == 0                            ? "every backend is drained"
-                                                    : NULL;
+    FOR_FIRST(prefix, service->allow, service->n_allow) {
+        if (prefix_contains(prefix, client)) {
+            return true;
+        }
+    }
+    return service->n_allow == 0;
 }
 
-/* That on the VIP's link, by which processes of the node reach the service; else that by which the others know it. */
-static struct addr own_address(const struct node *node, const struct addr *vip)
+/* Returns the reason why `client` would get no backend, or NULL if the client would get one. */
+static const char *explain_missing_backend(const struct table *table, const struct service *service,
+                                           const struct addr *client, bool allowed, unsigned n_used)
+{
+    bool has_vip = false;
+    bool has_owned_vip = false;
+
+    FOR_FIRST(slot, service->vips, service->n_vips) {
+        const struct vip *vip = &table->vips[*slot];
+
+        if (vip->address.addr.family != client->family) {
+            continue;
+        }
+        has_vip = true;
+        if (vip->owner != SLOT_NONE) {
+            has_owned_vip = true;
+        }
+    }
+    if (!has_vip) {
+        return client->family == 6 ? "the service has no IPv6 VIP" : "the service has no IPv4 VIP";
+    }
+    if (!has_owned_vip) {
+        return "no node holds its VIP";
+    }
+    if (!allowed) {
+        return "the service does not allow this client";
+    }
+    if (n_used == 0) {
+        return "every backend is drained";
+    }
+    return NULL;
+}
+
+/* Returns the source address that a process on `node` uses to reach `vip`. That is the node's address in the
+ * VIP's subnet or, if it has none, its address in the cluster. */
+static struct addr get_node_source_address(const struct node *node, const struct addr *vip)
 {
     FOR_FIRST(link, node->links, node->n_links) {
         FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
@@ -74,89 +88,113 @@ static struct addr own_address(const struct node *node, const struct addr *vip)
     return node->at.addr;
 }
 
-/* A process of the owner, which comes from the owner's own address. */
-static void name_owner(const struct table *table, const struct service *service, struct addr *client)
+static bool is_loopback_address(const struct addr *addr)
 {
-    static const uint8_t LOOPBACK6[16] = { [15] = 1 };
+    static const uint8_t IPV6_LOOPBACK[16] = {[15] = 1};
+
+    if (addr->family == 4) {
+        return addr->bytes[0] == IPV4_LOOPBACK_NET;
+    }
+    return memcmp(addr->bytes, IPV6_LOOPBACK, sizeof IPV6_LOOPBACK) == 0;
+}
+
+/* A loopback address stands for a process on the owner of the service's VIPs. Replaces such a `*client` by
+ * the address from which the process would connect. */
+static void resolve_loopback_client(const struct table *table, const struct service *service,
+                                    struct addr *client)
+{
     uint64_t owners = api_get_service_owners(table, service);
-    bool loopback = client->family == 4 ? client->bytes[0] == 127 : memcmp(client->bytes, LOOPBACK6, sizeof LOOPBACK6) == 0;
 
-    for (int i = 0; i < service->n_vips && loopback && owners != 0; i++) {
+    if (owners == 0 || !is_loopback_address(client)) {
+        return;
+    }
+
+    for (int i = 0; i < service->n_vips; i++) {
         const struct addr *vip = &table->vips[service->vips[i]].address.addr;
-        struct addr own = own_address(&table->nodes[__builtin_ctzll(owners)], vip);
+        struct addr source = get_node_source_address(&table->nodes[__builtin_ctzll(owners)], vip);
 
-        if (vip->family == client->family && own.family == client->family) {
-            *client = own;
+        if (vip->family == client->family && source.family == client->family) {
+            *client = source;
             return;
         }
     }
 }
 
-/* The client that is asked for; without an address: any, of a VIP's family. False after the refusal. */
-static bool read_client(const struct api_call *call, const struct service *service, struct endpoint *ret)
+/* Parses the request's `client` argument into `*ret`. If the argument is missing, `*ret` has only the address
+ * family of the service's first VIP. Returns false after rejecting the request. */
+static bool parse_client_arg(const struct api_call *call, const struct service *service, struct endpoint *ret)
 {
-    const char *text = api_get_string_arg(call, "client");
+    const char *string = api_get_string_arg(call, "client");
 
-    *ret = (struct endpoint){ .addr = { .family = call->table->vips[service->vips[0]].address.addr.family } };
-    if (text != NULL && !service_endpoint(text, ret)) {
+    *ret = (struct endpoint){.addr = {.family = call->table->vips[service->vips[0]].address.addr.family}};
+    if (string != NULL && !service_endpoint(string, ret)) {
         api_reject(call, CONTROL_USAGE, "vipctl explain service web --client 192.0.2.7:50000",
-                   "\"%.80s\" is no client: expected ADDRESS or ADDRESS:PORT", text);
+                   "\"%.80s\" is no client: expected ADDRESS or ADDRESS:PORT", string);
         return false;
     }
     return true;
 }
 
-/* {service, client, allowed, backend, why, any, slot, node, backends: [{address, port, used, because}]}: the backend of a client that connects
- * now; `why` there is none, or `any` of those that are used. */
 struct value *api_explain_service(const struct api_call *call, const char *name)
 {
     const struct table *table = call->table;
-    const char *text = api_get_string_arg(call, "client");
-    int slot = api_resolve_service(call, name), of[BACKENDS_MAX];
-    struct slots_backend backends[BACKENDS_MAX];
+    const char *client_arg = api_get_string_arg(call, "client");
+    int slot = api_resolve_service(call, name);
+    int pool_to_index[BACKENDS_MAX];
+    struct slots_backend pool[BACKENDS_MAX]; /* the backends that can get this client */
     struct endpoint client;
-    char endpoint[ENDPOINT_TEXT_MAX];
-    unsigned n = 0;
+    char backend_string[ENDPOINT_TEXT_MAX];
+    unsigned n_pool = 0;
 
     if (slot == SLOT_NONE) {
         return NULL;
     }
     const struct service *service = &table->services[slot];
-    if (!read_client(call, service, &client)) {
+    if (!parse_client_arg(call, service, &client)) {
         return NULL;
     }
-    name_owner(table, service, &client.addr);
+    resolve_loopback_client(table, service, &client.addr);
     struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
     uint32_t used = service_used(service, &health, NULL);
-    bool allowed = text == NULL || is_allowed(service, &client.addr);
+    bool allowed = client_arg == NULL || is_client_allowed(service, &client.addr);
     const struct service *chooser = service_chooser(table, service);
     struct value *rows = value_array(call->arena);
     for (int i = 0; i < service->n_backends; i++) {
         const struct backend *backend = &service->backends[i];
 
-        if (backend->at.addr.family != client.addr.family && text != NULL) {
+        if (backend->at.addr.family != client.addr.family && client_arg != NULL) {
             continue;
         }
         if (has_bit(used, i)) {
-            backends[n] = (struct slots_backend){ .at = backend->at, .weight = backend->weight, .place = service_place(chooser, backend) };
-            of[n++] = i;
+            pool[n_pool] = (struct slots_backend){
+                .at = backend->at, .weight = backend->weight, .place = service_place(chooser, backend)};
+            pool_to_index[n_pool] = i;
+            n_pool++;
         }
-        const char *unanswered = api_describe_unanswered_connections(call, slot, i);
+        const char *reason = api_describe_unanswered_connections(call, slot, i);
+        if (reason == NULL) {
+            reason = explain_backend_use(service, &health, used, i);
+        }
         value_push(call->arena, rows,
-                   value_row(call->arena, "address %s, port %u, used %d, because %s", ADDR_TEXT(&backend->at.addr),
-                             service_port_of(service, backend), has_bit(used, i),
-                             unanswered != NULL ? unanswered : because(service, &health, used, i)));
+                   value_row(call->arena, "address %s, port %u, used %d, because %s",
+                             ADDR_TEXT(&backend->at.addr), service_port_of(service, backend),
+                             has_bit(used, i), reason));
     }
-    const char *why = why_none(table, service, &client.addr, allowed, n);
-    bool open = text == NULL || (!service->sticky && client.port == 0); /* what the choice depends on */
-    bool any = why == NULL && open && n > 1;
-    struct value *result = value_row(call->arena, "service %s, client %s, node %s, allowed %d, any %d, backends %p, why %s", service->name, text,
-                                     api_get_node_name(table, api_get_primary_service_node(call, service)), allowed, any, rows, why);
-    if (why == NULL && !any) {
-        unsigned at = open ? 0 : slot_of(&client.addr, service->sticky ? 0 : client.port, chooser->seed);
-        const struct backend *chosen = &service->backends[of[slots_find(backends, n, at)]];
-        const struct endpoint to = { .addr = chosen->at.addr, .port = service_port_of(service, chosen) };
-        value_fill(call->arena, result, "backend %s, slot %u", endpoint_format(&to, endpoint), at);
+    const char *why = explain_missing_backend(table, service, &client.addr, allowed, n_pool);
+    /* The choice depends on the client's address and, unless the service is sticky, on the client's port. */
+    bool is_client_vague = client_arg == NULL || (!service->sticky && client.port == 0);
+    bool any_backend = why == NULL && is_client_vague && n_pool > 1;
+    struct value *result = value_row(
+        call->arena, "service %s, client %s, node %s, allowed %d, any %d, backends %p, why %s", service->name,
+        client_arg, api_get_node_name(table, api_get_primary_service_node(call, service)), allowed,
+        any_backend, rows, why);
+    if (why == NULL && !any_backend) {
+        uint16_t hashed_port = service->sticky ? 0 : client.port;
+        unsigned hash_slot = is_client_vague ? 0 : slot_of(&client.addr, hashed_port, chooser->seed);
+        const struct backend *chosen = &service->backends[pool_to_index[slots_find(pool, n_pool, hash_slot)]];
+        const struct endpoint to = {.addr = chosen->at.addr, .port = service_port_of(service, chosen)};
+        value_fill(call->arena, result, "backend %s, slot %u", endpoint_format(&to, backend_string),
+                   hash_slot);
     } else {
         value_put_string(call->arena, result, "backend", NULL);
     }

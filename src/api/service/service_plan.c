@@ -1,4 +1,4 @@
-/* What becomes of the connections of services when VIPs move, nodes fail or the table changes. */
+/* Predicts what happens to the connections of services when VIPs move, nodes fail or the table changes. */
 
 #include "api/service/service_plan.h"
 
@@ -12,34 +12,34 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-static const char *connections(const struct api_call *call, uint64_t n)
+static const char *format_connection_count(const struct api_call *call, uint64_t n)
 {
     return api_format(call, "%ju connection%s", n, plural(n));
 }
 
-/* Open now, through all owners of its VIPs; of one backend, or of all (-1). */
-static uint64_t open_of(const struct api_call *call, int slot, int backend)
+/* Returns the open connections of the service in `slot`, including those to backends that were removed. */
+static uint64_t count_service_connections(const struct api_call *call, int slot)
 {
-    uint64_t n = 0;
+    uint64_t n_open = 0;
 
     for (int i = 0; i < service_n_known(&call->table->services[slot]); i++) {
-        n += backend < 0 || backend == i ? api_sum_backend_load(call, slot, i).open : 0;
+        n_open += api_sum_backend_load(call, slot, i).open;
     }
-    return n;
+    return n_open;
 }
 
-static void put_row(const struct api_call *call, struct value *rows, int slot, uint64_t ended, unsigned percent, struct value *text)
+static void add_effect_row(const struct api_call *call, struct value *rows, int slot, uint64_t n_ended,
+                           unsigned moved_percent, struct value *text)
 {
     value_push(call->arena, rows,
-               value_row(call->arena, "name %s, connections %ju, ended %ju, moved_percent %u, text %p", call->table->services[slot].name,
-                         open_of(call, slot, -1), ended, percent, text));
+               value_row(call->arena, "name %s, connections %ju, ended %ju, moved_percent %u, text %p",
+                         call->table->services[slot].name, count_service_connections(call, slot), n_ended,
+                         moved_percent, text));
 }
 
-/* ------------------------------------------------------------------------------------------------------------ moves */
-
-static const struct move *move_of(const struct move *moves, uint32_t n, int vip)
+static const struct move *find_move_of_vip(const struct move *moves, uint32_t n_moves, int vip)
 {
-    FOR_FIRST(move, moves, n) {
+    FOR_FIRST(move, moves, n_moves) {
         if (move->vip == vip) {
             return move;
         }
@@ -47,90 +47,169 @@ static const struct move *move_of(const struct move *moves, uint32_t n, int vip)
     return NULL;
 }
 
-/* Those that would go to backends which are not used any more, in percent of the new connections of one address family. */
-static unsigned moved_percent(const struct service *before, uint32_t used_before, const struct service *after, uint32_t used_after, unsigned family)
+/* The assignment of hash slots to the backends of one address family. */
+struct backend_assignment
 {
-    const struct service *of[2] = { before, after };
-    const uint32_t used[2] = { used_before, used_after };
-    struct slots_backend pools[2][BACKENDS_MAX];
-    uint8_t slots[2][SLOTS_N];
-    unsigned n[2] = { 0, 0 }, moved = 0;
+    unsigned n_backends;
+    struct slots_backend backends[BACKENDS_MAX];
+    uint8_t slots[SLOTS_N]; /* indexes into `backends`; unset if there is no backend */
+};
 
-    for (int side = 0; side < 2; side++) {
-        for (int i = 0; i < of[side]->n_backends; i++) {
-            const struct backend *backend = &of[side]->backends[i];
+/* Distributes the hash slots among those backends of `family` that are in the bit set `used`. */
+static void assign_hash_slots(const struct service *service, uint32_t used, unsigned family,
+                              struct backend_assignment *ret)
+{
+    ret->n_backends = 0;
+    for (int i = 0; i < service->n_backends; i++) {
+        const struct backend *backend = &service->backends[i];
 
-            if (has_bit(used[side], i) && backend->at.addr.family == family) {
-                pools[side][n[side]++] = (struct slots_backend){ .at = backend->at, .weight = backend->weight, .place = backend->place };
-            }
-        }
-        if (n[side] > 0) {
-            slots_fill(pools[side], n[side], slots[side]);
+        if (has_bit(used, i) && backend->at.addr.family == family) {
+            ret->backends[ret->n_backends++] =
+                (struct slots_backend){.at = backend->at, .weight = backend->weight, .place = backend->place};
         }
     }
-    for (int i = 0; n[0] > 0 && n[1] > 0 && i < SLOTS_N; i++) {
-        const struct endpoint *a = &pools[0][slots[0][i]].at, *b = &pools[1][slots[1][i]].at;
-        moved += !addr_equal(&a->addr, &b->addr) || a->port != b->port;
+    if (ret->n_backends > 0) {
+        slots_fill(ret->backends, ret->n_backends, ret->slots);
     }
-    return n[0] > 0 && n[1] == 0 ? 100 : (moved * 100 + SLOTS_N / 2) / SLOTS_N;
 }
 
-static unsigned most_moved(const struct service *before, uint32_t used_before, const struct service *after, uint32_t used_after)
+/* Returns the percentage of the new connections of `family` that would go to another backend after a
+ * change. */
+static unsigned compute_family_moved_percent(const struct service *before, uint32_t used_before,
+                                             const struct service *after, uint32_t used_after,
+                                             unsigned family)
 {
-    unsigned four = moved_percent(before, used_before, after, used_after, 4), six = moved_percent(before, used_before, after, used_after, 6);
+    struct backend_assignment old;
+    struct backend_assignment new;
+    unsigned n_moved = 0;
 
-    return MAX(four, six);
+    assign_hash_slots(before, used_before, family, &old);
+    assign_hash_slots(after, used_after, family, &new);
+    if (old.n_backends == 0) {
+        return 0;
+    }
+    if (new.n_backends == 0) {
+        return 100;
+    }
+    for (int i = 0; i < SLOTS_N; i++) {
+        const struct endpoint *from = &old.backends[old.slots[i]].at;
+        const struct endpoint *to = &new.backends[new.slots[i]].at;
+
+        if (!addr_equal(&from->addr, &to->addr) || from->port != to->port) {
+            n_moved++;
+        }
+    }
+    return (n_moved * 100 + SLOTS_N / 2) / SLOTS_N;
 }
 
-struct value *api_predict_move_effects_on_services(const struct api_call *call, const struct move *moves, uint32_t n, const uint64_t *nowhere, uint64_t failed)
+/* Returns the larger of the percentages of new IPv4 and IPv6 connections that would change their backend. */
+static unsigned compute_moved_percent(const struct service *before, uint32_t used_before,
+                                      const struct service *after, uint32_t used_after)
+{
+    unsigned ipv4 = compute_family_moved_percent(before, used_before, after, used_after, 4);
+    unsigned ipv6 = compute_family_moved_percent(before, used_before, after, used_after, 6);
+
+    return MAX(ipv4, ipv6);
+}
+
+/* What a set of VIP moves and node failures means for one service. */
+struct move_impact
+{
+    const char *new_owner;  /* the node to which one of the service's VIPs moves, or NULL */
+    const char *unheld_vip; /* one of the service's VIPs that loses its owner, or NULL */
+    uint32_t lost_backends; /* bit set of the backends that run on failed nodes */
+};
+
+static struct move_impact assess_move_impact(const struct table *table, const struct service *service,
+                                             const struct move *moves, uint32_t n_moves,
+                                             const uint64_t *unheld_vips, uint64_t failed_nodes)
+{
+    struct move_impact impact = {0};
+
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        const struct move *move = find_move_of_vip(moves, n_moves, *vip);
+
+        if (move != NULL && move->to != SLOT_NONE) {
+            impact.new_owner = api_get_node_name(table, move->to);
+        }
+        if (bits_have(unheld_vips, *vip)) {
+            impact.unheld_vip = table->vips[*vip].name;
+        }
+    }
+    for (int i = 0; i < service->n_backends; i++) {
+        int node = table_node_by_addr(table, &service->backends[i].at.addr);
+
+        if (node != SLOT_NONE && has_bit(failed_nodes, node)) {
+            impact.lost_backends |= 1u << i;
+        }
+    }
+    return impact;
+}
+
+static void add_move_impact_row(const struct api_call *call, struct value *rows, int slot,
+                                const struct move_impact *impact)
+{
+    const struct service *service = &call->table->services[slot];
+    const char *new_owner = impact->new_owner;
+    uint64_t n_open = count_service_connections(call, slot);
+
+    if (impact->unheld_vip != NULL) {
+        add_effect_row(call, rows, slot, n_open, 0,
+                       value_format(call->arena, "nobody would hold %s: %s would end", impact->unheld_vip,
+                                    format_connection_count(call, n_open)));
+        return;
+    }
+    if (impact->lost_backends == 0) {
+        add_effect_row(call, rows, slot, 0, 0,
+                       value_format(call->arena, "%s would go on by way of %s",
+                                    format_connection_count(call, n_open), new_owner));
+        return;
+    }
+
+    char endpoint[ENDPOINT_TEXT_MAX];
+    const char *lost = "failed backends";
+    if (__builtin_popcount(impact->lost_backends) == 1) {
+        lost = service_endpoint_text(&service->backends[__builtin_ctz(impact->lost_backends)].at, endpoint);
+    }
+    uint64_t n_ended = 0;
+    FOR_BITS(backend, impact->lost_backends) {
+        n_ended += api_sum_backend_load(call, slot, backend).open;
+    }
+    struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
+    uint32_t used = service_used(service, &health, NULL);
+    unsigned percent = compute_moved_percent(service, used, service, used & ~impact->lost_backends);
+    add_effect_row(call, rows, slot, n_ended, percent,
+                   value_format(call->arena, "%s to %s would end, %s would go on%s%s",
+                                format_connection_count(call, n_ended), lost,
+                                format_connection_count(call, n_open - n_ended),
+                                new_owner != NULL ? " by way of " : "", new_owner != NULL ? new_owner : ""));
+}
+
+struct value *api_predict_move_effects_on_services(const struct api_call *call, const struct move *moves,
+                                                   uint32_t n_moves, const uint64_t *unheld_vips,
+                                                   uint64_t failed_nodes)
 {
     const struct table *table = call->table;
     struct value *rows = value_array(call->arena);
 
     for (int slot = 0; slot < table->services_end; slot++) {
         const struct service *service = &table->services[slot];
-        const char *to = NULL, *stranded = NULL, *lost = NULL;
-        uint64_t all, ended = 0;
-        uint32_t gone = 0;
-        char text[ENDPOINT_TEXT_MAX];
 
-        for (int i = 0; service->name[0] != '\0' && i < service->n_vips; i++) {
-            const struct move *move = move_of(moves, n, service->vips[i]);
-            to = move != NULL && move->to != SLOT_NONE ? api_get_node_name(table, move->to) : to;
-            stranded = bits_have(nowhere, service->vips[i]) ? table->vips[service->vips[i]].name : stranded;
-        }
-        for (int i = 0; service->name[0] != '\0' && i < service->n_backends; i++) {
-            int node = table_node_by_addr(table, &service->backends[i].at.addr);
-            if (node != SLOT_NONE && has_bit(failed, node)) {
-                gone |= 1u << i;
-                ended += open_of(call, slot, i);
-                lost = service_endpoint_text(&service->backends[i].at, text);
-            }
-        }
-        if (to == NULL && stranded == NULL && gone == 0) {
+        if (service->name[0] == '\0') {
             continue;
         }
-        all = open_of(call, slot, -1);
-        if (stranded != NULL) {
-            put_row(call, rows, slot, all, 0, value_format(call->arena, "nobody would hold %s: %s would end", stranded, connections(call, all)));
-            continue;
+        struct move_impact impact =
+            assess_move_impact(table, service, moves, n_moves, unheld_vips, failed_nodes);
+        if (impact.new_owner != NULL || impact.unheld_vip != NULL || impact.lost_backends != 0) {
+            add_move_impact_row(call, rows, slot, &impact);
         }
-        struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
-        uint32_t used = service_used(service, &health, NULL);
-        unsigned percent = gone != 0 ? most_moved(service, used, service, used & ~gone) : 0;
-        struct value *says = gone == 0 ? value_format(call->arena, "%s would go on by way of %s", connections(call, all), to)
-                                       : value_format(call->arena, "%s to %s would end, %s would go on%s%s", connections(call, ended),
-                                                      (gone & (gone - 1)) != 0 ? "failed backends" : lost, connections(call, all - ended),
-                                                      to != NULL ? " by way of " : "", to != NULL ? to : "");
-        put_row(call, rows, slot, ended, percent, says);
     }
     return rows;
 }
 
-/* ---------------------------------------------------------------------------------------------------------- changes */
-
-/* Also one that was taken out of the service keeps its connections, if there is room to remember it. */
-static bool is_known(const struct service *service, const struct endpoint *at)
+/* Returns whether the connections to the backend `at` survive in `service`. A removed backend keeps its
+ * connections as long as the service has capacity to remember it. */
+static bool service_remembers_backend(const struct service *service, const struct endpoint *at)
 {
     FOR_FIRST(backend, service->backends, service_n_known(service)) {
         if (service_compare_endpoints(&backend->at, at) == 0) {
@@ -140,7 +219,7 @@ static bool is_known(const struct service *service, const struct endpoint *at)
     return false;
 }
 
-/* How much of the traffic is still the service's: the connections of a VIP or port that it gives up end. */
+/* How many of its VIPs or ports a service keeps in a change. A larger value means a larger loss. */
 enum kept
 {
     KEPT_ALL = 0,
@@ -148,30 +227,40 @@ enum kept
     KEPT_NONE,
 };
 
-static enum kept kept_of(const uint16_t *before, unsigned n_before, const uint16_t *now, unsigned n_now)
+static enum kept classify_kept_items(const uint16_t *before, unsigned n_before, const uint16_t *after,
+                                     unsigned n_after)
 {
-    unsigned kept = 0;
+    unsigned n_kept = 0;
 
     for (unsigned i = 0; i < n_before; i++) {
-        bool stays = false;
-
-        for (unsigned k = 0; k < n_now; k++) {
-            stays |= before[i] == now[k];
+        for (unsigned k = 0; k < n_after; k++) {
+            if (before[i] == after[k]) {
+                n_kept++;
+                break;
+            }
         }
-        kept += stays;
     }
-    return kept == n_before ? KEPT_ALL : kept > 0 ? KEPT_PART : KEPT_NONE;
+
+    if (n_kept == n_before) {
+        return KEPT_ALL;
+    }
+
+    return n_kept > 0 ? KEPT_PART : KEPT_NONE;
 }
 
-static enum kept fronts_kept(const struct service *before, const struct service *now)
+static enum kept classify_kept_vips_and_ports(const struct service *before, const struct service *after)
 {
-    enum kept vips = kept_of(before->vips, before->n_vips, now->vips, now->n_vips);
-    enum kept ports = kept_of(before->ports, before->n_ports, now->ports, now->n_ports);
+    enum kept vips = classify_kept_items(before->vips, before->n_vips, after->vips, after->n_vips);
+    enum kept ports = classify_kept_items(before->ports, before->n_ports, after->ports, after->n_ports);
 
-    return before->protocol != now->protocol ? KEPT_NONE : MAX(vips, ports);
+    if (before->protocol != after->protocol) {
+        return KEPT_NONE;
+    }
+
+    return MAX(vips, ports);
 }
 
-static const struct service *same_service(const struct table *table, uint64_t created)
+static const struct service *find_service_by_creation_index(const struct table *table, uint64_t created)
 {
     FOR_FIRST(service, table->services, table->services_end) {
         if (service->name[0] != '\0' && service->created == created) {
@@ -181,41 +270,67 @@ static const struct service *same_service(const struct table *table, uint64_t cr
     return NULL;
 }
 
+/* Adds the row for the service in `slot`, which a change would replace by `after`. */
+static void add_changed_service_row(const struct api_call *call, struct value *rows, int slot,
+                                    const struct service *after)
+{
+    const struct service *before = &call->table->services[slot];
+    const struct api_service *report = api_get_primary_service_report(call, slot);
+    struct service_health health_before = api_service_health(before, report);
+    struct service_health health_after = api_service_health(after, report);
+    unsigned percent = compute_moved_percent(before, service_used(before, &health_before, NULL), after,
+                                             service_used(after, &health_after, NULL));
+    uint64_t n_open = count_service_connections(call, slot);
+
+    switch (classify_kept_vips_and_ports(before, after)) {
+    case KEPT_NONE:
+        add_effect_row(call, rows, slot, n_open, percent,
+                       value_format(call->arena, "%s would end: the service would be elsewhere",
+                                    format_connection_count(call, n_open)));
+        return;
+    case KEPT_PART:
+        add_effect_row(
+            call, rows, slot, n_open, percent,
+            value_format(call->arena,
+                         "up to %s would end: those to VIPs and ports that it would not have any more",
+                         format_connection_count(call, n_open)));
+        return;
+    case KEPT_ALL:
+        break;
+    }
+
+    uint64_t n_ended = 0;
+    for (int i = 0; i < service_n_known(before); i++) {
+        if (!service_remembers_backend(after, &before->backends[i].at)) {
+            n_ended += api_sum_backend_load(call, slot, i).open;
+        }
+    }
+    add_effect_row(
+        call, rows, slot, n_ended, percent,
+        value_format(call->arena,
+                     "%s would go on, %s would end; %u %% of new ones would go to another backend than now",
+                     format_connection_count(call, n_open - n_ended), format_connection_count(call, n_ended),
+                     percent));
+}
+
 struct value *api_predict_change_effects_on_services(const struct api_call *call, const struct table *after)
 {
-    const struct table *table = call->table;
     struct value *rows = value_array(call->arena);
 
-    for (int slot = 0; slot < table->services_end; slot++) {
-        const struct service *before = &table->services[slot];
-        const struct service *now = before->name[0] != '\0' ? same_service(after, before->created) : before;
-        uint64_t ended = 0, all;
+    for (int slot = 0; slot < call->table->services_end; slot++) {
+        const struct service *current = &call->table->services[slot];
 
-        if (now != NULL && now->changed == before->changed) {
+        if (current->name[0] == '\0') {
             continue;
         }
-        all = open_of(call, slot, -1);
-        if (now == NULL) {
-            put_row(call, rows, slot, all, 100, value_format(call->arena, "%s would end", connections(call, all)));
-            continue;
+        const struct service *changed = find_service_by_creation_index(after, current->created);
+        if (changed == NULL) {
+            uint64_t n_open = count_service_connections(call, slot);
+            add_effect_row(call, rows, slot, n_open, 100,
+                           value_format(call->arena, "%s would end", format_connection_count(call, n_open)));
+        } else if (changed->changed != current->changed) {
+            add_changed_service_row(call, rows, slot, changed);
         }
-        const struct api_service *said = api_get_primary_service_report(call, slot);
-        struct service_health was = api_service_health(before, said), is = api_service_health(now, said);
-        for (int i = 0; i < service_n_known(before); i++) {
-            ended += !is_known(now, &before->backends[i].at) ? open_of(call, slot, i) : 0;
-        }
-        unsigned percent = most_moved(before, service_used(before, &was, NULL), now, service_used(now, &is, NULL));
-        enum kept kept = fronts_kept(before, now);
-        if (kept != KEPT_ALL) {
-            put_row(call, rows, slot, all, percent,
-                    value_format(call->arena, kept == KEPT_NONE ? "%s would end: the service would be elsewhere"
-                                                              : "up to %s would end: those to VIPs and ports that it would not have any more",
-                                     connections(call, all)));
-            continue;
-        }
-        put_row(call, rows, slot, ended, percent,
-                value_format(call->arena, "%s would go on, %s would end; %u %% of new ones would go to another backend than now",
-                                 connections(call, all - ended), connections(call, ended), percent));
     }
     return rows;
 }

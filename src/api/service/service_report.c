@@ -11,70 +11,91 @@ const struct api_service *api_get_service_report(const struct api_call *call, in
 {
     const struct api_services *services = call->daemon->services;
 
-    return services == NULL || node == SLOT_NONE ? NULL : services->of(services->ud, node, slot);
+    if (services == NULL || node == SLOT_NONE) {
+        return NULL;
+    }
+
+    return services->of(services->ud, node, slot);
 }
 
-const struct api_backend *api_backend_of(const struct api_service *service, const struct endpoint *at)
+const struct api_backend *api_backend_of(const struct api_service *report, const struct endpoint *at)
 {
-    for (int i = 0; service != NULL && i < service->n; i++) {
-        if (endpoint_equal(&service->backends[i].at, at)) {
-            return &service->backends[i];
+    if (report == NULL) {
+        return NULL;
+    }
+
+    for (int i = 0; i < report->n; i++) {
+        if (endpoint_equal(&report->backends[i].at, at)) {
+            return &report->backends[i];
         }
     }
     return NULL;
 }
 
-struct service_health api_service_health(const struct service *service, const struct api_service *as)
+struct service_health api_service_health(const struct service *service, const struct api_service *report)
 {
-    struct service_health health = {.fresh = as != NULL && as->fresh};
+    struct service_health health = {.fresh = report != NULL && report->fresh};
 
     for (int i = 0; i < service->n_backends; i++) {
-        const struct api_backend *backend = api_backend_of(as, &service->backends[i].at);
+        const struct api_backend *backend = api_backend_of(report, &service->backends[i].at);
         enum api_verdict verdict = backend != NULL ? backend->verdict : API_VERDICT_UNKNOWN;
 
-        health.passing |= (uint32_t)(verdict == API_VERDICT_PASSES) << i;
-        health.failing |= (uint32_t)(verdict == API_VERDICT_FAILS) << i;
+        switch (verdict) {
+        case API_VERDICT_PASSES:
+            health.passing |= 1u << i;
+            break;
+        case API_VERDICT_FAILS:
+            health.failing |= 1u << i;
+            break;
+        case API_VERDICT_UNKNOWN:
+            break;
+        }
     }
     return health;
 }
 
-const struct value *api_report_args(struct value_arena *arena, const char *name, const struct api_service *as)
+const struct value *api_report_args(struct value_arena *arena, const char *name,
+                                    const struct api_service *report)
 {
     struct value *rows = value_array(arena);
-    char text[ENDPOINT_TEXT_MAX];
+    char endpoint[ENDPOINT_TEXT_MAX];
 
-    struct value *args = value_row(arena, "name %s, created %ju, changed %ju, checked %ju, fresh %d", name, as->created, as->changed,
-                                   as->checked, as->fresh);
-    FOR_FIRST(backend, as->backends, as->n) {
-        value_push(arena, rows, value_row(arena, "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, why %s",
-                                          service_endpoint_text(&backend->at, text), backend->verdict, backend->since_ms, backend->failing,
-                                          backend->open, backend->rate, backend->unanswered, backend->why));
+    struct value *args = value_row(arena, "name %s, created %ju, changed %ju, checked %ju, fresh %d", name,
+                                   report->created, report->changed, report->checked, report->fresh);
+    FOR_FIRST(backend, report->backends, report->n) {
+        value_push(
+            arena, rows,
+            value_row(arena,
+                      "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, why %s",
+                      service_endpoint_text(&backend->at, endpoint), backend->verdict, backend->since_ms,
+                      backend->failing, backend->open, backend->rate, backend->unanswered, backend->why));
     }
     value_put(arena, args, "backends", rows);
     return args;
 }
 
-static uint32_t number_of(const struct value *row, const char *key)
+static uint32_t get_saturated_uint32(const struct value *row, const char *key)
 {
     uint64_t n = value_get_uint(row, key, 0);
 
     return n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
 }
 
-static bool read_backend(const struct value *row, struct api_backend *ret)
+/* Parses one backend of a report into `*ret`. Returns false if the backend's address is malformed. */
+static bool parse_backend_report(const struct value *row, struct api_backend *ret)
 {
     const char *why = value_get_string(row, "why", "");
     size_t len = strlen(why);
-    uint32_t verdict = number_of(row, "verdict");
+    uint32_t verdict = get_saturated_uint32(row, "verdict");
 
     memset(ret, 0, sizeof *ret);
     ret->verdict = verdict <= API_VERDICT_FAILS ? (enum api_verdict)verdict : API_VERDICT_UNKNOWN;
     ret->since_ms = value_get_int(row, "since_ms", 0);
     ret->failing = value_get_bool(row, "failing", false);
-    ret->open = number_of(row, "open");
-    ret->rate = number_of(row, "rate");
-    ret->unanswered = number_of(row, "unanswered");
-    memcpy(ret->why, why, len < sizeof ret->why ? len : sizeof ret->why - 1);
+    ret->open = get_saturated_uint32(row, "open");
+    ret->rate = get_saturated_uint32(row, "rate");
+    ret->unanswered = get_saturated_uint32(row, "unanswered");
+    memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));
     return service_endpoint(value_get_string(row, "at", ""), &ret->at);
 }
 
@@ -91,8 +112,11 @@ int api_report_read(const struct table *table, const struct control_request *req
     if (slot == SLOT_NONE || table->services[slot].created != ret->created) {
         return SLOT_NONE;
     }
-    for (const struct value *row = value_first(value_get(args, "backends")); row != NULL && ret->n < BACKENDS_MAX; row = row->next) {
-        if (!read_backend(row, &ret->backends[ret->n])) {
+    FOR_ITEMS(row, value_get(args, "backends")) {
+        if (ret->n >= BACKENDS_MAX) {
+            break;
+        }
+        if (!parse_backend_report(row, &ret->backends[ret->n])) {
             return SLOT_NONE;
         }
         ret->n++;
@@ -100,16 +124,23 @@ int api_report_read(const struct table *table, const struct control_request *req
     return slot;
 }
 
+static bool node_may_own_service_vip(const struct table *table, int node, const struct service *service)
+{
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        if (table_may_own(table, node, &table->vips[*vip])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool api_is_backend_node_unready(const struct api_call *call, int slot, const struct backend *backend)
 {
-    const struct table *table = call->table;
-    const struct service *service = &table->services[slot];
-    int node = table_node_by_addr(table, &backend->at.addr);
-    bool serves = false;
+    int node = table_node_by_addr(call->table, &backend->at.addr);
 
-    for (int i = 0; i < service->n_vips && node != SLOT_NONE; i++) {
-        serves = serves || table_may_own(table, node, &table->vips[service->vips[i]]);
+    if (node == SLOT_NONE || !node_may_own_service_vip(call->table, node, &call->table->services[slot])) {
+        return false;
     }
-    const struct api_backend *own = serves ? api_backend_of(api_get_service_report(call, node, slot), &backend->at) : NULL;
-    return serves && (own == NULL || own->verdict == API_VERDICT_UNKNOWN);
+    const struct api_backend *report = api_backend_of(api_get_service_report(call, node, slot), &backend->at);
+    return report == NULL || report->verdict == API_VERDICT_UNKNOWN;
 }

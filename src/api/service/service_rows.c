@@ -1,5 +1,6 @@
-/* Services: as lists and alone. What a backend is like is the word of the node that forwards to it, the owner
- * of the VIP. */
+/* Describes services and their backends in replies, and decides when a change of a service has taken effect.
+ *
+ * The health of a backend is taken from the report of the node that forwards to it, the owner of the VIP. */
 
 #include "api/service/service_rows.h"
 
@@ -13,9 +14,9 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-/* ------------------------------------------------------------------------------------------------------------ nodes */
+/* A client that waits for a change does not wait for health checks whose timeout is longer than this. */
+#define AWAITED_CHECK_TIMEOUT_MAX_MS 5000u
 
-/* The nodes that own its VIPs. */
 uint64_t api_get_service_owners(const struct table *table, const struct service *service)
 {
     uint64_t owners = 0;
@@ -23,12 +24,13 @@ uint64_t api_get_service_owners(const struct table *table, const struct service 
     FOR_FIRST(vip, service->vips, service->n_vips) {
         int8_t owner = table->vips[*vip].owner;
 
-        owners |= owner == SLOT_NONE ? 0 : 1ull << owner;
+        if (owner != SLOT_NONE) {
+            owners |= 1ull << owner;
+        }
     }
     return owners;
 }
 
-/* The node whose word counts: the owner of its first VIP that has one; else this node. */
 int api_get_primary_service_node(const struct api_call *call, const struct service *service)
 {
     FOR_FIRST(vip, service->vips, service->n_vips) {
@@ -41,52 +43,73 @@ int api_get_primary_service_node(const struct api_call *call, const struct servi
 
 const struct api_service *api_get_primary_service_report(const struct api_call *call, int slot)
 {
-    return api_get_service_report(call, api_get_primary_service_node(call, &call->table->services[slot]), slot);
+    return api_get_service_report(call, api_get_primary_service_node(call, &call->table->services[slot]),
+                                  slot);
 }
 
-/* ------------------------------------------------------------------------------------------------------------- rows */
-
-static const char *verdict_text(enum api_verdict verdict)
+static const char *backend_health_to_string(enum api_verdict verdict)
 {
-    return verdict == API_VERDICT_PASSES ? "up" : verdict == API_VERDICT_FAILS ? "down" : "unknown";
+    switch (verdict) {
+    case API_VERDICT_PASSES:
+        return "up";
+    case API_VERDICT_FAILS:
+        return "down";
+    case API_VERDICT_UNKNOWN:
+        break;
+    }
+    return "unknown";
 }
 
-/* Nodes that check the backend, too, and find otherwise: {b: "down"}. */
-static void put_others(const struct api_call *call, struct value *row, int slot, const struct endpoint *at, int judge,
-                       enum api_verdict verdict)
+/* Puts into `row` the nodes that also check the backend `at` and disagree with the primary node, as a map
+ * like {b: "down"}. */
+static void put_disagreeing_nodes(const struct api_call *call, struct value *row, int slot,
+                                  const struct endpoint *at, int primary_node, enum api_verdict verdict)
 {
     struct value *others = NULL;
 
     for (int node = 0; node < NODES_MAX; node++) {
-        const struct api_service *said = node == judge ? NULL : api_get_service_report(call, node, slot);
-        const struct api_backend *other =
-            said != NULL && said->changed >= call->table->services[slot].changed ? api_backend_of(said, at) : NULL;
+        if (node == primary_node) {
+            continue;
+        }
 
+        const struct api_service *report = api_get_service_report(call, node, slot);
+        if (report == NULL || report->changed < call->table->services[slot].changed) {
+            continue;
+        }
+
+        const struct api_backend *other = api_backend_of(report, at);
         if (other != NULL && other->verdict != API_VERDICT_UNKNOWN && other->verdict != verdict) {
-            others = others != NULL ? others : value_map(call->arena);
-            value_put_string(call->arena, others, call->table->nodes[node].name, verdict_text(other->verdict));
+            if (others == NULL) {
+                others = value_map(call->arena);
+            }
+            value_put_string(call->arena, others, call->table->nodes[node].name,
+                             backend_health_to_string(other->verdict));
         }
     }
     value_fill(call->arena, row, "elsewhere %p?", others);
 }
 
-struct api_backend_counters api_sum_backend_load(const struct api_call *call, int slot, int i)
+struct api_backend_counters api_sum_backend_load(const struct api_call *call, int slot, int backend_index)
 {
     const struct service *service = &call->table->services[slot];
-    struct api_backend_counters load = { 0, 0, 0 };
+    struct api_backend_counters load = {0, 0, 0};
 
     FOR_BITS(node, api_get_service_owners(call->table, service)) {
-        const struct api_backend *at = api_backend_of(api_get_service_report(call, node, slot), &service->backends[i].at);
+        const struct api_backend *report =
+            api_backend_of(api_get_service_report(call, node, slot), &service->backends[backend_index].at);
 
-        load.open += at != NULL ? at->open : 0;
-        load.rate += at != NULL ? at->rate : 0;
-        load.unanswered += at != NULL ? at->unanswered : 0;
+        if (report != NULL) {
+            load.open += report->open;
+            load.rate += report->rate;
+            load.unanswered += report->unanswered;
+        }
     }
     return load;
 }
 
-/* Those that were taken out of the service and still have connections; NULL: there are none. */
-static struct value *leaving_of(const struct api_call *call, int slot)
+/* Returns rows for the backends that were removed from the service but still have connections, or NULL if
+ * there are none. */
+static struct value *list_removed_backends_with_connections(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
     struct value *rows = NULL;
@@ -95,88 +118,142 @@ static struct value *leaving_of(const struct api_call *call, int slot)
         uint64_t open = api_sum_backend_load(call, slot, i).open;
 
         if (open > 0) {
-            rows = rows != NULL ? rows : value_array(call->arena);
+            if (rows == NULL) {
+                rows = value_array(call->arena);
+            }
             value_push(call->arena, rows,
-                       value_row(call->arena, "address %s, port %u, connections %ju", ADDR_TEXT(&service->backends[i].at.addr),
+                       value_row(call->arena, "address %s, port %u, connections %ju",
+                                 ADDR_TEXT(&service->backends[i].at.addr),
                                  service_port_of(service, &service->backends[i]), open));
         }
     }
     return rows;
 }
 
-/* Checks come from a node's own address, and clients' packets do not. */
-const char *api_describe_unanswered_connections(const struct api_call *call, int slot, int i)
+const char *api_describe_unanswered_connections(const struct api_call *call, int slot, int backend_index)
 {
     const struct service *service = &call->table->services[slot];
-    const struct backend *backend = &service->backends[i];
-    const struct api_backend *said = api_backend_of(api_get_primary_service_report(call, slot), &backend->at);
-    uint64_t n = api_sum_backend_load(call, slot, i).unanswered;
-    const char *client = "the clients' addresses", *s = plural(n);
-    char text[ADDR_TEXT_MAX];
+    const struct backend *backend = &service->backends[backend_index];
+    const struct api_backend *report =
+        api_backend_of(api_get_primary_service_report(call, slot), &backend->at);
+    uint64_t n_unanswered = api_sum_backend_load(call, slot, backend_index).unanswered;
 
-    if (n == 0 || said == NULL || said->verdict != API_VERDICT_PASSES) {
+    if (n_unanswered == 0 || report == NULL || report->verdict != API_VERDICT_PASSES) {
         return NULL;
     }
-    for (int k = 0; k < service->n_vips && service->mode == SERVICE_NAT && table_node_by_addr(call->table, &backend->at.addr) == SLOT_NONE;
-         k++) {
-        const struct addr *vip = &call->table->vips[service->vips[k]].address.addr;
 
-        client = vip->family == backend->at.addr.family ? addr_format(vip, text) : client;
+    /* Health checks come from the node's own address. The packets of clients have another source address,
+     * which the backend may reject or have no route to. */
+    const char *source = "the clients' addresses";
+    char vip_string[ADDR_TEXT_MAX];
+    if (service->mode == SERVICE_NAT && table_node_by_addr(call->table, &backend->at.addr) == SLOT_NONE) {
+        FOR_FIRST(vip, service->vips, service->n_vips) {
+            const struct addr *addr = &call->table->vips[*vip].address.addr;
+
+            if (addr->family == backend->at.addr.family) {
+                source = addr_format(addr, vip_string);
+            }
+        }
     }
-    return api_format(call, "it has not answered %ju connection%s: does it accept %s, and have a route back?", n, s, client);
+    return api_format(call, "it has not answered %ju connection%s: does it accept %s, and have a route back?",
+                      n_unanswered, plural(n_unanswered), source);
 }
 
-enum api_verdict api_get_backend_health(const struct api_call *call, int slot, int i)
+enum api_verdict api_get_backend_health(const struct api_call *call, int slot, int backend_index)
 {
     const struct service *service = &call->table->services[slot];
-    const struct backend *backend = &service->backends[i];
-    const struct api_backend *said = api_backend_of(api_get_primary_service_report(call, slot), &backend->at);
+    const struct backend *backend = &service->backends[backend_index];
+    const struct api_backend *report =
+        api_backend_of(api_get_primary_service_report(call, slot), &backend->at);
 
-    return said == NULL || (said->verdict == API_VERDICT_PASSES && api_is_backend_node_unready(call, slot, backend)) ? API_VERDICT_UNKNOWN : said->verdict;
+    if (report == NULL) {
+        return API_VERDICT_UNKNOWN;
+    }
+
+    if (report->verdict == API_VERDICT_PASSES && api_is_backend_node_unready(call, slot, backend)) {
+        return API_VERDICT_UNKNOWN;
+    }
+
+    return report->verdict;
 }
 
-static struct value *backend_row(const struct api_call *call, int slot, int i)
+/* Returns a message that explains the state of a backend, or NULL if nothing is wrong. `report` is the
+ * primary node's report on the backend, or NULL. `verdict` is the result of api_get_backend_health(). */
+static const char *explain_backend_state(const struct api_call *call, int slot, int backend_index,
+                                         const struct api_backend *report, enum api_verdict verdict)
 {
     const struct service *service = &call->table->services[slot];
-    const struct backend *backend = &service->backends[i];
-    int judge = api_get_primary_service_node(call, service);
-    const struct api_backend *said = api_backend_of(api_get_service_report(call, judge, slot), &backend->at);
-    enum api_verdict verdict = api_get_backend_health(call, slot, i);
-    bool early = said != NULL && said->verdict != verdict;
-    struct api_backend_counters load = api_sum_backend_load(call, slot, i);
+    const struct backend *backend = &service->backends[backend_index];
 
-    struct value *row = value_row(call->arena, "address %s, port %u, weight %u, state %s", ADDR_TEXT(&backend->at.addr),
-                                  service_port_of(service, backend), backend->weight, backend->draining ? "draining" : verdict_text(verdict));
-    if (said != NULL && !backend->draining && verdict != API_VERDICT_UNKNOWN && said->since_ms > 0) {
-        value_fill(call->arena, row, "since_ms %jd", said->since_ms);
+    if (report != NULL && report->verdict != API_VERDICT_PASSES && report->why[0] != '\0') {
+        return report->why;
     }
-    value_fill(call->arena, row, "connections %ju, new_per_second %ju, unanswered %ju?", load.open, load.rate, load.unanswered);
-    const char *why = said != NULL && said->verdict != API_VERDICT_PASSES && said->why[0] != '\0' ? said->why
-                      : backend->draining ? api_format(call, "it is drained: vipctl service undrain %s %s ends that", service->name, SERVICE_ENDPOINT_TEXT(&backend->at))
-                      : early             ? "its node has not taken up the service yet"
-                      : said == NULL      ? "its node has not said anything of it yet"
-                      : verdict == API_VERDICT_UNKNOWN ? "it has not been checked yet"
-                      : said->failing                  ? api_format(call, "its last check failed: %s", said->why)
-                                                       : api_describe_unanswered_connections(call, slot, i);
+    if (backend->draining) {
+        return api_format(call, "it is drained: vipctl service undrain %s %s ends that", service->name,
+                          SERVICE_ENDPOINT_TEXT(&backend->at));
+    }
+    if (report == NULL) {
+        return "its node has not said anything of it yet";
+    }
+    if (report->verdict != verdict) {
+        return "its node has not taken up the service yet";
+    }
+    if (verdict == API_VERDICT_UNKNOWN) {
+        return "it has not been checked yet";
+    }
+    if (report->failing) {
+        return api_format(call, "its last check failed: %s", report->why);
+    }
+    return api_describe_unanswered_connections(call, slot, backend_index);
+}
+
+static struct value *make_backend_row(const struct api_call *call, int slot, int backend_index)
+{
+    const struct service *service = &call->table->services[slot];
+    const struct backend *backend = &service->backends[backend_index];
+    int primary_node = api_get_primary_service_node(call, service);
+    const struct api_backend *report =
+        api_backend_of(api_get_service_report(call, primary_node, slot), &backend->at);
+    enum api_verdict verdict = api_get_backend_health(call, slot, backend_index);
+    struct api_backend_counters load = api_sum_backend_load(call, slot, backend_index);
+
+    struct value *row =
+        value_row(call->arena, "address %s, port %u, weight %u, state %s", ADDR_TEXT(&backend->at.addr),
+                  service_port_of(service, backend), backend->weight,
+                  backend->draining ? "draining" : backend_health_to_string(verdict));
+    if (report != NULL && !backend->draining && verdict != API_VERDICT_UNKNOWN && report->since_ms > 0) {
+        value_fill(call->arena, row, "since_ms %jd", report->since_ms);
+    }
+    value_fill(call->arena, row, "connections %ju, new_per_second %ju, unanswered %ju?", load.open, load.rate,
+               load.unanswered);
+    const char *why = explain_backend_state(call, slot, backend_index, report, verdict);
     if (why != NULL && verdict == API_VERDICT_FAILS && service->keep && load.open > 0) {
         why = api_format(call, "%s; its connections wait for it (--on-fail keep)", why);
     }
     value_fill(call->arena, row, "why %s", why);
-    put_others(call, row, slot, &backend->at, judge, verdict);
+    put_disagreeing_nodes(call, row, slot, &backend->at, primary_node, verdict);
     return row;
 }
 
-static struct value *check_of(const struct api_call *call, const struct service *service)
+static struct value *make_backend_check_row(const struct api_call *call, const struct service *service)
 {
-    static const char *const kinds[SERVICE_CHECK_KINDS_N] = { "port", "tcp", "http", "exec" };
+    static const char *const KIND_NAMES[] = {
+        [SERVICE_CHECK_PORT] = "port",
+        [SERVICE_CHECK_TCP] = "tcp",
+        [SERVICE_CHECK_HTTP] = "http",
+        [SERVICE_CHECK_EXEC] = "exec",
+    };
+    _Static_assert(LENGTH(KIND_NAMES) == SERVICE_CHECK_KINDS_N, "each kind of check has a name");
     const struct service_check *check = &service->check;
 
-    return value_row(call->arena, "kind %s, target %s?, port %u?, every_ms %u, timeout_ms %u, fall %u, rise %u", kinds[check->kind], check->target,
-                     check->port, check->every_ms, check->timeout_ms, check->fall, check->rise);
+    return value_row(call->arena,
+                     "kind %s, target %s?, port %u?, every_ms %u, timeout_ms %u, fall %u, rise %u",
+                     KIND_NAMES[check->kind], check->target, check->port, check->every_ms, check->timeout_ms,
+                     check->fall, check->rise);
 }
 
-/* Its VIPs that no node holds: nobody serves it there. */
-static struct value *unheld_of(const struct api_call *call, const struct service *service)
+/* Returns the names of the service's VIPs that have no owner, or NULL if all have one. */
+static struct value *list_unowned_service_vips(const struct api_call *call, const struct service *service)
 {
     struct value *unheld = NULL;
 
@@ -184,18 +261,33 @@ static struct value *unheld_of(const struct api_call *call, const struct service
         const struct vip *vip = &call->table->vips[service->vips[i]];
 
         if (vip->owner == SLOT_NONE) {
-            unheld = unheld != NULL ? unheld : value_array(call->arena);
+            if (unheld == NULL) {
+                unheld = value_array(call->arena);
+            }
             value_say(call->arena, unheld, "%s", vip->name);
         }
     }
     return unheld;
 }
 
+static const char *protocol_to_string(enum service_protocol protocol)
+{
+    switch (protocol) {
+    case SERVICE_UDP:
+        return "udp";
+    case SERVICE_TCP:
+        break;
+    }
+    return "tcp";
+}
+
 struct value *api_make_service_row(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
     struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
-    struct value *vips = value_array(call->arena), *ports = value_array(call->arena), *backends = value_array(call->arena);
+    struct value *vips = value_array(call->arena);
+    struct value *ports = value_array(call->arena);
+    struct value *backends = value_array(call->arena);
     bool all_failed = false;
 
     FOR_FIRST(vip, service->vips, service->n_vips) {
@@ -205,14 +297,16 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
         value_push(call->arena, ports, value_uint(call->arena, *port));
     }
     for (int i = 0; i < service->n_backends; i++) {
-        value_push(call->arena, backends, backend_row(call, slot, i));
+        value_push(call->arena, backends, make_backend_row(call, slot, i));
     }
     struct value *row =
-        value_row(call->arena, "name %s, vips %p, ports %p, protocol %s, mode %s, backends %p", service->name, vips, ports,
-                  service->protocol == SERVICE_UDP ? "udp" : "tcp", SERVICE_ATTRIBUTES[SERVICE_MODE].words[service->mode], backends);
-    (void)service_used(service, &health, &all_failed);
+        value_row(call->arena, "name %s, vips %p, ports %p, protocol %s, mode %s, backends %p", service->name,
+                  vips, ports, protocol_to_string(service->protocol),
+                  SERVICE_ATTRIBUTES[SERVICE_MODE].words[service->mode], backends);
+    (void)service_used(service, &health, &all_failed); /* Only `all_failed` is needed here. */
     value_fill(call->arena, row, "all_failed %d, node %s, sticky %s, on_fail %s", all_failed,
-               api_get_node_name(call->table, api_get_primary_service_node(call, service)), SERVICE_ATTRIBUTES[SERVICE_STICKY].words[service->sticky],
+               api_get_node_name(call->table, api_get_primary_service_node(call, service)),
+               SERVICE_ATTRIBUTES[SERVICE_STICKY].words[service->sticky],
                SERVICE_ATTRIBUTES[SERVICE_ON_FAIL].words[service->keep]);
     if (service->n_allow > 0) {
         struct value *allow = value_array(call->arena);
@@ -221,61 +315,98 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
         }
         value_fill(call->arena, row, "allow %p", allow);
     }
-    return value_fill(call->arena, row, "check %p, unheld %p?, leaving %p?", check_of(call, service), unheld_of(call, service), leaving_of(call, slot));
+    return value_fill(call->arena, row, "check %p, unheld %p?, leaving %p?",
+                      make_backend_check_row(call, service), list_unowned_service_vips(call, service),
+                      list_removed_backends_with_connections(call, slot));
 }
 
-/* ------------------------------------------------------------------------------------------------------------- wait */
-
-/* Connections of a backend that is being drained, through the owners; -1: one of them has not said how many since. */
-static int64_t left_of(const struct api_call *call, int slot, int backend, uint64_t index)
+/* Returns the open connections of a drained backend, summed over the owners of the service's VIPs. Returns -1
+ * if an owner has not counted them since the change at log index `index`. */
+static int64_t count_remaining_connections(const struct api_call *call, int slot, int backend, uint64_t index)
 {
     const struct service *service = &call->table->services[slot];
     int64_t open = 0;
 
     FOR_BITS(node, api_get_service_owners(call->table, service)) {
-        const struct api_service *said = api_get_service_report(call, node, slot);
-        const struct api_backend *at = api_backend_of(said, &service->backends[backend].at);
+        const struct api_service *report = api_get_service_report(call, node, slot);
+        const struct api_backend *backend_report = api_backend_of(report, &service->backends[backend].at);
 
-        if (said == NULL || at == NULL || said->changed < index) {
+        if (report == NULL || backend_report == NULL || report->changed < index) {
             return -1;
         }
-        open += at->open;
+        open += backend_report->open;
     }
     return open;
 }
 
-/* Whether a backend that was drained gets new connections, as that node has it. */
-static bool is_back(const struct service *service, int backend, const struct api_service *said, char *why, size_t size)
+/* Returns whether an undrained backend passes its check according to one owner's `report`, or has been
+ * drained again. If not, `why` has the reason. */
+static bool is_undrain_in_effect(const struct service *service, int backend, const struct api_service *report,
+                                 char *why, size_t size)
 {
-    const struct api_backend *at = api_backend_of(said, &service->backends[backend].at);
-    const char *found = at != NULL ? at->why : "";
+    const struct api_backend *backend_report = api_backend_of(report, &service->backends[backend].at);
+    const char *output = backend_report != NULL ? backend_report->why : "";
 
-    snprintf(why, size, "%s does not pass its check%s%.100s", SERVICE_ENDPOINT_TEXT(&service->backends[backend].at), found[0] != '\0' ? ": " : " yet", found);
-    return service->backends[backend].draining || (at != NULL && at->verdict == API_VERDICT_PASSES);
+    snprintf(why, size, "%s does not pass its check%s%.100s",
+             SERVICE_ENDPOINT_TEXT(&service->backends[backend].at), output[0] != '\0' ? ": " : " yet",
+             output);
+    return service->backends[backend].draining ||
+           (backend_report != NULL && backend_report->verdict == API_VERDICT_PASSES);
 }
 
-#define ASKED_MS 5000u /* a check that may take longer is not waited for */
-
-/* Whether the node has checked each backend as the service wants it now, so that who waits for a change hears of what is wrong with them. */
-static bool was_asked(const struct service *service, const struct api_service *said, char *why, size_t size)
+/* Returns whether the reporting node has checked every backend with the service's current settings. A client
+ * that waits for a change can then be warned of failing backends. If not, `why` has the reason. */
+static bool are_all_backends_checked(const struct service *service, const struct api_service *report,
+                                     char *why, size_t size)
 {
-    for (int i = 0; i < service->n_backends && service->check.timeout_ms <= ASKED_MS; i++) {
-        const struct api_backend *at = api_backend_of(said, &service->backends[i].at);
+    if (service->check.timeout_ms > AWAITED_CHECK_TIMEOUT_MAX_MS) {
+        return true;
+    }
+    if (report->checked == 0) {
+        return true; /* Older versions of vipd do not report this index. */
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        const struct api_backend *result = api_backend_of(report, &backend->at);
+        bool has_result = result != NULL && result->why[0] != '\0' &&
+                          (result->verdict != API_VERDICT_UNKNOWN || result->failing);
 
-        bool asked = at != NULL && at->why[0] != '\0' && (at->verdict != API_VERDICT_UNKNOWN || at->failing);
-        if (said->checked != 0 && (said->checked < service->changed || !asked)) { /* 0: an earlier version does not say */
-            snprintf(why, size, "backend %s has not been checked yet", SERVICE_ENDPOINT_TEXT(&service->backends[i].at));
+        if (report->checked < service->changed || !has_result) {
+            snprintf(why, size, "backend %s has not been checked yet", SERVICE_ENDPOINT_TEXT(&backend->at));
             return false;
         }
     }
     return true;
 }
 
-bool api_is_service_change_in_effect(const struct api_view *view, const struct value *args, char *why, size_t size)
+/* Returns whether a backend that was drained at log index `index` has no connections left, or is no longer
+ * drained. If not, `why` has the reason. */
+static bool is_backend_drain_finished(const struct api_call *call, int slot, int backend, uint64_t index,
+                                      char *why, size_t size)
+{
+    const struct service *service = &call->table->services[slot];
+    int64_t left = 0;
+
+    if (service->backends[backend].draining) {
+        left = count_remaining_connections(call, slot, backend, index);
+    }
+    if (left < 0) {
+        snprintf(why, size, "the owner has not said yet how many connections remain");
+    } else if (service->protocol == SERVICE_UDP) {
+        snprintf(why, size, "%jd UDP client%s stay%s until a pause of two minutes", left,
+                 plural((uint64_t)left), left == 1 ? "s" : "");
+    } else {
+        snprintf(why, size, "%jd connection%s remain%s", left, plural((uint64_t)left), left == 1 ? "s" : "");
+    }
+    return left == 0;
+}
+
+bool api_is_service_change_in_effect(const struct api_view *view, const struct value *args, char *why,
+                                     size_t size)
 {
     const struct api_call call = API_INTERNAL_CALL(view, NULL);
     const char *until = value_get_string(args, "until", "");
-    int slot = table_service_by_name(view->table, value_get_string(args, "service", "")), backend = SLOT_NONE;
+    int slot = table_service_by_name(view->table, value_get_string(args, "service", ""));
+    int backend = SLOT_NONE;
     struct endpoint at;
 
     if (slot == SLOT_NONE) {
@@ -286,25 +417,20 @@ bool api_is_service_change_in_effect(const struct api_view *view, const struct v
         backend = service_backend(service, &at);
     }
     if (backend >= 0 && streq(until, "service.drain")) {
-        int64_t left = service->backends[backend].draining ? left_of(&call, slot, backend, value_get_uint(args, "index", 0)) : 0;
-
-        if (left < 0) {
-            snprintf(why, size, "the owner has not said yet how many connections remain");
-        } else if (service->protocol == SERVICE_UDP) {
-            snprintf(why, size, "%jd UDP client%s stay%s until a pause of two minutes", left, plural((uint64_t)left), left == 1 ? "s" : "");
-        } else {
-            snprintf(why, size, "%jd connection%s remain%s", left, plural((uint64_t)left), left == 1 ? "s" : "");
-        }
-        return left == 0;
+        return is_backend_drain_finished(&call, slot, backend, value_get_uint(args, "index", 0), why, size);
     }
     FOR_BITS(node, api_get_service_owners(view->table, service)) {
-        const struct api_service *said = api_get_service_report(&call, node, slot);
+        const struct api_service *report = api_get_service_report(&call, node, slot);
 
-        if (said == NULL || (said->changed < service->changed && !streq(until, "service.check"))) {
+        if (report == NULL || (report->changed < service->changed && !streq(until, "service.check"))) {
             snprintf(why, size, "node %.63s has not taken up the service yet", view->table->nodes[node].name);
             return false;
         }
-        if (backend >= 0 ? !is_back(service, backend, said, why, size) : !was_asked(service, said, why, size)) {
+        if (backend >= 0 && !is_undrain_in_effect(service, backend, report, why, size)) {
+            return false;
+        }
+
+        if (backend < 0 && !are_all_backends_checked(service, report, why, size)) {
             return false;
         }
     }

@@ -1,4 +1,4 @@
-/* Services in `status`: how many backends are up, and what is wrong with them. */
+/* Summarises services for `vipctl status`, and adds their problems to the findings. */
 
 #include "api/service/service_status.h"
 
@@ -11,110 +11,155 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-#define DOWN_MAX 5 /* that are named */
+#define LISTED_DOWN_BACKENDS_MAX 5
+
+/* Fewer unanswered connections than this are no problem, because a few clients vanish with any backend. */
+#define UNANSWERED_CONNECTIONS_MIN 3
+
+/* Appends a string like "web 10.0.0.11:443" to the array `down`, unless the array is full. */
+static void list_down_backend(const struct api_call *call, struct value *down, const struct service *service,
+                              const struct backend *backend)
+{
+    struct endpoint at = {.addr = backend->at.addr, .port = service_port_of(service, backend)};
+
+    if (down != NULL && down->n < LISTED_DOWN_BACKENDS_MAX) {
+        value_say(call->arena, down, "%s %s", service->name, ENDPOINT_TEXT(&at));
+    }
+}
 
 void api_put_service_summary(const struct api_call *call, struct value *result)
 {
-    struct value *row = value_map(call->arena), *down = value_array(call->arena);
-    uint64_t services = 0, backends = 0, up = 0, draining = 0;
+    struct value *row = value_map(call->arena);
+    struct value *down = value_array(call->arena);
+    uint64_t n_services = 0;
+    uint64_t n_backends = 0;
+    uint64_t n_up = 0;
+    uint64_t n_draining = 0;
 
     for (int slot = 0; slot < call->table->services_end; slot++) {
         const struct service *service = &call->table->services[slot];
 
         for (int i = 0; i < service->n_backends; i++) {
             enum api_verdict verdict = api_get_backend_health(call, slot, i);
-            bool drains = service->backends[i].draining;
 
-            draining += drains;
-            up += !drains && verdict == API_VERDICT_PASSES;
-            if (!drains && verdict == API_VERDICT_FAILS && down != NULL && down->n < DOWN_MAX) {
-                struct endpoint at = { .addr = service->backends[i].at.addr, .port = service_port_of(service, &service->backends[i]) };
-                value_say(call->arena, down, "%s %s", service->name, ENDPOINT_TEXT(&at));
+            if (service->backends[i].draining) {
+                n_draining++;
+                continue;
+            }
+            switch (verdict) {
+            case API_VERDICT_PASSES:
+                n_up++;
+                break;
+            case API_VERDICT_FAILS:
+                list_down_backend(call, down, service, &service->backends[i]);
+                break;
+            case API_VERDICT_UNKNOWN:
+                break;
             }
         }
-        services += service->name[0] != '\0';
-        backends += service->n_backends;
+        if (service->name[0] != '\0') {
+            n_services++;
+        }
+        n_backends += service->n_backends;
     }
-    if (services > 0) {
-        value_fill(call->arena, row, "total %ju, backends %ju, up %ju, draining %ju, down %p", services, backends, up, draining, down);
+    if (n_services > 0) {
+        value_fill(call->arena, row, "total %ju, backends %ju, up %ju, draining %ju, down %p", n_services,
+                   n_backends, n_up, n_draining, down);
         value_fill(call->arena, result, "services %p", row);
     }
 }
 
-static void warn(const struct api_call *call, const struct service *service, const char *text)
+static void add_service_problem(const struct api_call *call, const struct service *service,
+                                const char *message)
 {
-    api_add_finding(call, api_format(call, "service %s: %s", service->name, text),
+    api_add_finding(call, api_format(call, "service %s: %s", service->name, message),
                     &(struct finding){
                         .check = "services",
                         .command = api_format(call, "vipctl service show %s", service->name),
                     });
 }
 
-/* Of each address family that it has. */
-static void warn_of_backends(const struct api_call *call, int slot)
+/* Adds a problem if all backends of the address family `family` are drained, or all fail their check. */
+static void diagnose_backend_pool(const struct api_call *call, int slot, unsigned family)
 {
     const struct service *service = &call->table->services[slot];
     struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
-    uint32_t used = service_used(service, &health, NULL), four = service_of_family(service, 4), six = service_of_family(service, 6);
+    uint32_t used = service_used(service, &health, NULL);
+    uint32_t pool = service_of_family(service, family);
+    const char *family_name = "";
 
-    for (unsigned family = 4; family <= 6; family += 2) {
-        uint32_t of = family == 4 ? four : six;
-        const char *which = four == 0 || six == 0 ? "" : family == 4 ? " IPv4" : " IPv6";
-
-        if (of != 0 && (used & of) == 0) {
-            warn(call, service, api_format(call, "every%s backend is drained: new connections get no answer", which));
-        } else if (service_all_failed(service, &health, family)) {
-            warn(call, service, api_format(call, "every%s backend fails its check, so all are used", which));
-        }
+    if (service_of_family(service, 4) != 0 && service_of_family(service, 6) != 0) {
+        family_name = family == 4 ? " IPv4" : " IPv6";
+    }
+    if (pool != 0 && (used & pool) == 0) {
+        add_service_problem(
+            call, service,
+            api_format(call, "every%s backend is drained: new connections get no answer", family_name));
+    } else if (service_all_failed(service, &health, family)) {
+        add_service_problem(
+            call, service, api_format(call, "every%s backend fails its check, so all are used", family_name));
     }
 }
 
-#define UNANSWERED_MIN 3 /* a few clients vanish anywhere */
-
-/* Its check passes, and clients get no answer. */
-static void warn_of_unanswered(const struct api_call *call, int slot)
+/* Adds a problem for each backend that leaves several connections of clients without a response. */
+static void diagnose_unanswered_connections(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
 
     for (int i = 0; i < service->n_backends; i++) {
-        uint64_t n = api_sum_backend_load(call, slot, i).unanswered;
+        uint64_t n_unanswered = api_sum_backend_load(call, slot, i).unanswered;
 
-        if (n >= UNANSWERED_MIN) {
-            warn(call, service, api_format(call, "backend %s has not answered %ju connections", SERVICE_ENDPOINT_TEXT(&service->backends[i].at), n));
+        if (n_unanswered >= UNANSWERED_CONNECTIONS_MIN) {
+            add_service_problem(call, service,
+                                api_format(call, "backend %s has not answered %ju connections",
+                                           SERVICE_ENDPOINT_TEXT(&service->backends[i].at), n_unanswered));
         }
     }
 }
 
-/* Each node that may hold a VIP of services knows the connections of all of them, and has the same room. */
-static void warn_of_flows(const struct api_call *call)
+/* Adds a problem if the open connections of all services fill more than 90% of the flow table. Every node
+ * that may hold a service's VIP tracks all connections, in a table of the same size. */
+static void diagnose_flow_table_usage(const struct api_call *call)
 {
     const struct api_metrics *metrics = call->daemon->metrics;
-    uint64_t open = 0, max = metrics != NULL ? metrics->flows_max : 0;
+    uint64_t n_open = 0;
+    uint64_t capacity = metrics != NULL ? metrics->flows_max : 0;
 
-    for (int slot = 0; slot < call->table->services_end && max != 0; slot++) {
+    if (capacity == 0) {
+        return;
+    }
+
+    for (int slot = 0; slot < call->table->services_end; slot++) {
         const struct service *service = &call->table->services[slot];
 
-        for (int i = 0; service->name[0] != '\0' && i < service_n_known(service); i++) {
-            open += api_sum_backend_load(call, slot, i).open;
+        if (service->name[0] == '\0') {
+            continue;
+        }
+
+        for (int i = 0; i < service_n_known(service); i++) {
+            n_open += api_sum_backend_load(call, slot, i).open;
         }
     }
-    if (open > max / 10 * 9) {
+    if (n_open > capacity / 10 * 9) {
         api_add_problem(call, "services", "vipctl service list",
-                      "%ju connections of services are open, and each node has room for %ju: those that are idle for longest are forgotten", open,
-                      max);
+                        "%ju connections of services are open, and each node has room for %ju: those that "
+                        "are idle for longest are forgotten",
+                        n_open, capacity);
     }
 }
 
 void api_add_service_findings(const struct api_call *call)
 {
-    warn_of_flows(call);
+    diagnose_flow_table_usage(call);
     for (int slot = 0; slot < call->table->services_end; slot++) {
         if (call->table->services[slot].name[0] != '\0') {
-            warn_of_backends(call, slot);
-            warn_of_unanswered(call, slot);
+            diagnose_backend_pool(call, slot, 4);
+            diagnose_backend_pool(call, slot, 6);
+            diagnose_unanswered_connections(call, slot);
         }
     }
     if (call->table->services_end > 0 && api_get_first_problem(call, "services") == NULL) {
-        api_add_ok_finding(call, "services", "services work on this node, and each has a backend that takes connections");
+        api_add_ok_finding(call, "services",
+                           "services work on this node, and each has a backend that takes connections");
     }
 }

@@ -5,8 +5,8 @@
 
 #include "api/request/call.h"
 
-/* Puts the numbers of services and backends into `result` as `services`, unless the cluster has no service.
- */
+/* Puts the numbers of services and backends into `result` as `services`, unless the cluster has no
+ * service. */
 void api_put_service_summary(const struct api_call *call, struct value *result);
 
 /* Adds findings for a nearly full flow table, and for backends that are drained, fail or do not respond. */
