@@ -1,4 +1,4 @@
-/* What was looked at, good or bad, as rows in the order in which people are told: causes before what they cause. */
+/* Collects findings by category, so that users see causes before their effects. */
 
 #include "api/problems/finding.h"
 
@@ -7,11 +7,14 @@
 #include "base/buffer.h"
 #include "wire/value.h"
 
-/* What is not here comes last. `well`: what `doctor` says where nothing was found of that kind. */
+/* This table lists the categories of findings in the order of output. Findings of other categories come
+ * last. */
+/* clang-format off */
 static const struct
 {
-    const char *check, *well;
-} ORDER[FINDING_CATEGORIES_N - 1] = {
+    const char *check;
+    const char *ok_message; /* what `vipctl doctor` prints if the category has no finding, or NULL */
+} CATEGORIES[] = {
     { "founding", NULL },
     { "address", NULL },
     { "interfaces", NULL },
@@ -34,33 +37,47 @@ static const struct
     { "versions", "all nodes run the same version" },
     { "services", NULL },
 };
+/* clang-format on */
+_Static_assert(LENGTH(CATEGORIES) + 1 == FINDING_CATEGORIES_N,
+               "struct findings has a list for each category");
 
-static size_t place_of(const char *check)
+/* Returns the index of the category `check` in CATEGORIES, or the table's length for an unlisted category. */
+static size_t find_category_index(const char *check)
 {
     size_t i = 0;
 
-    while (i < LENGTH(ORDER) && !streq(ORDER[i].check, check)) {
+    while (i < LENGTH(CATEGORIES) && !streq(CATEGORIES[i].check, check)) {
         i++;
     }
     return i;
 }
 
-void api_add_finding(const struct api_call *call, const char *text, const struct finding *finding)
+void api_add_finding(const struct api_call *call, const char *message, const struct finding *finding)
 {
-    struct findings *found = call->findings;
-    struct value **list = &found->lists[finding->ok][place_of(finding->check)];
-    int vip = found->receiver != NULL && finding->vip != NULL ? table_vip_by_name(call->table, finding->vip) : SLOT_NONE;
+    struct findings *findings = call->findings;
 
-    if (vip == SLOT_NONE || notice_filter_matches_vip(call->table, found->receiver, vip)) {
-        *list = *list != NULL ? *list : value_array(call->arena);
-        value_push(call->arena, *list,
-                   value_row(call->arena, "check %s, ok %d, text %s, since_ms %jd?, node %s?, vip %s?, effect %s?, command %s?, advice %s?", finding->check,
-                             finding->ok, text, finding->since_ms, finding->node, finding->vip, finding->effect, finding->command,
-                             finding->advice != NULL ? finding->advice : finding->command));
+    if (findings->receiver != NULL && finding->vip != NULL) {
+        int vip = table_vip_by_name(call->table, finding->vip);
+        if (vip != SLOT_NONE && !notice_filter_matches_vip(call->table, findings->receiver, vip)) {
+            return;
+        }
     }
+
+    struct value **list = &findings->lists[finding->ok][find_category_index(finding->check)];
+    if (*list == NULL) {
+        *list = value_array(call->arena);
+    }
+    const char *advice = finding->advice != NULL ? finding->advice : finding->command;
+    struct value *row =
+        value_row(call->arena, "check %s, ok %d, text %s, since_ms %jd?, node %s?, vip %s?", finding->check,
+                  finding->ok, message, finding->since_ms, finding->node, finding->vip);
+    value_fill(call->arena, row, "effect %s?, command %s?, advice %s?", finding->effect, finding->command,
+               advice);
+    value_push(call->arena, *list, row);
 }
 
-void api_add_problem(const struct api_call *call, const char *check, const char *advice, const char *format, ...)
+void api_add_problem(const struct api_call *call, const char *check, const char *advice, const char *format,
+                     ...)
 {
     va_list args;
 
@@ -82,14 +99,15 @@ void api_add_ok_finding(const struct api_call *call, const char *check, const ch
 
 struct value *api_get_first_problem(const struct api_call *call, const char *check)
 {
-    return (struct value *)value_first(call->findings->lists[false][place_of(check)]);
+    return (struct value *)value_first(call->findings->lists[false][find_category_index(check)]);
 }
 
 void api_add_default_ok_findings(const struct api_call *call)
 {
-    for (size_t i = 0; i < LENGTH(ORDER); i++) {
-        if (ORDER[i].well != NULL && call->findings->lists[false][i] == NULL && call->findings->lists[true][i] == NULL) {
-            api_add_ok_finding(call, ORDER[i].check, "%s", ORDER[i].well);
+    for (size_t i = 0; i < LENGTH(CATEGORIES); i++) {
+        if (CATEGORIES[i].ok_message != NULL && call->findings->lists[false][i] == NULL &&
+            call->findings->lists[true][i] == NULL) {
+            api_add_ok_finding(call, CATEGORIES[i].check, "%s", CATEGORIES[i].ok_message);
         }
     }
 }
@@ -97,30 +115,47 @@ void api_add_default_ok_findings(const struct api_call *call)
 void api_move_findings_to_rows(const struct api_call *call, bool ok, struct value *rows)
 {
     FOR_FIRST(list, call->findings->lists[ok], FINDING_CATEGORIES_N) {
-        for (struct value *row = (struct value *)value_first(*list), *next; row != NULL; row = next) {
-            next = row->next;
+        struct value *row = (struct value *)value_first(*list);
+
+        while (row != NULL) {
+            struct value *next = row->next;
+
             row->next = NULL;
             value_push(call->arena, rows, row);
+            row = next;
         }
     }
 }
 
 const char *api_join_node_names(const struct api_call *call, uint64_t nodes, unsigned max)
 {
-    unsigned n = (unsigned)__builtin_popcountll(nodes), shown = n > max + 1 ? max : n, done = 0;
-    const char *text = "";
+    unsigned n_nodes = (unsigned)__builtin_popcountll(nodes);
+    unsigned n_shown = n_nodes > max + 1 ? max : n_nodes;
+    const char *names = "";
 
-    FOR_BITS(node, nodes) {
-        if (done++ < shown) {
-            text = api_format(call, "%s%s%s", text, done == 1 ? "" : done == n ? " and " : ", ", call->table->nodes[node].name);
+    for (unsigned i = 0; i < n_shown; i++) {
+        int node = bits_take(&nodes);
+        const char *separator = ", ";
+
+        if (i == 0) {
+            separator = "";
+        } else if (i == n_nodes - 1) {
+            separator = " and ";
         }
+        names = api_format(call, "%s%s%s", names, separator, call->table->nodes[node].name);
     }
-    return n > shown ? api_format(call, "%s and %u more", text, n - shown) : text;
+    if (n_nodes > n_shown) {
+        return api_format(call, "%s and %u more", names, n_nodes - n_shown);
+    }
+    return names;
 }
 
 const char *api_format_since_time(const struct api_call *call, int64_t since_ms)
 {
-    bool today = streq(CLOCK_TEXT(since_ms, "%F"), CLOCK_TEXT(call->view->wall_ms, "%F"));
+    if (since_ms <= 0) {
+        return "";
+    }
 
-    return since_ms <= 0 ? "" : api_format(call, " since %s", CLOCK_TEXT(since_ms, today ? "%T" : "%F %T"));
+    bool is_today = streq(CLOCK_TEXT(since_ms, "%F"), CLOCK_TEXT(call->view->wall_ms, "%F"));
+    return api_format(call, " since %s", CLOCK_TEXT(since_ms, is_today ? "%T" : "%F %T"));
 }

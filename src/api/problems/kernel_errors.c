@@ -1,4 +1,4 @@
-/* What the kernels of the nodes refused to do for VIPs, as messages for people (table/kernel_error.h). */
+/* Reports the addresses, routes and rules of VIPs that a node's kernel rejected (table/kernel_error.h). */
 
 #include "api/problems/kernel_errors.h"
 
@@ -22,14 +22,19 @@ struct value *api_explain_kernel_errors(const struct api_call *call, const struc
 
     FOR_EACH_NODE(slot, node, call->table) {
         const char *error = kernel_errors_find(&node->kernel_errors, &vip->address.addr, true);
-        bool still_refuses = has_bit(vip->refused, slot) || (slot == vip->owner && conflict_is_refusal(vip->conflict.kind));
+        bool still_refuses =
+            has_bit(vip->refused, slot) || (slot == vip->owner && conflict_is_refusal(vip->conflict.kind));
 
         if (error != NULL && still_refuses) {
-            value_push(call->arena, rows, value_row(call->arena, "node %s, text %s", node->name, api_format(call, "the address: %s", error)));
+            value_push(call->arena, rows,
+                       value_row(call->arena, "node %s, text %s", node->name,
+                                 api_format(call, "the address: %s", error)));
         }
     }
     if (route_error != NULL) {
-        value_push(call->arena, rows, value_row(call->arena, "node %s, text %s", api_get_node_name(call->table, vip->owner), route_error));
+        value_push(call->arena, rows,
+                   value_row(call->arena, "node %s, text %s", api_get_node_name(call->table, vip->owner),
+                             route_error));
     }
     return rows;
 }
@@ -49,7 +54,9 @@ void api_add_route_error_findings(const struct api_call *call, int slot)
         if (vip->deleted || vip->owner != slot) {
             continue;
         }
-        api_add_finding(call, api_format(call, "node %s holds VIP %s, but its kernel refuses %s", node->name, vip->name, error->text),
+        api_add_finding(call,
+                        api_format(call, "node %s holds VIP %s, but its kernel refuses %s", node->name,
+                                   vip->name, error->text),
                         &(struct finding){
                             .check = "routes",
                             .node = node->name,
