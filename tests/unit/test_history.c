@@ -1,4 +1,5 @@
-/* Events that share an entry of the history: read one by one, in both directions, as long as their names are there. */
+/* Tests history entries that several events share. Each event must be readable on its own, forwards and
+ * backwards, as long as the table keeps its name. */
 
 #include <errno.h>
 #include <setjmp.h>
@@ -18,41 +19,41 @@
 #include "table_digest.h"
 #include "wire/snapshot.h"
 
-#define EVENTS 400000
+#define EVENTS_MAX 400000
 
 static struct table *table;
-static uint32_t told[EVENTS]; /* what the events were about, by their numbers */
-static uint64_t n_told;
-static uint32_t drawn = 1;
+static uint32_t event_subjects[EVENTS_MAX]; /* the expected subject of each event, by event number */
+static uint64_t n_events;
+static uint32_t random_state = 1;
 
-/* Whatever is drawn is drawn again in the next run: xorshift. */
-static uint32_t draw(void)
+/* Returns the next number of an xorshift generator, which gives the same sequence in every run. */
+static uint32_t next_random_number(void)
 {
-    drawn ^= drawn << 13;
-    drawn ^= drawn >> 17;
-    drawn ^= drawn << 5;
-    return drawn;
+    random_state ^= random_state << 13;
+    random_state ^= random_state >> 17;
+    random_state ^= random_state << 5;
+    return random_state;
 }
 
-static int start(void **state)
+static int setup_empty_table(void **state)
 {
     (void)state;
     free(table);
     table = calloc(1, sizeof *table);
     assert_non_null(table);
     table->format = 2;
-    n_told = 0;
+    n_events = 0;
     return 0;
 }
 
-static const char *name_of(uint32_t subject, char ret[NAME_SIZE])
+static const char *format_vip_name(uint32_t subject, char ret[NAME_SIZE])
 {
     snprintf(ret, NAME_SIZE, "vip-%u%.*s", subject, (int)(subject % 7), "-------");
     return ret;
 }
 
-/* One command that does the same to n VIPs. */
-static void happens(uint64_t index, enum history_kind kind, uint32_t n)
+/* Records the history of one command at log index `index` that has the same effect on `n` VIPs. */
+static void record_bulk_command(uint64_t index, enum history_kind kind, uint32_t n)
 {
     struct command command = {.at_ms = (int64_t)index};
     struct outcome outcome = {.code = OUTCOME_DONE};
@@ -62,61 +63,63 @@ static void happens(uint64_t index, enum history_kind kind, uint32_t n)
     for (uint32_t i = 0; i < n; i++) {
         uint32_t subject = (uint32_t)(index * 31 + i);
 
-        told[n_told++] = subject;
-        apply_history(&apply, kind, REASON_CRASH, (int)(subject % 5) - 1, (int)(subject % NODES_MAX), name_of(subject, name));
+        event_subjects[n_events++] = subject;
+        apply_history(&apply, kind, REASON_CRASH, (int)(subject % 5) - 1, (int)(subject % NODES_MAX),
+                      format_vip_name(subject, name));
     }
 }
 
-static void is_told(const struct history_event *event, uint64_t number)
+static void assert_event_matches_number(const struct history_event *event, uint64_t number)
 {
     char name[NAME_SIZE];
 
     assert_int_equal(event->number, number);
-    assert_string_equal(event->subject, name_of(told[number], name));
-    assert_int_equal(event->from, (int)(told[number] % 5) - 1);
-    assert_int_equal(event->to, (int)(told[number] % NODES_MAX));
+    assert_string_equal(event->subject, format_vip_name(event_subjects[number], name));
+    assert_int_equal(event->from, (int)(event_subjects[number] % 5) - 1);
+    assert_int_equal(event->to, (int)(event_subjects[number] % NODES_MAX));
     assert_true(history_may_name(table, event->entry, event->subject));
 }
 
-static void all_is_told(void)
+/* Checks every event that the history still has: forwards, backwards, and from 100 random positions. */
+static void assert_all_events_readable(void)
 {
     struct history_walk walk;
     struct history_event event;
     uint64_t number = history_oldest(table);
 
-    assert_int_equal(history_end(table), n_told);
+    assert_int_equal(history_end(table), n_events);
     history_go(&walk, table, 0);
     for (; history_next(&walk, &event); number++) {
-        is_told(&event, number);
+        assert_event_matches_number(&event, number);
     }
-    assert_int_equal(number, n_told);
+    assert_int_equal(number, n_events);
     while (history_previous(&walk, &event)) {
-        is_told(&event, --number);
+        assert_event_matches_number(&event, --number);
     }
     assert_int_equal(number, history_oldest(table));
-    for (int i = 0; i < 100 && number < n_told; i++) {
-        uint64_t at = number + draw() % (n_told - number);
+    for (int i = 0; i < 100 && number < n_events; i++) {
+        uint64_t at = number + next_random_number() % (n_events - number);
 
         history_go(&walk, table, at);
         assert_true(history_next(&walk, &event));
-        is_told(&event, at);
+        assert_event_matches_number(&event, at);
         history_go(&walk, table, at + 1);
         assert_true(history_previous(&walk, &event));
-        is_told(&event, at);
+        assert_event_matches_number(&event, at);
     }
 }
 
-static void a_node_with_thousands_leaves_what_was_before(void **state)
+static void test_thousands_of_moves_do_not_evict_older_events(void **state)
 {
     (void)state;
-    happens(1, HISTORY_VIP_ADD, 1);
-    happens(2, HISTORY_FENCE, 1);
+    record_bulk_command(1, HISTORY_VIP_ADD, 1);
+    record_bulk_command(2, HISTORY_FENCE, 1);
     for (uint64_t i = 0; i < 64; i++) {
-        happens(3 + i, HISTORY_MOVE, 141);
+        record_bulk_command(3 + i, HISTORY_MOVE, 141);
     }
     assert_true(table->n_history <= 2 + 64 * HISTORY_EACH);
     assert_int_equal(history_oldest(table), 0);
-    all_is_told();
+    assert_all_events_readable();
 
     struct api_metrics metrics = {.moves = {0}};
     for (int self = 0; self < NODES_MAX; self++) {
@@ -125,94 +128,98 @@ static void a_node_with_thousands_leaves_what_was_before(void **state)
     assert_int_equal(metrics.moves[REASON_CRASH], 64 * 141);
 }
 
-static void few_have_an_entry_each(void **state)
+static void test_events_share_no_entry_unless_many_vips_move(void **state)
 {
     (void)state;
-    happens(1, HISTORY_MOVE, HISTORY_EACH);
-    happens(2, HISTORY_MOVE, HISTORY_EACH);
-    happens(3, HISTORY_NODE_ADD, 3 * HISTORY_EACH);
+    record_bulk_command(1, HISTORY_MOVE, HISTORY_EACH);
+    record_bulk_command(2, HISTORY_MOVE, HISTORY_EACH);
+    record_bulk_command(3, HISTORY_NODE_ADD, 3 * HISTORY_EACH);
     assert_int_equal(table->n_history, 5 * HISTORY_EACH);
-    table->format = 1; /* as others that apply the same do */
-    happens(4, HISTORY_MOVE, 3 * HISTORY_EACH);
+    table->format = 1; /* Older versions apply the same log, and never share entries. */
+    record_bulk_command(4, HISTORY_MOVE, 3 * HISTORY_EACH);
     assert_int_equal(table->n_history, 8 * HISTORY_EACH);
-    all_is_told();
+    assert_all_events_readable();
     for (uint64_t entry = 0; entry < table->n_history; entry++) {
-        assert_false(history_may_name(table, entry, "vip-")); /* which is in all of them, as a part of names */
+        /* "vip-" is a prefix of every name, but no complete name. */
+        assert_false(history_may_name(table, entry, "vip-"));
     }
 }
 
-static void comes_back(void)
+static void assert_snapshot_round_trip(void)
 {
-    struct table *again = calloc(1, sizeof *again);
+    struct table *decoded = calloc(1, sizeof *decoded);
     size_t len;
 
-    assert_non_null(again);
+    assert_non_null(decoded);
     assert_int_equal(snapshot_encode(table, NULL, 0, &len), 0);
     uint8_t *bytes = malloc(len);
     assert_non_null(bytes);
     assert_int_equal(snapshot_encode(table, bytes, len, &len), 0);
-    assert_int_equal(snapshot_decode(bytes, len, again), 0);
-    assert_true(table_digest(again) == table_digest(table));
+    assert_int_equal(snapshot_decode(bytes, len, decoded), 0);
+    assert_true(table_digest(decoded) == table_digest(table));
     free(bytes);
-    free(again);
+    free(decoded);
 }
 
-static void whatever_comes_is_told_as_long_as_it_is_kept(void **state)
+static void test_random_events_stay_readable_until_evicted(void **state)
 {
     (void)state;
-    drawn = 1;
-    for (uint64_t index = 1; n_told < EVENTS - 5000; index++) {
-        happens(index, draw() % 4 == 0 ? HISTORY_SETTINGS : HISTORY_MOVE, draw() % 8 == 0 ? draw() % 5000 : draw() % 20);
+    random_state = 1;
+    for (uint64_t index = 1; n_events < EVENTS_MAX - 5000; index++) {
+        record_bulk_command(index, next_random_number() % 4 == 0 ? HISTORY_SETTINGS : HISTORY_MOVE,
+                            next_random_number() % 8 == 0 ? next_random_number() % 5000
+                                                          : next_random_number() % 20);
         if (index % 40 == 0) {
-            all_is_told();
+            assert_all_events_readable();
         }
     }
-    all_is_told();
+    assert_all_events_readable();
     assert_true(table->n_history_names > HISTORY_NAMES_BYTES && history_oldest(table) > 0);
 
-    const struct receiver receiver = {.told = 0}; /* of notifications, which could not be reached for long */
+    /* A receiver of notifications that was unreachable for long resumes at the oldest complete event. */
+    const struct receiver receiver = {.told = 0};
     struct history_walk walk = {.table = table, .entry = notice_first(table, &receiver)};
     struct history_event event;
     assert_true(history_next(&walk, &event));
-    is_told(&event, history_oldest(table));
-    comes_back();
+    assert_event_matches_number(&event, history_oldest(table));
+    assert_snapshot_round_trip();
 }
 
-static void what_does_not_hang_together_is_refused(void **state)
+static void test_inconsistent_history_is_rejected(void **state)
 {
-    struct table *other = calloc(1, sizeof *other);
+    struct table *corrupted = calloc(1, sizeof *corrupted);
 
     (void)state;
-    assert_non_null(other);
-    happens(1, HISTORY_MOVE, 100);
+    assert_non_null(corrupted);
+    record_bulk_command(1, HISTORY_MOVE, 100);
     assert_true(history_judge(table));
-#define REFUSED(change)                              \
-    do {                                             \
-        memcpy(other, table, sizeof *other);         \
-        struct history *last = &other->history[HISTORY_EACH - 1]; \
-        change;                                      \
-        (void)last;                                  \
-        assert_false(history_judge(other));          \
+#define ASSERT_REJECTED_AFTER(change)                                                                        \
+    do {                                                                                                     \
+        memcpy(corrupted, table, sizeof *corrupted);                                                         \
+        struct history *last = &corrupted->history[HISTORY_EACH - 1];                                        \
+        change;                                                                                              \
+        (void)last;                                                                                          \
+        assert_false(history_judge(corrupted));                                                              \
     } while (0)
-    REFUSED(last->n_names++);
-    REFUSED(last->n_names--);
-    REFUSED(last->names_len++);
-    REFUSED(last->names_at++);
-    REFUSED(last->names_at = UINT64_MAX);
-    REFUSED(other->history_names[0] = 0);
-    REFUSED(other->history_names[1] = NODES_MAX + 2);
-    REFUSED(other->n_events = 50);
-#undef REFUSED
-    free(other);
+    ASSERT_REJECTED_AFTER(last->n_names++);
+    ASSERT_REJECTED_AFTER(last->n_names--);
+    ASSERT_REJECTED_AFTER(last->names_len++);
+    ASSERT_REJECTED_AFTER(last->names_at++);
+    ASSERT_REJECTED_AFTER(last->names_at = UINT64_MAX);
+    ASSERT_REJECTED_AFTER(corrupted->history_names[0] = 0);
+    ASSERT_REJECTED_AFTER(corrupted->history_names[1] = NODES_MAX + 2);
+    ASSERT_REJECTED_AFTER(corrupted->n_events = 50);
+#undef ASSERT_REJECTED_AFTER
+    free(corrupted);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(a_node_with_thousands_leaves_what_was_before, start),
-        cmocka_unit_test_setup(few_have_an_entry_each, start),
-        cmocka_unit_test_setup(whatever_comes_is_told_as_long_as_it_is_kept, start),
-        cmocka_unit_test_setup(what_does_not_hang_together_is_refused, start),
+        cmocka_unit_test_setup(test_thousands_of_moves_do_not_evict_older_events, setup_empty_table),
+        cmocka_unit_test_setup(test_events_share_no_entry_unless_many_vips_move, setup_empty_table),
+        cmocka_unit_test_setup(test_random_events_stay_readable_until_evicted, setup_empty_table),
+        cmocka_unit_test_setup(test_inconsistent_history_is_rejected, setup_empty_table),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
