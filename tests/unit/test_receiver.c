@@ -505,6 +505,27 @@ static void test_largest_json_message_is_not_truncated(void **state)
     free(table);
 }
 
+/* Slack and Mattermost show only the key `text`, so that key must have the whole message. */
+static void test_long_message_reaches_chat_untruncated(void **state)
+{
+    struct table *table = make_two_node_table();
+    struct receiver receiver = {.name = "ops", .severity = SEVERITY_INFO};
+    char bytes[8192] = "";
+    struct buffer json = {.bytes = bytes, .size = sizeof bytes};
+
+    (void)state;
+    struct notice *notice = compose_test_notice(table, &receiver);
+    assert_non_null(notice);
+    for (int i = 0; i < 200; i++) {
+        buffer_print(&notice->text, "line %d\n", i);
+    }
+    buffer_print(&notice->text, "the end");
+    notice_json(notice, false, &json);
+    assert_non_null(strstr(bytes, "the end```\""));
+    free(notice);
+    free(table);
+}
+
 static bool parse_delivery_request(const char *text, struct order *ret)
 {
     static char bytes[1024];
@@ -648,6 +669,7 @@ int main(void)
         cmocka_unit_test(test_mail_subject_is_encoded_as_ascii),
         cmocka_unit_test(test_resolved_alert_is_dated_before_its_event),
         cmocka_unit_test(test_largest_json_message_is_not_truncated),
+        cmocka_unit_test(test_long_message_reaches_chat_untruncated),
         cmocka_unit_test(test_smtp_greeting_uses_fully_qualified_host_name),
         cmocka_unit_test(test_passwords_are_sent_only_over_tls_or_loopback),
         cmocka_unit_test(test_webhook_url_is_masked_in_server_responses),

@@ -267,11 +267,25 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
     return alerts;
 }
 
+/* Returns the message as Markdown for chats: the title in bold, then the body as a code block. The message
+ * may be longer than the 1023 bytes at which value_format() truncates. */
+static struct value *make_chat_text(const struct api_call *call, const struct notice *notice)
+{
+    size_t size = strlen(notice->title) + strlen(notice->text.bytes) + sizeof "**\n```\n```";
+    char *markdown = value_arena_take(call->arena, size);
+
+    if (markdown == NULL) {
+        return NULL;
+    }
+    snprintf(markdown, size, "*%s*\n```\n%s```", notice->title, notice->text.bytes);
+    return value_string(call->arena, markdown);
+}
+
 /* Returns the body of a webhook. Its keys from `version` on are those of Alertmanager's own webhooks. */
 static struct value *make_webhook_body(const struct api_call *call, const struct notice *notice)
 {
     const struct receiver *receiver = notice->receiver;
-    struct value *text = value_format(call->arena, "*%s*\n```\n%s```", notice->title, notice->text.bytes);
+    struct value *text = make_chat_text(call, notice);
     struct value *vips = value_row(call->arena, "held %u, moving %u, unheld %u, disabled %u", notice->held,
                                    notice->moving, notice->unheld, notice->disabled);
     struct value *body =
