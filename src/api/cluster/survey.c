@@ -95,7 +95,7 @@ void api_put_node_loss_analysis(const struct api_call *call, struct value *resul
     struct value *losses = value_array(call->arena);
     bool known = survey != NULL && survey->next == NODES_MAX && is_current(call->view, survey) && !call->view->local;
 
-    if (!known) {
+    if (!known || losses == NULL) {
         value_fill(call->arena, result, "survives %p, losses %p", value_nil(call->arena), losses);
         return;
     }
@@ -108,6 +108,5 @@ void api_put_node_loss_analysis(const struct api_call *call, struct value *resul
             value_push(call->arena, losses, loss_row(call, node, quorum));
         }
     }
-    value_fill(call->arena, result, "survives %p, losses %p",
-               losses != NULL ? value_bool(call->arena, losses->n == 0) : value_nil(call->arena), losses);
+    value_fill(call->arena, result, "survives %d, losses %p", losses->n == 0, losses);
 }

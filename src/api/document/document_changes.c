@@ -14,14 +14,14 @@
 
 #define CHANGES_MAX 1000 /* rows of a diff */
 
-/* What becomes of one object: `now` is NULL of a new one, `wanted` of one that goes. Returns its row. */
-static struct value *push(const struct api_call *call, struct value *list, const struct cluster_document *document, const char *what,
-                          const char *name, const struct attribute rows[], int n, const void *now, const void *wanted)
+/* Returns a row for each attribute in which `wanted` differs from `now`, which is NULL for a new object. */
+static struct value *list_changed_attributes(const struct api_call *call, const struct cluster_document *document,
+                                             const struct attribute rows[], int n, const void *now, const void *wanted)
 {
-    struct value *attributes = wanted != NULL ? value_array(call->arena) : NULL;
+    struct value *attributes = value_array(call->arena);
     char from[CLUSTER_VALUE_SIZE], to[CLUSTER_VALUE_SIZE];
 
-    for (int i = 0; wanted != NULL && i < n; i++) {
+    for (int i = 0; i < n; i++) {
         if (rows[i].type == ATTRIBUTE_SECTION || (now == NULL && (rows[i].type == ATTRIBUTE_ADDRESS || rows[i].type == ATTRIBUTE_NAME))) {
             continue;
         }
@@ -33,11 +33,19 @@ static struct value *push(const struct api_call *call, struct value *list, const
                        value_row(call->arena, "key %s, from %s, to %s", rows[i].name, from[0] != '\0' ? from : NULL, to[0] != '\0' ? to : NULL));
         }
     }
-    const char *change = "change";
-    if (wanted == NULL) {
-        change = "delete";
-    } else if (now == NULL) {
-        change = "add";
+    return attributes;
+}
+
+/* What becomes of one object: `now` is NULL of a new one, `wanted` of one that goes. Returns its row. */
+static struct value *push(const struct api_call *call, struct value *list, const struct cluster_document *document, const char *what,
+                          const char *name, const struct attribute rows[], int n, const void *now, const void *wanted)
+{
+    struct value *attributes = NULL;
+    const char *change = "delete";
+
+    if (wanted != NULL) {
+        attributes = list_changed_attributes(call, document, rows, n, now, wanted);
+        change = now == NULL ? "add" : "change";
     }
     struct value *row = value_row(call->arena, "what %s, name %s, change %s, attributes %p?", what, name, change, attributes);
     value_push(call->arena, list, row);

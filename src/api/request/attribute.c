@@ -129,7 +129,6 @@ static struct value *make_attribute_value(const struct api_call *call, const str
         return api_split_comma_list(call, field);
     case ATTRIBUTE_NUMBER:
     case ATTRIBUTE_TIME:
-        break;
     /* The callers format the attributes of the remaining types themselves. */
     case ATTRIBUTE_DEV:
     case ATTRIBUTE_VMAC:

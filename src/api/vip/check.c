@@ -95,7 +95,10 @@ struct value *api_list_local_check_results(const struct api_call *call)
 {
     struct value *rows = value_array(call->arena);
 
-    for (int slot = 0; slot < CHECKS_MAX && call->daemon->checks != NULL; slot++) {
+    if (call->daemon->checks == NULL) {
+        return value_row(call->arena, "node %s, rows %p", call->daemon->node, rows);
+    }
+    for (int slot = 0; slot < CHECKS_MAX; slot++) {
         const struct api_check *own = &call->daemon->checks[slot];
         struct value *row;
         if (!own->runs) {
