@@ -767,6 +767,16 @@ static void test_garbled_requests(void **state)
     assert_true(answered > 1000);
 }
 
+static void test_hint_for_unbracketed_node_address_outlives_the_request(void **state)
+{
+    struct bench *bench = *state;
+
+    assert_int_equal(ask(bench, "node.add", "node", "d", "address", "2001:db8::4:7400", NULL), CONTROL_USAGE);
+    const char *hint = bench->reply.hint;
+    assert_int_equal(ask(bench, "node.add", "node", "e", "address", "2001:db8::5:7400", NULL), CONTROL_USAGE);
+    assert_string_equal(hint, "[2001:db8::4]:7400");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -796,6 +806,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wait_for_what_cannot_be, setup, teardown),
         cmocka_unit_test_setup_teardown(test_garbled_requests, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_hint_for_unbracketed_node_address_outlives_the_request, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,7 +16,7 @@ static bool read_address(const struct api_call *call, const char *text, struct e
     char meant[ENDPOINT_TEXT_MAX];
 
     if (text != NULL && endpoint_parse(text, ret) != 0 && endpoint_meant(text, meant) != NULL) {
-        api_reject(call, CONTROL_USAGE, meant, "\"%.100s\" has no brackets around its address", text);
+        api_reject(call, CONTROL_USAGE, api_format(call, "%s", meant), "\"%.100s\" has no brackets around its address", text);
         return false;
     }
     if (text == NULL || endpoint_parse(text, ret) != 0) {
