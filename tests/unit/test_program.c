@@ -92,6 +92,24 @@ static void what_leads_nowhere_is_refused(void **state)
     assert_true(program_trusted("/", why, sizeof why) < 0);
 }
 
+/* The first PATH_MAX - 1 bytes of the path name a trusted program, which must not be checked in its place. */
+static void test_overlong_path_is_rejected(void **state)
+{
+    char program[192];
+    char path[PATH_MAX + 1];
+    char why[256];
+
+    sh("cd %s && rm -rf * && touch p && chmod 755 p", dir);
+    size_t len = (size_t)TEXT_PRINT(program, "%s/p", dir);
+    memset(path, '/', sizeof path);
+    memcpy(path + PATH_MAX - 1 - len, program, len + 1);
+    assert_int_equal(program_trusted(path, why, sizeof why), 0);
+
+    path[PATH_MAX - 1] = 'x';
+    path[PATH_MAX] = '\0';
+    assert_int_equal(program_trusted(path, why, sizeof why), -EINVAL);
+}
+
 static int before(void **state)
 {
     strcpy(dir, "/tmp/vipd-program-XXXXXX");
@@ -109,6 +127,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nobody_else_can_make_the_path_lead_elsewhere),
         cmocka_unit_test(what_leads_nowhere_is_refused),
+        cmocka_unit_test(test_overlong_path_is_rejected),
     };
 
     return cmocka_run_group_tests(tests, before, after);

@@ -67,7 +67,7 @@ int program_trusted(const char *path, char *ret_why, size_t size)
     if (err < 0) {
         return err;
     }
-    if (path[0] != '/' || (size_t)TEXT_COPY(way, path) >= sizeof way) {
+    if (path[0] != '/' || !TEXT_COPY(way, path)) {
         return refuse(ret_why, size, -EINVAL, path, "is not an absolute path");
     }
     dir = here = root;
