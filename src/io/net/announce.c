@@ -162,7 +162,9 @@ static void send_frame(struct announce *an, const uint8_t *frame, size_t size, i
 {
     int sent = device_send(an->handles.fd, &an->device.is, frame, size);
 
-    *err = sent ? sent : *err;
+    if (sent < 0) {
+        *err = sent;
+    }
     an->free_us += an->per_s > 0 ? 1000000 / an->per_s : 0;
 }
 
@@ -171,9 +173,32 @@ static bool is_router(struct announce *an)
     char own[IF_NAMESIZE]; /* it may be named by an alternative one */
 
     if (!an->device.forwards) {
-        an->device.forwards = if_indextoname((unsigned)an->device.is.ifindex, own) ? device_switch(6, own, "forwarding") : '0';
+        an->device.forwards = '0';
+        if (if_indextoname((unsigned)an->device.is.ifindex, own)) {
+            an->device.forwards = device_switch(6, own, "forwarding");
+        }
     }
     return an->device.forwards > '0';
+}
+
+/* Announces an IPv4 VIP with an ARP request and an ARP reply, or defends it with the request alone.
+ * Under a rate limit, a burst alternates between the two frames. */
+static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip, bool defends, int *err)
+{
+    uint8_t frame[ARP_ND_FRAME_MAX];
+    bool sends_request = true;
+    bool sends_reply = !defends;
+
+    if (an->per_s > 0) {
+        sends_reply = vip->left > 0 && (vip->burst.count - vip->left) % 2 == 1;
+        sends_request = !sends_reply;
+    }
+    if (sends_request) {
+        send_frame(an, frame, arp_nd_build_arp(frame, an->device.is.mac, &vip->addr, false), err);
+    }
+    if (sends_reply) {
+        send_frame(an, frame, arp_nd_build_arp(frame, an->device.is.mac, &vip->addr, true), err);
+    }
 }
 
 /* 0, -errno or REFUSED. */
@@ -184,8 +209,14 @@ static int send_frames(struct announce *an, uint16_t key, int parts)
     struct announce_user users[ANNOUNCE_USERS_MAX];
     uint8_t frame[ARP_ND_FRAME_MAX];
     const uint8_t *mac = an->device.is.mac;
-    int n = parts & ASKS_USERS ? an->ops.users(an->ud, key, &vip->users_at, users) : 0, err = 0;
-    bool announces = parts & (ANNOUNCES | DEFENDS), router = announces && vip->addr.family == 6 && is_router(an);
+    int n = 0;
+    int err = 0;
+
+    if (parts & ASKS_USERS) {
+        n = an->ops.users(an->ud, key, &vip->users_at, users);
+    }
+    bool announces = parts & (ANNOUNCES | DEFENDS);
+    bool router = announces && vip->addr.family == 6 && is_router(an);
 
     if ((announces || n > 0) && !an->ops.may(an->ud, key)) { /* after everything that takes time */
         return REFUSED;
@@ -193,10 +224,8 @@ static int send_frames(struct announce *an, uint16_t key, int parts)
     if (announces && vip->addr.family == 6) {
         send_frame(an, frame, arp_nd_build_na(frame, mac, &vip->addr, router), &err);
     }
-    for (int reply = 0; reply < 2 && announces && vip->addr.family == 4; reply++) {
-        if (an->per_s > 0 ? reply == (vip->left > 0 ? (vip->burst.count - vip->left) % 2 : 0) : !reply || !(parts & DEFENDS)) {
-            send_frame(an, frame, arp_nd_build_arp(frame, mac, &vip->addr, reply), &err);
-        }
+    if (announces && vip->addr.family == 4) {
+        send_gratuitous_arp(an, vip, (parts & DEFENDS) != 0, &err);
     }
     FOR_FIRST(user, users, n) {
         size_t size = arp_nd_build_question(frame, mac, &vip->addr, &user->addr);
@@ -205,7 +234,9 @@ static int send_frames(struct announce *an, uint16_t key, int parts)
         }
         send_frame(an, frame, size, &err);
     }
-    an->stats.sent += announces && !err;
+    if (announces && err == 0) {
+        an->stats.sent++;
+    }
     return err;
 }
 
@@ -220,12 +251,17 @@ static int send_parts(struct announce *an, uint16_t key, int parts)
         an->device.forwards = 0;
     }
     an->free_us = MAX(an->free_us, uv_now(an->handles.loop) * 1000);
-    int err = an->device.err || !an->device.is.ethernet ? an->device.err : send_frames(an, key, parts);
+    int err = an->device.err;
+    if (err == 0 && an->device.is.ethernet) {
+        err = send_frames(an, key, parts);
+    }
     if (parts & DOUBTS) {
         an->ops.doubt(an->ud, key);
         an->free_us += an->per_s > 0 ? 1000000 / an->per_s : 0;
     }
-    an->stats.refused += err == REFUSED;
+    if (err == REFUSED) {
+        an->stats.refused++;
+    }
     if (err < 0) {
         an->stats.failed++;
         log_write(LOG_ANNOUNCE, "address=%s dev=%s error=\"%s\"", ADDR_TEXT(&vip->addr), vip->dev, strerror(-err));
@@ -258,7 +294,9 @@ static uint64_t interval_of(const struct announce *an, uint16_t key)
 {
     const struct vip_entry *vip = &an->vips[key];
     uint64_t interval = vip->burst.interval_ms, spread = (uint64_t)(an->stats.active - 1) * SPREAD_MS;
-    interval = vip->addr.family == 6 && interval < NA_INTERVAL_MS ? NA_INTERVAL_MS : interval;
+    if (vip->addr.family == 6) {
+        interval = MAX(interval, NA_INTERVAL_MS);
+    }
     return interval + scatter(key, vip->left, MIN(spread, interval));
 }
 
@@ -280,10 +318,34 @@ static void go_on(struct announce *an, uint16_t key, int parts)
         vip->users = vip->users_at != 0;
     }
     uint64_t next = MIN(vip->doubt_ms, vip->refresh_ms);
-    next = vip->users ? SOON : vip->left > 0 ? now + interval_of(an, key) : next;
+    if (vip->users) {
+        next = SOON;
+    } else if (vip->left > 0) {
+        next = now + interval_of(an, key);
+    }
     if (next != UINT64_MAX) {
         queue(an, key, next);
     }
+}
+
+/* Returns the set of enum part that is due for the VIP. */
+static int find_due_parts(const struct vip_entry *vip, uint64_t now_ms)
+{
+    int parts = 0;
+
+    if (vip->users) {
+        return ASKS_USERS;
+    }
+    if (vip->left > 0) {
+        return ANNOUNCES;
+    }
+    if (vip->refresh_ms <= now_ms) {
+        parts |= ANNOUNCES;
+    }
+    if (vip->doubt_ms <= now_ms) {
+        parts |= DOUBTS;
+    }
+    return parts;
 }
 
 /* Sends what is due for the VIP, which is not queued, and queues what follows. */
@@ -291,12 +353,16 @@ static int send_due(struct announce *an, uint16_t key)
 {
     struct vip_entry *vip = &an->vips[key];
     uint64_t now = uv_now(an->handles.loop), interval = vip->burst.interval_ms;
-    int parts = vip->users ? ASKS_USERS : vip->left > 0 ? ANNOUNCES : (vip->refresh_ms <= now ? ANNOUNCES : 0) | (vip->doubt_ms <= now ? DOUBTS : 0);
+    int parts = find_due_parts(vip, now);
 
-    an->firsts_until_ms = vip->due_ms == AT_ONCE ? now + FIRSTS_MS : an->firsts_until_ms;
+    if (vip->due_ms == AT_ONCE) {
+        an->firsts_until_ms = now + FIRSTS_MS;
+    }
     int err = send_parts(an, key, parts);
     if (err) {
-        vip->left = vip->left == 0 && (parts & ANNOUNCES) ? 1 : vip->left;
+        if (vip->left == 0 && (parts & ANNOUNCES)) {
+            vip->left = 1;
+        }
         queue(an, key, now + (err == REFUSED || err == -ENOBUFS || err == -EAGAIN ? interval : MAX(interval, RETRY_MS)));
     } else {
         go_on(an, key, parts);
@@ -317,7 +383,12 @@ static void arm(struct announce *an, uint64_t least_ms)
     uint64_t now = uv_now(an->handles.loop), due = an->vips[an->heap[0]].due_ms;
 
     an->device.name[0] = '\0'; /* the turn is over */
-    due = MAX(due == AT_ONCE ? due : MAX(due, an->repeats_from_ms), is_limited(an) ? an->free_us / 1000 : 0);
+    if (due != AT_ONCE) {
+        due = MAX(due, an->repeats_from_ms);
+    }
+    if (is_limited(an)) {
+        due = MAX(due, an->free_us / 1000);
+    }
     if (an->heap_n == 0) {
         uv_timer_stop(&an->timer);
     } else {
@@ -337,7 +408,9 @@ static void on_timer(uv_timer_t *timer)
         if (due != AT_ONCE && (due > now || now < an->repeats_from_ms || repeats == per_ms * TURN_MS)) {
             break;
         }
-        repeats += due != AT_ONCE;
+        if (due != AT_ONCE) {
+            repeats++;
+        }
         unqueue(an, key);
         (void)send_due(an, key);
     }
@@ -360,8 +433,13 @@ int announce_init(struct announce **ret, uv_loop_t *loop, const struct announce_
     an->ud = ud;
     handles_timer(an, &an->timer);
     int err = handles_fd(an, socket_open(AF_PACKET, SOCK_RAW, 0)); /* protocol 0: it receives nothing */
+    if (err < 0) {
+        handles_close(an);
+        return err;
+    }
     socket_room(an->handles.fd, SO_SNDBUF, SEND_BUFFER);
-    return handles_opened(an, err, ret);
+    *ret = an;
+    return 0;
 }
 
 void announce_close(struct announce *an)
@@ -377,7 +455,7 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
         return -EINVAL;
     }
     announce_stop(an, key);
-    an->end = key < an->end ? an->end : key + 1;
+    an->end = MAX(an->end, key + 1);
     struct vip_entry *vip = &an->vips[key];
     *vip = (struct vip_entry){.active = true, .addr = *addr, .burst = *burst};
     vip->left = burst_count(vip);
@@ -389,8 +467,9 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
     bool waits = is_limited(an);
     if (waits) {
         queue(an, key, AT_ONCE);
+    } else {
+        waits = send_due(an, key) != 0;
     }
-    waits = waits || send_due(an, key) != 0;
     arm(an, 0);
     return waits ? ANNOUNCE_LATER : 0;
 }

@@ -183,11 +183,15 @@ void connections_reset(struct addr *addrs, uint32_t n, struct connections_result
     if (addrs[0].family == 4) { /* the families of addresses are in order: IPv4 first */
         ret->err = list(sock, AF_INET, &sweep);
     }
-    ret->err = ret->err != 0 ? ret->err : list(sock, AF_INET6, &sweep);
+    if (ret->err == 0) {
+        ret->err = list(sock, AF_INET6, &sweep);
+    }
     for (uint32_t i = 0; i < sweep.n_found; i++) {
-        bool failed = destroy(sock, &sweep.found[i]) != 0;
-        ret->failed += failed;
-        ret->reset += !failed;
+        if (destroy(sock, &sweep.found[i]) == 0) {
+            ret->reset++;
+        } else {
+            ret->failed++;
+        }
         priority_breathe();
     }
     free(sweep.found);

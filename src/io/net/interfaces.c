@@ -40,12 +40,21 @@ static bool knows_mac(const struct netlink *nl, const uint8_t mac[6])
 
 bool netlink_has_mac(struct netlink *nl, const uint8_t mac[6])
 {
-    return knows_mac(nl, mac) || (netlink_sync(nl) == 0 && knows_mac(nl, mac));
+    if (knows_mac(nl, mac)) {
+        return true;
+    }
+    if (netlink_sync(nl) != 0) {
+        return false;
+    }
+    return knows_mac(nl, mac);
 }
 
 bool netlink_comes(const struct netlink *nl, const struct addr *addr)
 {
-    FOR_FIRST(request, nl->submission.requests, nl->late ? nl->submission.n : 0) {
+    if (!nl->late) {
+        return false;
+    }
+    FOR_FIRST(request, nl->submission.requests, nl->submission.n) {
         if (request->act != RTSOCK_DELETE && mirror_matches(&nl->mirror, &request->address, addr)) {
             return true;
         }
@@ -71,8 +80,13 @@ bool netlink_expires(const struct netlink *nl, const struct addr *addr)
 int netlink_zone_ifindex(const struct netlink *nl, const struct addr *addr)
 {
     const struct mirror_address *entry = mirror_find(&nl->mirror, addr);
-    const struct mirror_link *link = entry ? mirror_link(&nl->mirror, entry->ifindex) : mirror_link_in_zone(&nl->mirror, addr_zone(addr));
+    const struct mirror_link *link;
 
+    if (entry) {
+        link = mirror_link(&nl->mirror, entry->ifindex);
+    } else {
+        link = mirror_link_in_zone(&nl->mirror, addr_zone(addr));
+    }
     if (!link) {
         return 0;
     }
@@ -90,12 +104,18 @@ static bool is_own(const struct mirror_address *address)
 
 void link_add_prefix(struct link *link, const struct prefix *prefix)
 {
-    int at = 0, order = 1;
+    int at = 0;
 
-    while (at < link->n_prefixes && (order = memcmp(prefix, &link->prefixes[at], sizeof *prefix)) > 0) {
-        at++;
+    for (; at < link->n_prefixes; at++) {
+        int order = memcmp(prefix, &link->prefixes[at], sizeof *prefix);
+        if (order == 0) {
+            return;
+        }
+        if (order < 0) {
+            break;
+        }
     }
-    if (order != 0 && at < LINK_PREFIXES_MAX) {
+    if (at < LINK_PREFIXES_MAX) {
         link->n_prefixes = (uint8_t)MIN(link->n_prefixes + 1, LINK_PREFIXES_MAX);
         memmove(&link->prefixes[at + 1], &link->prefixes[at], (size_t)(link->n_prefixes - 1 - at) * sizeof *prefix);
         link->prefixes[at] = *prefix;
@@ -123,10 +143,15 @@ static struct network *add_network(struct networks *networks, const struct prefi
             network->born = MIN(born, network->born);
             return network;
         }
-        youngest = network->born > youngest->born ? network : youngest;
+        if (network->born > youngest->born) {
+            youngest = network;
+        }
     }
-    if (networks->n < LINK_PREFIXES_MAX || born < youngest->born) {
-        *(networks->n < LINK_PREFIXES_MAX ? &networks->of[networks->n++] : youngest) = (struct network){.lowest = *prefix, .born = born};
+    const struct network added = {.lowest = *prefix, .born = born};
+    if (networks->n < LINK_PREFIXES_MAX) {
+        networks->of[networks->n++] = added;
+    } else if (born < youngest->born) {
+        *youngest = added;
     }
     return NULL;
 }
@@ -142,11 +167,15 @@ static void fill_prefixes(const struct netlink *nl, int ifindex, struct link *re
             continue;
         }
         struct prefix own = {.addr = at->addr, .len = at->len};
-        struct network *network = prefix_is_subnet(&own) ? add_network(&networks, &own, at->born) : NULL;
+        if (!prefix_is_subnet(&own)) {
+            link_add_prefix(&further, &own);
+            continue;
+        }
+        struct network *network = add_network(&networks, &own, at->born);
         if (network && addr_compare(&own.addr, &network->lowest.addr) < 0) {
             link_add_prefix(&further, &network->lowest);
             network->lowest = own;
-        } else if (network || !prefix_is_subnet(&own)) {
+        } else if (network) {
             link_add_prefix(&further, &own);
         }
     }
@@ -158,7 +187,10 @@ static void fill_prefixes(const struct netlink *nl, int ifindex, struct link *re
     FOR_FIRST(network, networks.of, networks.n) {
         link_add_prefix(ret, &network->lowest);
     }
-    FOR_FIRST(prefix, further.prefixes, ret->n_prefixes < LINK_PREFIXES_MAX ? further.n_prefixes : 0) {
+    FOR_FIRST(prefix, further.prefixes, further.n_prefixes) {
+        if (ret->n_prefixes >= LINK_PREFIXES_MAX) {
+            break;
+        }
         link_add_prefix(ret, prefix);
     }
 }
@@ -171,7 +203,11 @@ static void fill_prefixes(const struct netlink *nl, int ifindex, struct link *re
 static bool refuses_ipv6(const struct netlink *nl, const char *dev)
 {
     int value = device_switch(6, dev, "disable_ipv6");
-    return value == -ENOENT ? clock_ms() >= nl->renamed_ms : value > '0';
+
+    if (value == -ENOENT) {
+        return clock_ms() >= nl->renamed_ms;
+    }
+    return value > '0';
 }
 
 /* By the name under which the kernel tells of it. Every byte is set, so that two answers can be compared. */
@@ -306,7 +342,10 @@ int netlink_links(struct netlink *nl, struct link *ret, int max)
 
         /* Each alternative name repeats the interface's entry after all interfaces, so it displaces none. */
         const struct mirror_link *link = netlink_link(nl, ret[i].name);
-        for (int k = 0; link && k < MIRROR_ALTNAMES_MAX && link->altnames[k][0] && n_entries < entries_max; k++) {
+        if (!link) {
+            continue;
+        }
+        for (int k = 0; k < MIRROR_ALTNAMES_MAX && link->altnames[k][0] && n_entries < entries_max; k++) {
             ret[n_entries] = ret[i];
             memcpy(ret[n_entries].name, link->altnames[k], DEV_SIZE);
             n_entries++;
@@ -335,8 +374,14 @@ bool interfaces_exceed_limit(struct netlink *nl, unsigned max)
     }
     mark_subnets(nl);
     FOR_MIRROR_LINKS(link, &nl->mirror) {
-        if (rank_link(nl, link) < RANK_AUXILIARY) {
+        switch (rank_link(nl, link)) {
+        case RANK_SUBNET:
+        case RANK_PLAIN:
             n_candidates++;
+            break;
+        case RANK_AUXILIARY:
+        case RANK_EXCLUDED:
+            break;
         }
     }
     return n_candidates > max;

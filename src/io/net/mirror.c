@@ -150,7 +150,8 @@ int mirror_put_link(struct mirror *mirror, const struct mirror_link *link)
         return -ENOSPC;
     }
     if (is_new) {
-        memmove(at + 1, at, (size_t)(mirror->n_links++ - p) * sizeof *at);
+        memmove(at + 1, at, (size_t)(mirror->n_links - p) * sizeof *at);
+        mirror->n_links++;
     }
     *at = *link;
     at->seen = true;
@@ -164,7 +165,8 @@ bool mirror_remove_link(struct mirror *mirror, int ifindex)
     if (!mirror_link(mirror, ifindex)) {
         return false;
     }
-    memmove(mirror->links + p, mirror->links + p + 1, (size_t)(--mirror->n_links - p) * sizeof *mirror->links);
+    mirror->n_links--;
+    memmove(mirror->links + p, mirror->links + p + 1, (size_t)(mirror->n_links - p) * sizeof *mirror->links);
     return true;
 }
 
@@ -177,7 +179,9 @@ const struct mirror_link *mirror_link_named(const struct mirror *mirror, const c
             return link;
         }
         for (int i = 0; i < MIRROR_ALTNAMES_MAX && link->altnames[i][0]; i++) {
-            by_altname = streq(link->altnames[i], name) ? link : by_altname;
+            if (streq(link->altnames[i], name)) {
+                by_altname = link;
+            }
         }
     }
     return by_altname;

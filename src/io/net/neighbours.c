@@ -25,9 +25,9 @@ int neighbours_forget(unsigned ifindex, const struct addr *addr)
     return err == -ENOENT ? 0 : err;
 }
 
-static bool read_neighbour(void *ret, const struct nlmsghdr *message)
+static bool read_neighbour(void *ud, const struct nlmsghdr *message)
 {
-    struct neighbour *neighbour = ret;
+    struct neighbour *neighbour = ud;
     struct parsed_neighbour parsed;
 
     if (!nlparse_neighbour(message, &parsed)) {
@@ -68,25 +68,55 @@ struct search
     struct neighbours *found;
 };
 
+static bool has_hardware_address(const struct neighbour *neighbour)
+{
+    switch (neighbour->is) {
+    case NEIGHBOUR_KNOWN:
+    case NEIGHBOUR_FIXED:
+        return true;
+    case NEIGHBOUR_NONE:
+    case NEIGHBOUR_SOUGHT:
+        break;
+    }
+    return false;
+}
+
+static bool matches_search(const struct search *search, const struct neighbour *neighbour)
+{
+    for (unsigned i = 0; i < search->n; i++) {
+        if (search->addrs) {
+            if (neighbour->is != NEIGHBOUR_FIXED && addr_equal(&search->addrs[i], &neighbour->addr)) {
+                return true;
+            }
+        } else if (has_hardware_address(neighbour) && search->ifindex[i] == neighbour->ifindex) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Keeps those that were confirmed last. */
 static bool look_at(void *ud, const struct nlmsghdr *header)
 {
     const struct search *search = ud;
     struct neighbours *found = search->found;
-    struct neighbour neighbour, *oldest = found->list;
-    bool wanted = false, is_read = read_neighbour(&neighbour, header);
+    struct neighbour neighbour;
 
-    for (unsigned i = 0; i < search->n && is_read; i++) {
-        wanted |= search->addrs ? neighbour.is != NEIGHBOUR_FIXED && addr_equal(&search->addrs[i], &neighbour.addr)
-                                : neighbour.is >= NEIGHBOUR_KNOWN && search->ifindex[i] == neighbour.ifindex;
+    if (!read_neighbour(&neighbour, header) || !matches_search(search, &neighbour)) {
+        return true;
     }
-    if (wanted && found->n < NEIGHBOURS_MAX) {
+    if (found->n < NEIGHBOURS_MAX) {
         found->list[found->n++] = neighbour;
-    } else if (wanted) {
-        FOR_ALL(other, found->list) {
-            oldest = other->confirmed_ms > oldest->confirmed_ms ? other : oldest;
+        return true;
+    }
+    struct neighbour *oldest = found->list;
+    FOR_ALL(other, found->list) {
+        if (other->confirmed_ms > oldest->confirmed_ms) {
+            oldest = other;
         }
-        *oldest = neighbour.confirmed_ms < oldest->confirmed_ms ? neighbour : *oldest;
+    }
+    if (neighbour.confirmed_ms < oldest->confirmed_ms) {
+        *oldest = neighbour;
     }
     return true;
 }
@@ -111,8 +141,14 @@ int neighbours_ask_again(const struct addr *addrs, unsigned n)
     struct neighbours found;
     int err = find_all(&(struct search){.addrs = addrs, .n = n, .found = &found});
 
-    FOR_FIRST(neighbour, found.list, found.n) {
-        err = err ? err : neighbours_forget(neighbour->ifindex, &neighbour->addr);
+    if (err < 0) {
+        return err;
     }
-    return err;
+    FOR_FIRST(neighbour, found.list, found.n) {
+        err = neighbours_forget(neighbour->ifindex, &neighbour->addr);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return 0;
 }

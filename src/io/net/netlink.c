@@ -65,7 +65,16 @@ void netlink_take_address(struct netlink *nl, const struct mirror_address *addre
     const struct mirror_link *link = mirror_link(&nl->mirror, address->ifindex); /* which is always told before its addresses */
     const struct mirror_address told = *address;
 
-    if (link && !link->loopback && (gone ? mirror_remove_address(&nl->mirror, &told) : has_changed(nl, mirror_put_address(&nl->mirror, &told)))) {
+    if (!link || link->loopback) {
+        return;
+    }
+    bool changed;
+    if (gone) {
+        changed = mirror_remove_address(&nl->mirror, &told);
+    } else {
+        changed = has_changed(nl, mirror_put_address(&nl->mirror, &told));
+    }
+    if (changed) {
         netlink_queue_change(nl, &told, false);
         nl->links_dirty |= !told.marked;
         nl->summaries_valid = false;
@@ -118,18 +127,32 @@ static const struct mirror_address *find_unrouted(const struct mirror *mirror, c
 static void take(void *ud, const struct rtsock_news *news)
 {
     struct netlink *nl = ud;
-    const struct mirror_address *at = news->what == RTSOCK_LOCAL_GONE ? find_unrouted(&nl->mirror, &news->address) : NULL;
 
-    if (news->what == RTSOCK_LINK) {
+    switch (news->what) {
+    case RTSOCK_LINK:
         netlink_take_link(nl, &news->link, news->gone);
-    } else if (news->what == RTSOCK_ADDRESS) {
+        break;
+    case RTSOCK_ADDRESS:
         netlink_take_address(nl, &news->address, news->gone);
-    } else if (at && at->marked) { /* an address that goes is told of before its route */
-        netlink_queue_change(nl, at, true);
+        break;
+    case RTSOCK_IPV6:
+        nl->links_dirty = true;
+        break;
+    case RTSOCK_FILTER_GONE:
+        nl->filter_gone = true;
+        break;
+    case RTSOCK_PATH_GONE:
+        nl->path_gone = true;
+        break;
+    case RTSOCK_LOCAL_GONE: {
+        /* The kernel reports a deleted address before its route, so an entry that is found here still exists. */
+        const struct mirror_address *entry = find_unrouted(&nl->mirror, &news->address);
+        if (entry && entry->marked) {
+            netlink_queue_change(nl, entry, true);
+        }
+        break;
     }
-    nl->links_dirty |= news->what == RTSOCK_IPV6;
-    nl->filter_gone |= news->what == RTSOCK_FILTER_GONE;
-    nl->path_gone |= news->what == RTSOCK_PATH_GONE;
+    }
 }
 
 /* ------------------------------------------------------------------ all anew
@@ -162,9 +185,14 @@ static int read_all(void *arg)
     for (int i = 0; i < DUMPS_MAX && err == NLSOCK_INTERRUPTED; i++) {
         dump->n = 0;
         err = rtsock_dump(dump->sock, RTM_GETLINK, keep, dump);
-        err = err ? err : rtsock_dump(dump->sock, RTM_GETADDR, keep, dump);
+        if (err == 0) {
+            err = rtsock_dump(dump->sock, RTM_GETADDR, keep, dump);
+        }
     }
-    return dump->full ? -ENOMEM : err == NLSOCK_INTERRUPTED ? -EAGAIN : err;
+    if (dump->full) {
+        return -ENOMEM;
+    }
+    return err == NLSOCK_INTERRUPTED ? -EAGAIN : err;
 }
 
 static int take_dump(struct netlink *nl, const struct dump *dump, int err)
@@ -272,7 +300,10 @@ static void deliver(struct netlink *nl)
 
     nl->changes = NULL;
     nl->n_changes = 0;
-    FOR_FIRST(change, changes, nl->handles.closed ? 0 : n) {
+    FOR_FIRST(change, changes, n) {
+        if (nl->handles.closed) {
+            break;
+        }
         if (change->deaf && nl->ops.deaf) {
             nl->ops.deaf(nl->ud, &change->addr);
         }
@@ -315,7 +346,11 @@ static void on_timer(uv_timer_t *timer)
     if (nl->stale && nl->late) {
         return; /* netlink_resume() goes on */
     }
-    (nl->stale && resync(nl) < 0 ? netlink_arm : deliver)(nl);
+    if (nl->stale && resync(nl) < 0) {
+        netlink_arm(nl);
+        return;
+    }
+    deliver(nl);
 }
 
 void netlink_arm(struct netlink *nl)
@@ -332,8 +367,11 @@ static int read_journal(struct netlink *nl, int reads)
 {
     for (int i = 0; i < reads && !nl->late; i++) {
         int err = rtsock_read(&nl->monitor, take, nl);
+        if (err == -EAGAIN && !nl->stale) {
+            return 0;
+        }
         if (err < 0) {
-            return err != -EAGAIN || nl->stale ? resync(nl) : 0;
+            return resync(nl);
         }
     }
     return nl->late ? REQUESTER_BUSY : 1;
@@ -370,7 +408,9 @@ int netlink_sync(struct netlink *nl)
 {
     int err = read_journal(nl, JOURNAL_MAX);
 
-    err = err > 0 ? resync(nl) : err;
+    if (err > 0) {
+        err = resync(nl);
+    }
     netlink_arm(nl);
     return err;
 }
@@ -412,11 +452,12 @@ static int open_sockets(struct netlink *nl)
 
 int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_config *config, const struct netlink_ops *ops, void *ud)
 {
-    bool fits = config->n >= 0 && config->n <= LINKS_MAX;
-    struct netlink *nl = fits ? HANDLES_NEW(struct netlink, loop, release) : NULL;
-
+    if (config->n < 0 || config->n > LINKS_MAX) {
+        return -EINVAL;
+    }
+    struct netlink *nl = HANDLES_NEW(struct netlink, loop, release);
     if (!nl) {
-        return fits ? -ENOMEM : -EINVAL;
+        return -ENOMEM;
     }
     nl->config = *config;
     nl->ops = *ops;
@@ -426,19 +467,28 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
     }
     handles_timer(nl, &nl->timer);
     int err = open_sockets(nl);
+    if (err < 0) {
+        handles_close(nl);
+        return err;
+    }
     /* Kernels before 5.18 keep no mark, unless their distribution has taken that over; a version does not tell. */
-    if (!err && rtsock_keeps_marks(&nl->requests) == RTSOCK_NONE) {
+    if (rtsock_keeps_marks(&nl->requests) == RTSOCK_NONE) {
         nl->monitor.markless = nl->requests.markless = nl->renewal.sock.markless = true;
         log_write(LOG_NETLINK, "what=\"this kernel keeps no mark with an address (IFA_PROTO): VIPs are known by their metric\"");
     }
-    err = err ? err : netlink_dump(nl);
+    err = netlink_dump(nl);
+    if (err < 0) {
+        handles_close(nl);
+        return err;
+    }
     if (route_read_list(&nl->on_link) < 0) {
         nl->on_link.n = 0; /* then addresses alone tell of subnets */
     }
     nl->n_changes = 0; /* what is there at the start is no change */
     nl->links_dirty = nl->links_new = nl->resynced = false;
     nl->n_last = netlink_links(nl, nl->last, LINK_NAMES_MAX);
-    return handles_opened(nl, err, ret);
+    *ret = nl;
+    return 0;
 }
 
 void netlink_close(struct netlink *nl)

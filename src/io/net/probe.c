@@ -56,7 +56,9 @@ static void go_on(struct probe *probe, uint16_t key)
         item->active = false;
     } else if (item->left > 0) {
         item->left--;
-        item->sent = probe_once(probe, item->dev, &item->addr, &item->from) || item->sent;
+        if (probe_once(probe, item->dev, &item->addr, &item->from)) {
+            item->sent = true;
+        }
         item->due_ms = uv_now(probe->handles.loop) + item->interval_ms;
         append(probe, key);
     } else {
@@ -113,8 +115,14 @@ bool probe_once(const struct probe *probe, const char *dev, const struct addr *a
     struct device_address device;
     uint8_t frame[ARP_ND_FRAME_MAX];
 
-    return device_address(probe->handles.fd, dev, &device) == 0 &&
-           (!device.ethernet || device_send(probe->handles.fd, &device, frame, arp_nd_build_question(frame, device.mac, from, addr)) == 0);
+    if (device_address(probe->handles.fd, dev, &device) < 0) {
+        return false;
+    }
+    if (!device.ethernet) {
+        return true;
+    }
+    size_t size = arp_nd_build_question(frame, device.mac, from, addr);
+    return device_send(probe->handles.fd, &device, frame, size) == 0;
 }
 
 int probe_init(struct probe **ret, uv_loop_t *loop, const struct probe_ops *ops, void *ud)
@@ -127,7 +135,13 @@ int probe_init(struct probe **ret, uv_loop_t *loop, const struct probe_ops *ops,
     probe->ops = *ops;
     probe->ud = ud;
     handles_timer(probe, &probe->timer);
-    return handles_opened(probe, handles_fd(probe, socket_open(AF_PACKET, SOCK_RAW, 0)), ret);
+    int err = handles_fd(probe, socket_open(AF_PACKET, SOCK_RAW, 0));
+    if (err < 0) {
+        handles_close(probe);
+        return err;
+    }
+    *ret = probe;
+    return 0;
 }
 
 void probe_close(struct probe *probe)

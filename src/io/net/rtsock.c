@@ -292,7 +292,6 @@ nla_put_failure:
 /* Returns NULL without memory. */
 static struct nl_msg *message_of(const struct rtsock_request *request, bool markless)
 {
-    static const uint16_t FLAGS[] = {[RTSOCK_REPLACE] = NLM_F_CREATE | NLM_F_REPLACE, [RTSOCK_RENEW] = NLM_F_REPLACE, [RTSOCK_DELETE] = 0};
     const struct mirror_address *address = &request->address;
     const struct ifaddrmsg header = {
         .ifa_family = socket_family(address->addr.family),
@@ -300,8 +299,21 @@ static struct nl_msg *message_of(const struct rtsock_request *request, bool mark
         .ifa_scope = address->global_scope ? RT_SCOPE_UNIVERSE : RT_SCOPE_HOST,
         .ifa_index = (uint32_t)address->ifindex,
     };
-    int type = request->act == RTSOCK_DELETE ? RTM_DELADDR : RTM_NEWADDR;
-    struct nl_msg *message = nlsock_new_sized_message(ADDRESS_REQUEST_BYTES, type, FLAGS[request->act], &header, sizeof header);
+    int type = RTM_NEWADDR;
+    int flags = 0;
+
+    switch (request->act) {
+    case RTSOCK_REPLACE:
+        flags = NLM_F_CREATE | NLM_F_REPLACE;
+        break;
+    case RTSOCK_RENEW:
+        flags = NLM_F_REPLACE;
+        break;
+    case RTSOCK_DELETE:
+        type = RTM_DELADDR;
+        break;
+    }
+    struct nl_msg *message = nlsock_new_sized_message(ADDRESS_REQUEST_BYTES, type, flags, &header, sizeof header);
     if (message != NULL && put_address(message, request, markless) < 0) {
         nlsock_free_message(&message);
     }
@@ -352,8 +364,14 @@ int rtsock_lookup6(struct rtsock *rt, const struct addr *addr, int ifindex, stru
         return -ENOMEM;
     }
     int err = nlsock_request(rt->sock, question, tell, &(struct reader){.rt = rt, .cb = keep_address, .ud = &found});
-    if (err != 0 || found.ifindex == 0) {
-        return err == -EADDRNOTAVAIL || err == -ENODEV ? RTSOCK_NONE : err != 0 ? err : -EPROTO;
+    if (err == -EADDRNOTAVAIL || err == -ENODEV) {
+        return RTSOCK_NONE;
+    }
+    if (err != 0) {
+        return err;
+    }
+    if (found.ifindex == 0) {
+        return -EPROTO;
     }
     *ret = found;
     return 0;
@@ -386,12 +404,19 @@ int rtsock_keeps_marks(struct rtsock *rt)
         return 0; /* no address has to come and go for the answer */
     }
     int err = rtsock_submit(rt, &request, 1);
-    err = err ? err : request.result;
+    if (err == 0) {
+        err = request.result;
+    }
     for (int i = 0; err >= 0 && i < TRIES_MAX && !found.ifindex; i++) { /* one that is interrupted may miss it */
         err = rtsock_dump(rt, RTM_GETADDR, on_tried, &found);
     }
     request.act = RTSOCK_DELETE;
-    int deleted = rtsock_submit(rt, &request, 1);
-    err = err < 0 ? err : deleted;
-    return err < 0 ? err : found.ifindex && !found.marked ? RTSOCK_NONE : 0;
+    int delete_err = rtsock_submit(rt, &request, 1);
+    if (err < 0) {
+        return err;
+    }
+    if (delete_err < 0) {
+        return delete_err;
+    }
+    return found.ifindex && !found.marked ? RTSOCK_NONE : 0;
 }

@@ -35,9 +35,20 @@ int socket_to(const struct addr *from, const struct endpoint *to, int type)
 {
     struct sockaddr_storage name;
     socklen_t len = sockaddr_from(to, &name);
-    AUTO_CLOSE int fd = from ? sockaddr_bound(&(struct endpoint){.addr = *from}, type) : socket_open(name.ss_family, type, 0);
+    AUTO_CLOSE int fd = -1;
 
-    return fd >= 0 && connect(fd, (struct sockaddr *)&name, len) < 0 && errno != EINPROGRESS ? -errno : fd_take(&fd);
+    if (from) {
+        fd = sockaddr_bound(&(struct endpoint){.addr = *from}, type);
+    } else {
+        fd = socket_open(name.ss_family, type, 0);
+    }
+    if (fd < 0) {
+        return fd;
+    }
+    if (connect(fd, (struct sockaddr *)&name, len) < 0 && errno != EINPROGRESS) {
+        return -errno;
+    }
+    return fd_take(&fd);
 }
 
 int socket_await(int fd, int ms)
@@ -45,21 +56,28 @@ int socket_await(int fd, int ms)
     struct pollfd ready = {.fd = fd, .events = POLLOUT};
     int error = ETIMEDOUT;
 
-    if (fd >= 0 && poll(&ready, 1, ms) == 1) {
+    if (fd < 0) {
+        return fd;
+    }
+    if (poll(&ready, 1, ms) == 1) {
         (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error}); /* it cannot fail */
     }
-    return fd < 0 ? fd : -error;
+    return -error;
 }
 
 bool sockaddr_is_local(const struct addr *addr)
 {
     struct endpoint from;
-    struct sockaddr_storage name;
     AUTO_CLOSE int fd = socket_to(NULL, &(struct endpoint){.addr = *addr, .port = DISCARD_PORT}, SOCK_DGRAM);
 
+    if (fd < 0) {
+        return false;
+    }
+    if (sockaddr_own(fd, &from) < 0) {
+        return false;
+    }
     /* all of 127.0.0.0/8 is local, and 127.0.0.1 speaks for it */
-    return fd >= 0 && getsockname(fd, (struct sockaddr *)&name, &(socklen_t){sizeof name}) == 0 && sockaddr_to(&name, &from) &&
-           (addr_equal(&from.addr, addr) || (from.addr.family == 4 && from.addr.bytes[0] == 127));
+    return addr_equal(&from.addr, addr) || (from.addr.family == 4 && from.addr.bytes[0] == 127);
 }
 
 int sockaddr_bound(const struct endpoint *at, int type)
@@ -81,12 +99,23 @@ int sockaddr_bound(const struct endpoint *at, int type)
         {stream && at->port == 0, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1},
     };
     AUTO_CLOSE int fd = socket_open(name.ss_family, type, 0);
-    int err = MIN(fd, 0);
 
-    FOR_ALL(option, options) {
-        err = err || !option->is_set ? err : socket_set(fd, option->level, option->option, option->value);
+    if (fd < 0) {
+        return fd;
     }
-    return err ? err : bind(fd, (const struct sockaddr *)&name, len) < 0 ? -errno : fd_take(&fd);
+    FOR_ALL(option, options) {
+        if (!option->is_set) {
+            continue;
+        }
+        int err = socket_set(fd, option->level, option->option, option->value);
+        if (err < 0) {
+            return err;
+        }
+    }
+    if (bind(fd, (const struct sockaddr *)&name, len) < 0) {
+        return -errno;
+    }
+    return fd_take(&fd);
 }
 
 int sockaddr_own(int fd, struct endpoint *ret)
@@ -94,5 +123,11 @@ int sockaddr_own(int fd, struct endpoint *ret)
     struct sockaddr_storage address = {0};
     socklen_t len = sizeof address;
 
-    return getsockname(fd, (struct sockaddr *)&address, &len) < 0 ? -errno : sockaddr_to(&address, ret) ? 0 : -EAFNOSUPPORT;
+    if (getsockname(fd, (struct sockaddr *)&address, &len) < 0) {
+        return -errno;
+    }
+    if (!sockaddr_to(&address, ret)) {
+        return -EAFNOSUPPORT;
+    }
+    return 0;
 }

@@ -185,6 +185,32 @@ static const char *find_link_name(const struct port *port, int ifindex)
     return NULL;
 }
 
+static bool is_vrrp_frame(uint16_t ethertype, const uint8_t *frame, size_t size)
+{
+    if (ethertype == ETH_P_ARP) {
+        return false;
+    }
+    if (size <= IPV4_PROTOCOL) { /* This is the greater of the two offsets. */
+        return false;
+    }
+    size_t protocol_offset = ethertype == ETH_P_IP ? IPV4_PROTOCOL : IPV6_PROTOCOL;
+    return frame[protocol_offset] == VRRP;
+}
+
+/* Returns whether the message asks for the hardware address of another host. */
+static bool is_address_resolution(const struct arp_nd *message)
+{
+    switch (message->kind) {
+    case ARP_ND_ARP_REQUEST:
+    case ARP_ND_SOLICITATION:
+        return !addr_equal(&message->target, &message->sender);
+    case ARP_ND_ARP_REPLY:
+    case ARP_ND_ADVERTISEMENT:
+        break;
+    }
+    return false;
+}
+
 static void take_frame(struct port *port, const char *dev, const uint8_t *frame, size_t size)
 {
     struct watch *watch = port->watch;
@@ -192,18 +218,22 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
     struct addr claimed;
 
     watch->frames++;
-    if (size > IPV4_PROTOCOL && frame[port->protocol == ETH_P_IP ? IPV4_PROTOCOL : IPV6_PROTOCOL] == VRRP && port->protocol != ETH_P_ARP) {
+    if (is_vrrp_frame(port->protocol, frame, size)) {
         watch->ops.router(watch->ud, frame + ETH_ALEN);
         return;
     }
     if (arp_nd_parse(frame, size, &message) != 0 || message.vlan != 0) {
         return;
     }
-    bool claims = arp_nd_claim(&message, &claimed), probes = !claims && arp_nd_probes(&message, &claimed);
+    bool claims = arp_nd_claim(&message, &claimed);
+    bool probes = false;
+    if (!claims) {
+        probes = arp_nd_probes(&message, &claimed);
+    }
     if ((claims || probes) && !watch->ops.own(watch->ud, message.mac)) {
         watch->ops.foreign(watch->ud, &claimed, message.mac, dev, probes);
     }
-    bool seeks = claims && (message.kind == ARP_ND_ARP_REQUEST || message.kind == ARP_ND_SOLICITATION) && !addr_equal(&message.target, &message.sender);
+    bool seeks = claims && is_address_resolution(&message);
     if (seeks && !uv_is_closing((uv_handle_t *)&port->poll)) {
         watch->ops.sought(watch->ud, &message.target, &message.sender, message.mac, dev);
     }
@@ -258,18 +288,30 @@ static int open_port(struct watch *watch, const char *name, int ifindex, uint16_
 {
     const struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_protocol = htons(protocol), .sll_ifindex = ifindex};
     AUTO_CLOSE int fd = socket_open(AF_PACKET, SOCK_RAW, 0);
-    int err = fd < 0 ? fd : set_filter(fd, protocol, &watch->ranges);
 
+    if (fd < 0) {
+        return fd;
+    }
+    int err = set_filter(fd, protocol, &watch->ranges);
+    if (err < 0) {
+        return err;
+    }
     (void)!socket_set(fd, SOL_SOCKET, SO_RCVBUF, RECEIVE_BUFFER);
-    err = err ? err : socket_set(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1);
-    err = err ? err : bind(fd, (const struct sockaddr *)&at, sizeof at) < 0 ? -errno : 0;
-    struct port *port = err ? NULL : malloc(sizeof *port);
+    err = socket_set(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1);
+    if (err < 0) {
+        return err;
+    }
+    if (bind(fd, (const struct sockaddr *)&at, sizeof at) < 0) {
+        return -errno;
+    }
+    struct port *port = malloc(sizeof *port);
     if (!port) {
-        return err ? err : -ENOMEM;
+        return -ENOMEM;
     }
     *port = (struct port){.next = watch->ports, .watch = watch, .fd = fd, .ifindex = ifindex, .protocol = protocol, .poll.data = port};
     TEXT_COPY(port->name, name);
-    if ((err = uv_poll_init(watch->handles.loop, &port->poll, fd))) {
+    err = uv_poll_init(watch->handles.loop, &port->poll, fd);
+    if (err < 0) {
         free(port);
         return err;
     }
@@ -354,7 +396,8 @@ int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const
     watch->ops = *ops;
     watch->ud = ud;
     watch->worker = worker;
-    return handles_opened(watch, 0, ret);
+    *ret = watch;
+    return 0;
 }
 
 void watch_close(struct watch *watch)
@@ -370,8 +413,11 @@ int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n)
     static const struct watched_link ANY_LINK = {.ifindex = ANY_IFINDEX, .name = "*"};
     AUTO_CLOSE int fd = socket_open(AF_INET, SOCK_DGRAM, 0); /* closing one of AF_PACKET waits for all processors, 100 ms and more on busy ones */
 
-    if (fd < 0 || n < 0 || n > LINKS_MAX) {
-        return fd < 0 ? fd : -EINVAL;
+    if (fd < 0) {
+        return fd;
+    }
+    if (n < 0 || n > LINKS_MAX) {
+        return -EINVAL;
     }
     watch->n_links = 0;
     for (int i = 0; i < n; i++) {
@@ -423,7 +469,9 @@ int watch_set_addresses(struct watch *watch, const struct addr *addrs, size_t n)
         if (err && socket_set(port->fd, SOL_SOCKET, SO_DETACH_FILTER, 0) == 0) { /* too many VIPs are better than too few */
             err = set_filter(port->fd, port->protocol, &ranges);
         }
-        first = first ? first : err;
+        if (first == 0) {
+            first = err;
+        }
     }
     return first;
 }
