@@ -63,11 +63,12 @@ static void PRINTF(3, 4) tell(struct check_run *run, bool passed, const char *fo
 /* Before the final answer others may come, with a status of 1xx and lines up to an empty one (RFC 9110, 15.2). */
 static void judge(struct check_run *run, const char *line)
 {
-    unsigned status = run->interim ? 0 : http_status(line);
-
     if (run->interim) {
         run->interim = line[0] != '\0';
-    } else if (status == 0) {
+        return;
+    }
+    unsigned status = http_status(line);
+    if (status == 0) {
         tell(run, false, "the answer is not HTTP: %.60s", line);
     } else if (status < 200 && status != 101) {
         run->interim = true;
@@ -79,7 +80,7 @@ static void judge(struct check_run *run, const char *line)
 static void on_answer(uv_poll_t *poll, int status, int events)
 {
     struct check_run *run = poll->data;
-    char *answer = run->answer, *end;
+    char *answer = run->answer;
     ssize_t n = read(run->handles.fd, answer + run->n, ANSWER_MAX - run->n);
 
     if (status < 0) {
@@ -93,8 +94,9 @@ static void on_answer(uv_poll_t *poll, int status, int events)
     }
     run->n += (size_t)MAX(n, 0);
     answer[run->n] = '\0';
-    while ((end = strchr(answer, '\n'))) {
-        end[end > answer && end[-1] == '\r' ? -1 : 0] = '\0';
+    for (char *end = strchr(answer, '\n'); end; end = strchr(answer, '\n')) {
+        char *line_end = end > answer && end[-1] == '\r' ? end - 1 : end;
+        *line_end = '\0';
         judge(run, answer);
         run->n -= (size_t)(end + 1 - answer);
         memmove(answer, end + 1, run->n + 1);
@@ -106,22 +108,41 @@ static void on_answer(uv_poll_t *poll, int status, int events)
     }
 }
 
-static void on_connected(uv_poll_t *poll, int status, int events)
+static void send_http_request(struct check_run *run)
 {
-    struct check_run *run = poll->data;
     const struct target *target = &run->target;
     char request[CHECK_TARGET_SIZE * 2 + 128];
-    int error = socket_await(run->handles.fd, 0);
-    if (error || run->kind == CHECK_TCP) {
-        tell(run, !error, "%s", error ? uv_strerror(error) : "connected");
-        return;
-    }
     int n = TEXT_PRINT(request, "GET %s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: vipd/" VIPD_VERSION "\r\nAccept: */*\r\nConnection: close\r\n\r\n",
                        target->text[0] == '\0' ? "/" : target->text, target->host_len, target->host);
+
     if (send(run->handles.fd, request, (size_t)n, MSG_NOSIGNAL) < 0) { /* a new connection has room for it */
         tell(run, false, "writing: %s", uv_strerror(-errno));
     } else {
-        (void)uv_poll_start(poll, UV_READABLE, on_answer);
+        (void)uv_poll_start(&run->poll, UV_READABLE, on_answer);
+    }
+}
+
+static void on_connected(uv_poll_t *poll, int status, int events)
+{
+    struct check_run *run = poll->data;
+    int err = socket_await(run->handles.fd, 0);
+
+    if (err < 0) {
+        tell(run, false, "%s", uv_strerror(err));
+        return;
+    }
+    switch (run->kind) {
+    case CHECK_TCP:
+        tell(run, true, "connected");
+        break;
+    case CHECK_HTTP:
+        send_http_request(run);
+        break;
+    case CHECK_PING:
+    case CHECK_EXEC:
+    case CHECK_FILE:
+    case CHECK_PROCESS:
+        abort(); /* These kinds open no connection. */
     }
 }
 
@@ -133,21 +154,46 @@ static int open_from(int fd, const struct check_job *job, void *ud)
     socklen_t len = sockaddr_from(&own, &from);
     bool four = own.addr.family == 4;
 
-    if (bind(fd, (struct sockaddr *)&from, len) < 0 || getsockname(fd, (struct sockaddr *)&from, &len) < 0 || !sockaddr_to(&from, &own)) {
+    if (bind(fd, (struct sockaddr *)&from, len) < 0) {
         return -errno;
     }
-    int err = socket_set(fd, four ? IPPROTO_IP : IPPROTO_IPV6, four ? IP_TTL : IPV6_UNICAST_HOPS, 1);
-    return err ? err : job->opening(ud, &own);
+    int err = sockaddr_own(fd, &own);
+    if (err < 0) {
+        return err;
+    }
+    err = socket_set(fd, four ? IPPROTO_IP : IPPROTO_IPV6, four ? IP_TTL : IPV6_UNICAST_HOPS, 1);
+    if (err < 0) {
+        return err;
+    }
+    return job->opening(ud, &own);
+}
+
+static int connect_to_target(struct check_run *run, const struct check_job *job)
+{
+    struct sockaddr_storage to;
+    socklen_t len = sockaddr_from(&run->target.at, &to);
+    int fd = socket_open(to.ss_family, SOCK_STREAM, 0);
+    int err = handles_poll(run, &run->poll, fd, on_connected);
+
+    if (err < 0) {
+        return err;
+    }
+    if (job->own) {
+        err = open_from(fd, job, run->ud);
+        if (err != 0) {
+            return err;
+        }
+    }
+    if (connect(fd, (struct sockaddr *)&to, len) < 0 && errno != EINPROGRESS) {
+        return -errno;
+    }
+    return uv_poll_start(&run->poll, UV_WRITABLE, on_connected);
 }
 
 static void start_connection(struct check_run *run, const struct check_job *job)
 {
-    struct sockaddr_storage to;
-    socklen_t len = sockaddr_from(&run->target.at, &to);
-    int fd = socket_open(to.ss_family, SOCK_STREAM, 0), err = handles_poll(run, &run->poll, fd, on_connected);
+    int err = connect_to_target(run, job);
 
-    err = err || !job->own ? err : open_from(fd, job, run->ud);
-    err = err ? err : connect(fd, (struct sockaddr *)&to, len) < 0 && errno != EINPROGRESS ? -errno : uv_poll_start(&run->poll, UV_WRITABLE, on_connected);
     if (err) {
         tell(run, false, "%s", uv_strerror(err));
     }
@@ -156,18 +202,38 @@ static void start_connection(struct check_run *run, const struct check_job *job)
 /* ------------------------------------------------------------------
  * ping: one echo to an address, or to the default router of this node, and its answer. What is lost is what `fall` is for. */
 
+/* Returns whether the host has answered the UDP datagram with "port unreachable". */
+static bool is_udp_port_closed(const struct check_run *run)
+{
+    char byte;
+
+    if (run->udp < 0) {
+        return false;
+    }
+    return recv(run->udp, &byte, sizeof byte, 0) < 0 && errno == ECONNREFUSED;
+}
+
 static void on_echo(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome)
 {
     struct check_run *run = ud;
-    char byte;
 
     if (tag->token != run->tag.token || !addr_equal(from, &run->target.at.addr)) {
         return;
     }
-    const char *why = outcome == ECHO_UNREACHABLE                                                        ? "host is unreachable"
-                      : run->udp >= 0 && recv(run->udp, &byte, sizeof byte, 0) < 0 && errno == ECONNREFUSED ? "nobody listens at the port"
-                                                                                                         : NULL;
-    tell(run, !why, "%s", why ? why : "answered");
+    switch (outcome) {
+    case ECHO_UNREACHABLE:
+        tell(run, false, "host is unreachable");
+        break;
+    case ECHO_ANSWERED:
+    case ECHO_HERE:
+    case ECHO_MUTE: /* This does not occur, because the socket of a check replies to no echoes. */
+        if (is_udp_port_closed(run)) {
+            tell(run, false, "nobody listens at the port");
+        } else {
+            tell(run, true, "answered");
+        }
+        break;
+    }
 }
 
 static void on_echoes(uv_poll_t *poll, int status, int events)
@@ -176,6 +242,35 @@ static void on_echoes(uv_poll_t *poll, int status, int events)
 
     (void)uv_poll_start(poll, UV_READABLE, on_echoes); /* libuv stops a handle whose socket had an error, which may be another echo's */
     echo_receive(&run->echo, 16, on_echo, run);
+}
+
+static int send_empty_datagram(struct check_run *run, uint16_t port)
+{
+    run->target.at.port = port;
+    run->udp = socket_to(NULL, &run->target.at, SOCK_DGRAM);
+    if (run->udp < 0) {
+        return run->udp;
+    }
+    if (send(run->udp, "", 0, 0) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
+static int send_ping(struct check_run *run, const struct check_job *job, const struct echo_source *source)
+{
+    int err = handles_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
+
+    if (err < 0) {
+        return err;
+    }
+    if (job->udp_port) {
+        err = send_empty_datagram(run, job->udp_port);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return echo_send(&run->echo, &run->target.at.addr, source, &run->tag);
 }
 
 /* Before the echo goes a datagram without bytes: a port that nobody listens at is told by ICMP, and that before the echo's answer. */
@@ -196,13 +291,8 @@ static void start_ping(struct check_run *run, const struct check_job *job)
         abort();
     }
     run->echo = (struct echo){.family = to->addr.family, .id = (uint16_t)run->tag.token};
-    int err = handles_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
-    if (!err && job->udp_port) {
-        to->port = job->udp_port;
-        run->udp = socket_to(NULL, to, SOCK_DGRAM);
-        err = run->udp < 0 ? run->udp : send(run->udp, "", 0, 0) < 0 ? -errno : 0;
-    }
-    if ((err = err ? err : echo_send(&run->echo, &to->addr, &source, &run->tag))) {
+    int err = send_ping(run, job, &source);
+    if (err < 0) {
         tell(run, false, "%s", strerror(-err));
     }
 }
@@ -228,8 +318,15 @@ static bool is_process(const char *pid, const char *name)
     char text[256] = "";
 
     (void)file_read(PHRASE("/proc/%.20s/stat", pid), text, sizeof text - 1);
-    char *open = strchr(text, '('), *end = strrchr(text, ')');
-    if (!open || !end || end < open || end[1] != ' ' || end[2] == 'Z' || end[2] == 'X') {
+    char *open = strchr(text, '(');
+    char *end = strrchr(text, ')');
+    if (!open || !end) {
+        return false;
+    }
+    if (end < open || end[1] != ' ') {
+        return false;
+    }
+    if (end[2] == 'Z' || end[2] == 'X') {
         return false;
     }
     *end = '\0';
@@ -240,10 +337,12 @@ static int look_for_process(const char *name)
 {
     DIR *proc = opendir("/proc");
 
-    for (const struct dirent *entry; proc && (entry = readdir(proc));) {
-        if (isdigit((unsigned char)entry->d_name[0]) && is_process(entry->d_name, name)) {
-            dprintf(STDOUT_FILENO, "process %.20s", entry->d_name);
-            return 0;
+    if (proc) {
+        for (const struct dirent *entry = readdir(proc); entry; entry = readdir(proc)) {
+            if (isdigit((unsigned char)entry->d_name[0]) && is_process(entry->d_name, name)) {
+                dprintf(STDOUT_FILENO, "process %.20s", entry->d_name);
+                return 0;
+            }
         }
     }
     dprintf(STDOUT_FILENO, "no process %.150s", name);
@@ -254,12 +353,22 @@ static void on_ended(void *ud, const struct child_result *result)
 {
     struct check_run *run = ud;
 
-    if (run->kind != CHECK_EXEC) {
+    switch (run->kind) {
+    case CHECK_FILE:
+    case CHECK_PROCESS:
         tell(run, result->passed, "%s", result->end == CHILD_TIMED_OUT ? CHECK_SILENT : result->output);
-    } else if (result->end == CHILD_REFUSED) {
-        tell(run, false, "program %s: %s", run->target.text, result->why);
-    } else {
-        tell(run, result->passed, "%s", result->why);
+        break;
+    case CHECK_EXEC:
+        if (result->end == CHILD_REFUSED) {
+            tell(run, false, "program %s: %s", run->target.text, result->why);
+        } else {
+            tell(run, result->passed, "%s", result->why);
+        }
+        break;
+    case CHECK_TCP:
+    case CHECK_HTTP:
+    case CHECK_PING:
+        abort(); /* These kinds start no child. */
     }
 }
 
@@ -269,27 +378,29 @@ static void on_gone(void *ud)
     handles_drop(ud);
 }
 
-static void start_child(struct check_run *run, const struct check_job *job)
+static void start_child(struct check_run *run, const struct check_job *job, const struct program *program)
 {
     static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
-    char path[PATH_MAX], check[NAME_SIZE + 16], node[NAME_SIZE + 16], backend[ENDPOINT_TEXT_MAX + 16];
-    const char *const env[] = {check, node, job->backend ? backend : NULL, NULL};
-    struct child_spec spec = {.program = {.path = run->target.text, .instead = run->kind == CHECK_FILE ? look_at_file : look_for_process},
-                              .timeout_ms = job->spec->timeout_ms};
-
-    if (run->kind == CHECK_EXEC) {
-        TEXT_PRINT(path, "%s/%s", job->dir, run->target.text);
-        TEXT_PRINT(check, "VIPD_CHECK=%s", job->spec->name);
-        TEXT_PRINT(node, "VIPD_NODE=%s", job->node);
-        TEXT_PRINT(backend, "VIPD_BACKEND=%s", job->backend ? job->backend : "");
-        spec.program = (struct program){.path = path, .trusted = true, .env = env};
-    }
+    const struct child_spec spec = {.program = *program, .timeout_ms = job->spec->timeout_ms};
     int err = child_start(&run->child, job->launcher, &spec, &OPS, run);
+
     if (err) {
         tell(run, false, "%.150s: %s", spec.program.path, strerror(-err));
     } else {
         handles_hold(run);
     }
+}
+
+static void start_exec_check(struct check_run *run, const struct check_job *job)
+{
+    char path[PATH_MAX], check[NAME_SIZE + 16], node[NAME_SIZE + 16], backend[ENDPOINT_TEXT_MAX + 16];
+    const char *const env[] = {check, node, job->backend ? backend : NULL, NULL};
+
+    TEXT_PRINT(path, "%s/%s", job->dir, run->target.text);
+    TEXT_PRINT(check, "VIPD_CHECK=%s", job->spec->name);
+    TEXT_PRINT(node, "VIPD_NODE=%s", job->node);
+    TEXT_PRINT(backend, "VIPD_BACKEND=%s", job->backend ? job->backend : "");
+    start_child(run, job, &(struct program){.path = path, .trusted = true, .env = env});
 }
 
 /* ------------------------------------------------------------------ all of them */
@@ -309,12 +420,37 @@ static void release(void *self)
     }
 }
 
+static void start_check_by_kind(struct check_run *run, const struct check_job *job)
+{
+    switch (run->kind) {
+    case CHECK_TCP:
+    case CHECK_HTTP:
+        start_connection(run, job);
+        break;
+    case CHECK_PING:
+        start_ping(run, job);
+        break;
+    case CHECK_EXEC:
+        start_exec_check(run, job);
+        break;
+    case CHECK_FILE:
+        start_child(run, job, &(struct program){.path = run->target.text, .instead = look_at_file});
+        break;
+    case CHECK_PROCESS:
+        start_child(run, job, &(struct program){.path = run->target.text, .instead = look_for_process});
+        break;
+    }
+}
+
 void check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, check_result *result, void *ud)
 {
-    struct check_run *run = *place ? NULL : HANDLES_NEW(struct check_run, loop, release);
-
+    if (*place) {
+        result(ud, false, "the run before has not ended yet");
+        return;
+    }
+    struct check_run *run = HANDLES_NEW(struct check_run, loop, release);
     if (!run) {
-        result(ud, false, *place ? "the run before has not ended yet" : "no memory");
+        result(ud, false, "no memory");
         return;
     }
     *place = run;
@@ -329,7 +465,7 @@ void check_start(struct check_run **place, uv_loop_t *loop, const struct check_j
     if (wrong) {
         tell(run, false, "expected %s", wrong);
     } else {
-        (run->kind == CHECK_TCP || run->kind == CHECK_HTTP ? start_connection : run->kind == CHECK_PING ? start_ping : start_child)(run, job);
+        start_check_by_kind(run, job);
     }
     (void)uv_timer_start(&run->timer, on_timer, job->spec->timeout_ms, 0); /* behind a child's own; refused once it is closed */
 }
