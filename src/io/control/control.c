@@ -218,7 +218,11 @@ static void take(struct control *control)
     control->stats.clients++;
     client->next = control->clients;
     control->clients = client;
-    if (uv_accept((uv_stream_t *)control->listener, (uv_stream_t *)&client->pipe) < 0 || place_owner(client) < 0) {
+    if (uv_accept((uv_stream_t *)control->listener, (uv_stream_t *)&client->pipe) < 0) {
+        handles_close(client);
+        return;
+    }
+    if (place_owner(client) < 0) {
         handles_close(client);
         return;
     }
@@ -291,10 +295,13 @@ static void close_listener(struct control *control)
 static int start(struct control *control)
 {
     AUTO_CLOSE int fd = control_socket_bind(control->group, &control->at);
-    uv_pipe_t *listener = fd < 0 ? NULL : calloc(1, sizeof *listener);
 
+    if (fd < 0) {
+        return fd;
+    }
+    uv_pipe_t *listener = calloc(1, sizeof *listener);
     if (listener == NULL) {
-        return fd < 0 ? fd : -ENOMEM;
+        return -ENOMEM;
     }
     close_listener(control);
     (void)uv_pipe_init(control->handles.loop, listener, 0); /* cannot fail */
@@ -302,9 +309,23 @@ static int start(struct control *control)
     control->listener = listener;
     control->waiting = false;
     handles_hold(control);
-    int r = uv_pipe_open(listener, fd);
-    fd = r < 0 ? fd : -1;
-    return r < 0 ? r : uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
+    int err = uv_pipe_open(listener, fd);
+    if (err < 0) {
+        return err;
+    }
+    (void)fd_take(&fd); /* libuv closes the descriptor from now on. */
+    return uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
+}
+
+static int listen_at_path(struct control *control, const char *path)
+{
+    if (!TEXT_COPY(control->at.path, path)) {
+        return -ENAMETOOLONG;
+    }
+    if (path[0] == '\0') {
+        return -EINVAL;
+    }
+    return start(control);
 }
 
 static void on_sweep(uv_timer_t *timer)
@@ -314,7 +335,9 @@ static void on_sweep(uv_timer_t *timer)
 
     for (struct client *client = control->clients; client != NULL; client = client->next) {
         if (!client->handles.closed && client->deadline_ms != 0 && now_ms >= client->deadline_ms) {
-            control->stats.stalled += client->have > 0;
+            if (client->have > 0) {
+                control->stats.stalled++;
+            }
             handles_close(client);
         }
     }
@@ -351,10 +374,10 @@ int control_open(struct control **ret, uv_loop_t *loop, const char *path, gid_t 
     handles_timer(control, &control->pause);
     uv_unref((uv_handle_t *)&control->sweep);
     uv_timer_start(&control->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
-    int r = !TEXT_COPY(control->at.path, path) ? -ENAMETOOLONG : path[0] == '\0' ? -EINVAL : start(control);
-    if (r < 0) {
+    int err = listen_at_path(control, path);
+    if (err < 0) {
         control_close(control);
-        return r;
+        return err;
     }
     *ret = control;
     return 0;
@@ -389,8 +412,11 @@ static struct client *call_end(struct control_call *call)
 void control_reply(struct control_call *call, const void *frame, size_t len)
 {
     struct client *client = call_end(call);
-    void *copy = client != NULL && frame != NULL ? malloc(len) : NULL;
+    void *copy = NULL;
 
+    if (client != NULL && frame != NULL) {
+        copy = malloc(len);
+    }
     if (copy != NULL) {
         client_write(client, memcpy(copy, frame, len), len);
     } else {

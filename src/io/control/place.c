@@ -12,7 +12,13 @@ static bool is_program(const struct ucred *peer)
     struct __user_cap_header_struct who = { .version = _LINUX_CAPABILITY_VERSION_3, .pid = peer->pid };
     struct __user_cap_data_struct has[_LINUX_CAPABILITY_U32S_3] = { { 0 } };
 
-    return peer->uid == 0 && geteuid() == 0 && peer->pid != 0 && (syscall(SYS_capget, &who, has) < 0 || (has[0].permitted | has[1].permitted) == 0);
+    if (peer->uid != 0 || geteuid() != 0 || peer->pid == 0) {
+        return false;
+    }
+    if (syscall(SYS_capget, &who, has) < 0) {
+        return true;
+    }
+    return (has[0].permitted | has[1].permitted) == 0;
 }
 
 int place_owner(struct client *client)
@@ -60,7 +66,9 @@ size_t place_large_bytes(const struct control *control, uid_t uid)
 
     for (const struct client *client = control->clients; client != NULL; client = client->next) {
         bool has = client->body != NULL || client->call != NULL;
-        bytes += has && !client->handles.closed && client->uid == uid && client->body_len > CONTROL_LARGE_BYTES ? client->body_len : 0;
+        if (has && !client->handles.closed && client->uid == uid && client->body_len > CONTROL_LARGE_BYTES) {
+            bytes += client->body_len;
+        }
     }
     return bytes;
 }
@@ -70,7 +78,9 @@ static unsigned count(const struct control *control, const uid_t *uid)
     unsigned n = 0;
 
     for (const struct client *client = control->clients; client != NULL; client = client->next) {
-        n += !client->handles.closed && (uid == NULL || client->uid == *uid);
+        if (!client->handles.closed && (uid == NULL || client->uid == *uid)) {
+            n++;
+        }
     }
     return n;
 }
@@ -87,7 +97,10 @@ static struct client *idlest(const struct control *control, const uid_t *uid, co
             (uid != NULL && client->uid != *uid) || (client->favoured && !newcomer->favoured)) {
             continue;
         }
-        unsigned n = found != NULL && found->uid == client->uid ? most : count(control, &client->uid);
+        unsigned n = most;
+        if (found == NULL || found->uid != client->uid) {
+            n = count(control, &client->uid);
+        }
         if (found == NULL || n > most || (n == most && client->turn_ms <= found->turn_ms)) {
             found = client;
             most = n;

@@ -31,10 +31,16 @@ static int remove_stale(const struct sockaddr_un *at)
         return -ENOTSOCK;
     }
     AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd >= 0 && (connect(fd, (const struct sockaddr *)at, sizeof *at) == 0 || (errno != ECONNREFUSED && errno != ENOENT))) {
+    if (fd < 0) {
+        return -errno;
+    }
+    if (connect(fd, (const struct sockaddr *)at, sizeof *at) == 0 || (errno != ECONNREFUSED && errno != ENOENT)) {
         return -EADDRINUSE;
     }
-    return fd < 0 || (unlink(at->sun_path) < 0 && errno != ENOENT) ? -errno : 0;
+    if (unlink(at->sun_path) < 0 && errno != ENOENT) {
+        return -errno;
+    }
+    return 0;
 }
 
 /* The mode is set before the name exists, so that the socket is never open to more than 0660. */
@@ -44,14 +50,31 @@ int control_socket_bind(gid_t group, struct control_socket *own)
     struct stat st;
 
     TEXT_COPY(at.sun_path, own->path);
-    int r = make_directory(own->path);
-    r = r < 0 ? r : remove_stale(&at);
-    if (r < 0) {
-        return r;
+    int err = make_directory(own->path);
+    if (err < 0) {
+        return err;
+    }
+    err = remove_stale(&at);
+    if (err < 0) {
+        return err;
     }
     AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0 || fchmod(fd, 0660) < 0 || bind(fd, (const struct sockaddr *)&at, sizeof at) < 0 || lchown(own->path, (uid_t)-1, group) < 0 ||
-        chmod(own->path, 0660) < 0 || stat(own->path, &st) < 0) {
+    if (fd < 0) {
+        return -errno;
+    }
+    if (fchmod(fd, 0660) < 0) {
+        return -errno;
+    }
+    if (bind(fd, (const struct sockaddr *)&at, sizeof at) < 0) {
+        return -errno;
+    }
+    if (lchown(own->path, (uid_t)-1, group) < 0) {
+        return -errno;
+    }
+    if (chmod(own->path, 0660) < 0) {
+        return -errno;
+    }
+    if (stat(own->path, &st) < 0) {
         return -errno;
     }
     own->dev = st.st_dev;

@@ -183,6 +183,22 @@ int datagram_allow(struct datagram *datagram, uint32_t offset, const uint32_t *w
 
 /* ------------------------------------------------------------------------------------------------- beginning and end */
 
+static int open_socket(struct datagram *datagram, const struct endpoint *at)
+{
+    int fd = sockaddr_bound(at, SOCK_DGRAM);
+    int err = handles_poll(datagram, &datagram->poll, fd, readable);
+
+    if (err < 0) {
+        return err;
+    }
+    socket_room(fd, SO_RCVBUF, RECEIVE_BUFFER);
+    err = socket_set(fd, SOL_SOCKET, SO_RXQ_OVFL, 1);
+    if (err < 0) {
+        return err;
+    }
+    return sockaddr_own(fd, &datagram->at);
+}
+
 int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint *at, datagram_received *received, void *ud)
 {
     struct datagram *datagram = HANDLES_NEW(struct datagram, loop, NULL);
@@ -192,12 +208,13 @@ int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint 
     }
     datagram->received = received;
     datagram->ud = ud;
-    int fd = sockaddr_bound(at, SOCK_DGRAM), r = handles_poll(datagram, &datagram->poll, fd, readable);
-    if (r == 0) {
-        socket_room(fd, SO_RCVBUF, RECEIVE_BUFFER);
-        r = socket_set(fd, SOL_SOCKET, SO_RXQ_OVFL, 1);
+    int err = open_socket(datagram, at);
+    if (err < 0) {
+        handles_close(datagram);
+        return err;
     }
-    return handles_opened(datagram, r ? r : sockaddr_own(fd, &datagram->at), ret);
+    *ret = datagram;
+    return 0;
 }
 
 void datagram_close(struct datagram *datagram)

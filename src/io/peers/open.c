@@ -4,16 +4,25 @@
 
 static void or_default(uint32_t *value, uint32_t otherwise)
 {
-    *value = *value == 0 ? otherwise : *value;
+    if (*value == 0) {
+        *value = otherwise;
+    }
 }
 
 static int configure(struct peers *peers, const struct peers_config *config)
 {
     struct peers_config *own = &peers->config;
 
-    if (config->self == 0 || config->cluster == NULL || !TEXT_COPY(peers->cluster, config->cluster) || config->name == NULL ||
-        !TEXT_COPY(peers->name, config->name) || config->listen.addr.family == 0 || config->n_keys == 0 ||
-        config->n_keys > TLS_KEYS_MAX) {
+    if (config->self == 0 || config->cluster == NULL || config->name == NULL || config->listen.addr.family == 0) {
+        return -EINVAL;
+    }
+    if (config->n_keys == 0 || config->n_keys > TLS_KEYS_MAX) {
+        return -EINVAL;
+    }
+    if (!TEXT_COPY(peers->cluster, config->cluster)) {
+        return -EINVAL;
+    }
+    if (!TEXT_COPY(peers->name, config->name)) {
         return -EINVAL;
     }
     *own = *config;
@@ -33,7 +42,9 @@ static int configure(struct peers *peers, const struct peers_config *config)
     or_default(&own->strangers_per_address_max, 16);
     or_default(&own->accepts_per_s, 50);
     or_default(&own->foreign_per_s, 200);
-    own->queue_max = own->queue_max != 0 ? own->queue_max : channel_max(CHANNEL_RAFT) + ((size_t)1 << 20);
+    if (own->queue_max == 0) {
+        own->queue_max = channel_max(CHANNEL_RAFT) + ((size_t)1 << 20);
+    }
     return own->retry_min_ms <= own->retry_max_ms && own->ping_ms < own->dead_ms ? 0 : -EINVAL;
 }
 
@@ -65,6 +76,26 @@ static void release(void *self)
     }
 }
 
+static int configure_and_listen(struct peers *peers, const struct peers_config *config, const struct hello *hello)
+{
+    int err = configure(peers, config);
+
+    if (err < 0) {
+        return err;
+    }
+    err = peers_set_hello(peers, hello);
+    if (err < 0) {
+        return err;
+    }
+    err = tls_init(&peers->tls, peers->cluster);
+    if (err < 0) {
+        return err;
+    }
+    tls_set_keys(peers->tls, config->keys, config->n_keys);
+    signal(SIGPIPE, SIG_IGN);
+    return peers_listen(peers);
+}
+
 int peers_init(struct peers **ret, uv_loop_t *loop, const struct peers_config *config, const struct hello *hello,
                const struct peers_ops *ops, void *ud)
 {
@@ -77,14 +108,13 @@ int peers_init(struct peers **ret, uv_loop_t *loop, const struct peers_config *c
     peers->ud = ud;
     peers->timer_ms = PEERS_NEVER;
     peers->random = (unsigned)(hello->run ^ uv_hrtime());
-    int r = configure(peers, config);
-    r = r ? r : peers_set_hello(peers, hello);
-    r = r ? r : tls_init(&peers->tls, peers->cluster);
-    if (r == 0) {
-        tls_set_keys(peers->tls, config->keys, config->n_keys);
-        signal(SIGPIPE, SIG_IGN);
+    int err = configure_and_listen(peers, config, hello);
+    if (err < 0) {
+        handles_close(peers);
+        return err;
     }
-    return handles_opened(peers, r ? r : peers_listen(peers), ret);
+    *ret = peers;
+    return 0;
 }
 
 void peers_close(struct peers *peers, void (*closed)(void *ud), void *ud)

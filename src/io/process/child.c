@@ -50,8 +50,10 @@ static void tell(struct child *child, enum child_end end, int code)
     const char *colon = child->output[0] ? ": " : "";
     switch (end) {
     case CHILD_EXITED:
+        TEXT_PRINT(why, "exit %d%s%s", code, colon, child->output);
+        break;
     case CHILD_SIGNALLED:
-        TEXT_PRINT(why, "%s %d%s%s", end == CHILD_EXITED ? "exit" : "ended by signal", code, colon, child->output);
+        TEXT_PRINT(why, "ended by signal %d%s%s", code, colon, child->output);
         break;
     case CHILD_TIMED_OUT:
         TEXT_PRINT(why, "not done in time, killed%s%s", colon, child->output);
@@ -88,19 +90,30 @@ static bool take_output(struct child *child)
     return n != 0;
 }
 
+static void handle_process_exit(struct child *child, enum child_end end, int code)
+{
+    child->id = 0;
+    (void)take_output(child); /* what it wrote just before; more is not waited for */
+    tell(child, end, code);
+    handles_drop(child);
+}
+
 static void on_report(void *ud, const struct launcher_report *report)
 {
     struct child *child = ud;
 
-    if (report->end == LAUNCHER_REFUSED) {
+    switch (report->end) {
+    case LAUNCHER_REFUSED:
         keep(child, report->why, strlen(report->why));
         tell(child, CHILD_REFUSED, 0);
-        return;
+        break;
+    case LAUNCHER_EXITED:
+        handle_process_exit(child, CHILD_EXITED, report->code);
+        break;
+    case LAUNCHER_SIGNALLED:
+        handle_process_exit(child, CHILD_SIGNALLED, report->code);
+        break;
     }
-    child->id = 0;
-    (void)take_output(child); /* what it wrote just before; more is not waited for */
-    tell(child, report->end == LAUNCHER_EXITED ? CHILD_EXITED : CHILD_SIGNALLED, report->code);
-    handles_drop(child);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -142,32 +155,70 @@ static int open_input(const struct child_spec *spec)
     if (spec->input_len > CHILD_INPUT_MAX) {
         return -EMSGSIZE;
     }
-    if (spec->input_len > PIPE_BYTES ? (ends[0] = memfd_create("input", MFD_CLOEXEC)) < 0 : pipe2(ends, O_CLOEXEC) < 0) {
+    bool uses_file = spec->input_len > PIPE_BYTES;
+    if (uses_file) {
+        ends[0] = memfd_create("input", MFD_CLOEXEC);
+        if (ends[0] < 0) {
+            return -errno;
+        }
+    } else if (pipe2(ends, O_CLOEXEC) < 0) {
         return -errno;
     }
-    AUTO_CLOSE int in = ends[0], out = ends[1];
-    ssize_t n = out < 0 ? pwrite(in, spec->input, spec->input_len, 0) : spec->input ? write(out, spec->input, spec->input_len) : 0;
-    return n == (ssize_t)spec->input_len ? fd_take(&in) : n < 0 ? -errno : -ENOSPC;
+    AUTO_CLOSE int in = ends[0];
+    AUTO_CLOSE int out = ends[1];
+    ssize_t n = 0;
+    if (uses_file) {
+        n = pwrite(in, spec->input, spec->input_len, 0);
+    } else if (spec->input) {
+        n = write(out, spec->input, spec->input_len);
+    }
+    if (n < 0) {
+        return -errno;
+    }
+    if (n != (ssize_t)spec->input_len) {
+        return -ENOSPC;
+    }
+    return fd_take(&in);
+}
+
+/* Connects the program's input and output, and passes the program to the launcher. Returns 0 or -errno. */
+static int launch_program(struct child *child, struct launcher *launcher, const struct child_spec *spec)
+{
+    int ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) < 0) {
+        return -errno;
+    }
+    AUTO_CLOSE int out = ends[1];
+    int err = handles_poll(child, &child->out, ends[0], on_output); /* This makes only the read end non-blocking. */
+    if (err < 0) {
+        return err;
+    }
+    AUTO_CLOSE int in = open_input(spec);
+    if (in < 0) {
+        return in;
+    }
+    return launcher_start(launcher, &spec->program, in, out, on_report, child, &child->id);
 }
 
 int child_start(struct child **ret, struct launcher *launcher, const struct child_spec *spec, const struct child_ops *ops, void *ud)
 {
     struct child *child = HANDLES_NEW(struct child, launcher_loop(launcher), release);
-    int ends[2] = {-1, -1};
 
     if (!child) {
         return -ENOMEM;
     }
-    int err = handles_poll(child, &child->out, pipe2(ends, O_CLOEXEC) < 0 ? -errno : ends[0], on_output); /* which makes that end alone one that never waits */
-    AUTO_CLOSE int in = err ? err : open_input(spec), out = ends[1];
-    err = in < 0 ? in : launcher_start(launcher, &spec->program, in, out, on_report, child, &child->id);
-    if (!err) {
-        child->launcher = launcher;
-        child->ops = *ops;
-        child->ud = ud;
-        handles_hold(child);
-        handles_timer(child, &child->timer);
-        uv_timer_start(&child->timer, on_timer, spec->timeout_ms, 0);
+    int err = launch_program(child, launcher, spec);
+    if (err < 0) {
+        handles_close(child);
+        return err;
     }
-    return handles_opened(child, err, ret);
+    child->launcher = launcher;
+    child->ops = *ops;
+    child->ud = ud;
+    handles_hold(child);
+    handles_timer(child, &child->timer);
+    uv_timer_start(&child->timer, on_timer, spec->timeout_ms, 0);
+    *ret = child;
+    return 0;
 }

@@ -63,7 +63,10 @@ bool clock_measured(const struct clock_pair *from, const struct clock_pair *to, 
 
 static uint32_t beyond_steady(int64_t ppm)
 {
-    return ppm < CLOCK_STEADY_PPM ? 0 : ppm > UINT32_MAX ? UINT32_MAX : (uint32_t)ppm;
+    if (ppm < CLOCK_STEADY_PPM) {
+        return 0;
+    }
+    return (uint32_t)MIN(ppm, UINT32_MAX);
 }
 
 struct slew clock_slew(int64_t least_ppm, int64_t most_ppm, int64_t measured_ppm)

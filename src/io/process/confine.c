@@ -30,9 +30,12 @@ static int refuse_all(scmp_filter_ctx filter)
 {
     for (size_t i = 0; i < LENGTH(REFUSED); i++) {
         int call = seccomp_syscall_resolve_name(REFUSED[i]);
-        int rv = call == __NR_SCMP_ERROR ? 0 : seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), call, 0);
-        if (rv < 0 && rv != -EDOM) { /* -EDOM: not a call of this architecture */
-            return rv;
+        if (call == __NR_SCMP_ERROR) {
+            continue;
+        }
+        int err = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), call, 0);
+        if (err < 0 && err != -EDOM) { /* -EDOM: not a call of this architecture */
+            return err;
         }
     }
     return 0;
@@ -50,12 +53,38 @@ static int refuse_namespaces(scmp_filter_ctx filter)
 {
     static const scmp_datum_t flags[] = {CLONE_NEWNS, CLONE_NEWCGROUP, CLONE_NEWUTS, CLONE_NEWIPC, CLONE_NEWUSER, CLONE_NEWPID, CLONE_NEWNET};
     int call = seccomp_syscall_resolve_name("clone3");
-    int rv = call == __NR_SCMP_ERROR ? 0 : seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOSYS), call, 0);
 
-    for (size_t i = 0; rv == 0 && i < LENGTH(flags); i++) {
-        rv = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), SCMP_SYS(clone), 1, CLONE_FLAGS(SCMP_CMP_MASKED_EQ, flags[i], flags[i]));
+    if (call != __NR_SCMP_ERROR) {
+        int err = seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOSYS), call, 0);
+        if (err < 0) {
+            return err;
+        }
     }
-    return rv;
+    for (size_t i = 0; i < LENGTH(flags); i++) {
+        int err = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), SCMP_SYS(clone), 1, CLONE_FLAGS(SCMP_CMP_MASKED_EQ, flags[i], flags[i]));
+        if (err < 0) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+static int build_and_load_filter(scmp_filter_ctx filter)
+{
+    int err = seccomp_attr_set(filter, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ERRNO(EPERM));
+
+    if (err < 0) {
+        return err;
+    }
+    err = refuse_all(filter);
+    if (err < 0) {
+        return err;
+    }
+    err = refuse_namespaces(filter);
+    if (err < 0) {
+        return err;
+    }
+    return seccomp_load(filter);
 }
 
 int confine_calls(void)
@@ -65,10 +94,7 @@ int confine_calls(void)
     if (filter == NULL) {
         return -ENOMEM;
     }
-    int rv = seccomp_attr_set(filter, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ERRNO(EPERM));
-    rv = rv < 0 ? rv : refuse_all(filter);
-    rv = rv < 0 ? rv : refuse_namespaces(filter);
-    rv = rv < 0 ? rv : seccomp_load(filter);
+    int err = build_and_load_filter(filter);
     seccomp_release(filter);
-    return rv;
+    return err;
 }

@@ -25,7 +25,7 @@ enum launcher_end
 struct launcher_report
 {
     uint32_t id;
-    int32_t end;
+    enum launcher_end end;
     int32_t code; /* exit status or signal */
     char why[LAUNCHER_WHY_SIZE];
 };

@@ -24,7 +24,10 @@ static int set_policy(int policy, int priority)
 {
     struct sched_param param = {.sched_priority = priority};
     int now = sched_getscheduler(0);
-    return now < 0 ? -1 : sched_setscheduler(0, policy | (now & SCHED_RESET_ON_FORK), &param);
+    if (now < 0) {
+        return -1;
+    }
+    return sched_setscheduler(0, policy | (now & SCHED_RESET_ON_FORK), &param);
 }
 
 /* The kernel raises the soft limit with each signal. */
@@ -88,7 +91,10 @@ static _Thread_local bool lowered;
 
 void priority_lower(void)
 {
-    lowered = returns && priority_is_realtime() && set_policy(SCHED_OTHER, 0) == 0;
+    lowered = false;
+    if (returns && priority_is_realtime()) {
+        lowered = set_policy(SCHED_OTHER, 0) == 0;
+    }
 }
 
 void priority_restore(void)

@@ -34,7 +34,10 @@ static int apply(int n)
     if (prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) < 0 && errno != EINVAL) {
         return -errno;
     }
-    return capng_apply(setpcap ? CAPNG_SELECT_BOTH : CAPNG_SELECT_CAPS) ? -EPERM : 0;
+    if (capng_apply(setpcap ? CAPNG_SELECT_BOTH : CAPNG_SELECT_CAPS) != 0) {
+        return -EPERM;
+    }
+    return 0;
 }
 
 static int no_dumps(void)
@@ -49,7 +52,7 @@ static int no_dumps(void)
 
 int privilege_drop(bool bpf, gid_t group, const char **ret_missing)
 {
-    int n = (int)LENGTH(NEEDS) - !bpf;
+    int n = bpf ? (int)LENGTH(NEEDS) : (int)LENGTH(NEEDS) - 1;
 
     if (capng_get_caps_process()) {
         return -EIO;
@@ -60,17 +63,24 @@ int privilege_drop(bool bpf, gid_t group, const char **ret_missing)
             return PRIVILEGE_MISSING;
         }
     }
-    if (capng_have_capability(CAPNG_EFFECTIVE, CAP_SETGID) && setgroups(group != (gid_t)-1, &group) < 0) {
+    size_t n_groups = group != (gid_t)-1 ? 1 : 0;
+    if (capng_have_capability(CAPNG_EFFECTIVE, CAP_SETGID) && setgroups(n_groups, &group) < 0) {
         return -errno;
     }
-    int rv = apply(n);
-    if (rv == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) {
-        rv = -errno;
+    int err = apply(n);
+    if (err < 0) {
+        return err;
     }
-    return rv ? rv : no_dumps();
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) {
+        return -errno;
+    }
+    return no_dumps();
 }
 
 int privilege_leave(void)
 {
-    return capng_get_caps_process() ? -EIO : apply(0);
+    if (capng_get_caps_process() != 0) {
+        return -EIO;
+    }
+    return apply(0);
 }

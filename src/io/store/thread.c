@@ -96,7 +96,10 @@ static void work(void *ud)
         for (; job && n < STORE_GROUP_MAX; job = __atomic_load_n(&job->owner, __ATOMIC_ACQUIRE)) {
             group[n++] = job;
         }
-        if (thread->status == 0 && (thread->status = write_group(thread, group, n)) == 0) {
+        if (thread->status == 0) {
+            thread->status = write_group(thread, group, n);
+        }
+        if (thread->status == 0) {
             thread->n_written += n;
         }
         job = __atomic_load_n(&group[n - 1]->owner, __ATOMIC_ACQUIRE);
@@ -125,7 +128,9 @@ static void go_on(struct store_thread *thread)
     }
     if (thread->next || thread->looks || (thread->status == 0 && store_has_deferred(thread->store))) {
         thread->scans = thread->looks;
-        thread->looks &= thread->next != NULL;
+        if (thread->next == NULL) {
+            thread->looks = false;
+        }
         thread->traces = thread->alive;
         worker_run(thread->worker, work, on_worked, thread);
     }
@@ -141,8 +146,13 @@ static void on_worked(void *ud)
     for (size_t end = thread->n_done; thread->n_reported < end && !thread->handles.closed;) {
         struct consensus_job *job = thread->first;
         thread->first = job->owner;
-        thread->failure_reported |= thread->n_reported >= thread->n_written;
-        thread->done(thread->ud, job, thread->n_reported++ < thread->n_written ? 0 : thread->status);
+        int status = 0;
+        if (thread->n_reported >= thread->n_written) {
+            thread->failure_reported = true;
+            status = thread->status;
+        }
+        thread->n_reported++;
+        thread->done(thread->ud, job, status);
     }
     if (has_failed && !thread->failure_reported && thread->first == NULL && !thread->handles.closed) {
         thread->failure_reported = true;
@@ -170,13 +180,17 @@ int store_thread_start(struct uv_loop_s *loop, struct store *store, store_thread
 
     int err = store_defer_begin(store, on_value_queued, thread);
     if (err < 0) {
-        return handles_opened(thread, err, ret);
+        handles_close(thread);
+        return err;
     }
     err = worker_start(&thread->worker, loop);
     if (err < 0) {
         store_defer_end(store);
+        handles_close(thread);
+        return err;
     }
-    return handles_opened(thread, err, ret);
+    *ret = thread;
+    return 0;
 }
 
 void store_thread_write(struct store_thread *thread, struct consensus_job *job)
