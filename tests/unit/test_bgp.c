@@ -1,4 +1,5 @@
-/* Routed VIPs: what BIRD says of its sessions, its configuration, and the metric by which routers prefer a later owner. */
+/* Tests of routed VIPs: the parser of BIRD's session lines, BIRD's configuration file, and the metric by
+ * which routers prefer a VIP's later owner. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,15 +12,16 @@
 #include "io/bgp/bird.h"
 #include "table/bgp.h"
 
-static void a_session_is_up_or_has_an_error(void **state)
+static void test_session_line_gives_state_and_error(void **state)
 {
+    /* clang-format off */
     static const struct
     {
         const char *line;
         int neighbor;
         bool up;
         const char *why;
-    } of[] = {
+    } CASES[] = {
         {"1002-neighbor1  BGP        ---        up     10:18:05.899  Established   ", 0, true, ""},
         {" neighbor2  BGP        ---        start  10:18:05.899  Active        Socket: Connection refused", 1, false, "Socket: Connection refused"},
         {" neighbor4  BGP        ---        start  10:18:05.899  Connect       ", 3, false, ""},
@@ -34,19 +36,25 @@ static void a_session_is_up_or_has_an_error(void **state)
         {" ", -1, false, ""},
         {"1002-neighbor1", 0, false, ""},
     };
+    /* clang-format on */
 
     (void)state;
-    for (size_t i = 0; i < sizeof of / sizeof of[0]; i++) {
-        struct bird_session got = {.up = false};
-        assert_int_equal(bird_read_session(of[i].line, &got), of[i].neighbor);
-        assert_int_equal(got.up, of[i].up);
-        assert_string_equal(got.why, of[i].why);
+    for (size_t i = 0; i < LENGTH(CASES); i++) {
+        struct bird_session session = {.up = false};
+        assert_int_equal(bird_read_session(CASES[i].line, &session), CASES[i].neighbor);
+        assert_int_equal(session.up, CASES[i].up);
+        assert_string_equal(session.why, CASES[i].why);
     }
 }
 
-static void the_longest_configuration_has_room(void **state)
+static void test_longest_configuration_fits_the_buffer(void **state)
 {
-    struct bird_config config = {.as = UINT32_MAX, .router_id = UINT32_MAX, .hold_s = 65535, .table = UINT32_MAX, .bfd = true, .n = NEIGHBORS_MAX};
+    struct bird_config config = {.as = UINT32_MAX,
+                                 .router_id = UINT32_MAX,
+                                 .hold_s = 65535,
+                                 .table = UINT32_MAX,
+                                 .bfd = true,
+                                 .n = NEIGHBORS_MAX};
     char password[81] = "";
     char text[BIRD_CONFIG_SIZE];
 
@@ -54,16 +62,18 @@ static void the_longest_configuration_has_room(void **state)
     memset(password, 'p', sizeof password - 1);
     config.password = password;
     for (int i = 0; i < NEIGHBORS_MAX; i++) {
-        assert_int_equal(endpoint_parse("[fe80:1111:2222:3333:4444:5555:6666:7777]:65535", &config.neighbors[i].at), 0);
+        assert_int_equal(
+            endpoint_parse("[fe80:1111:2222:3333:4444:5555:6666:7777]:65535", &config.neighbors[i].at), 0);
         memset(config.neighbors[i].dev, 'x', DEV_SIZE - 1);
     }
     size_t length = bird_config(&config, text);
     assert_int_equal(length, strlen(text));
     assert_true(length < BIRD_CONFIG_SIZE - 1 && strcmp(text + length - 2, "}\n") == 0);
-    assert_non_null(strstr(text, "neighbor fe80:1111:2222:3333:4444:5555:6666:7777%xxxxxxxxxxxxxxx port 65535 external;"));
+    assert_non_null(strstr(
+        text, "neighbor fe80:1111:2222:3333:4444:5555:6666:7777%xxxxxxxxxxxxxxx port 65535 external;"));
 }
 
-static void a_later_owner_is_preferred(void **state)
+static void test_later_owner_gets_lower_metric(void **state)
 {
     struct table *table = calloc(1, sizeof *table);
     struct vip vip = {.moved = 100, .owner = 1};
@@ -80,26 +90,30 @@ static void a_later_owner_is_preferred(void **state)
         if (status == NODE_ADMITTED) {
             continue;
         }
-        table->nodes[0].status = status; /* it was fenced with the move, and may announce its route for as long as its BIRD runs */
+        /* Node 0 was fenced at the move, and may keep announcing its route for as long as its BIRD runs. */
+        table->nodes[0].status = status;
         table->nodes[0].fence = 101;
         assert_true(bgp_metric(table, &vip) < BGP_METRIC_URGENT);
-        table->nodes[0].fence = 102; /* it never had the VIP after that move */
+
+        /* Node 0 was fenced after the move, when it no longer had the VIP. */
+        table->nodes[0].fence = 102;
         assert_true(bgp_metric(table, &vip) >= BGP_METRIC_URGENT);
     }
     free(table);
 }
 
-static struct node beside(const char *own, bool draining)
+static struct node make_bgp_node(const char *address, bool draining)
 {
     struct node node = {.used = true, .status = NODE_ADMITTED, .gen = 5, .draining = draining, .n_links = 1};
 
     node.links[0] = (struct link){.name = "eth0", .up = true, .bgp = LINK_IPV4, .n_prefixes = 1};
-    assert_int_equal(prefix_parse(own, &node.links[0].prefixes[0], NULL), 0);
+    assert_int_equal(prefix_parse(address, &node.links[0].prefixes[0], NULL), 0);
     return node;
 }
 
-/* The owner, and who could own it, in one network: so what only the owner answers can be passed on. */
-static void all_nodes_in_a_network_announce_alike(void **state)
+/* Only eligible nodes in the owner's subnet announce the VIP, because they must be able to forward to the
+ * owner the packets that only the owner can handle. */
+static void test_nodes_in_owners_subnet_announce_same_metric(void **state)
 {
     struct table *table = calloc(1, sizeof *table);
     struct vip vip = {.used = true, .moved = 100, .owner = 1, .settings = {.bgp = true}};
@@ -108,10 +122,10 @@ static void all_nodes_in_a_network_announce_alike(void **state)
     (void)state;
     assert_non_null(table);
     assert_int_equal(prefix_parse("10.9.0.50/32", &vip.address, NULL), 0);
-    table->nodes[0] = beside("10.1.1.10/24", false);
-    table->nodes[1] = beside("10.1.1.11/24", false);
-    table->nodes[2] = beside("10.1.2.12/24", false);
-    table->nodes[3] = beside("10.1.1.13/24", true);
+    table->nodes[0] = make_bgp_node("10.1.1.10/24", false);
+    table->nodes[1] = make_bgp_node("10.1.1.11/24", false);
+    table->nodes[2] = make_bgp_node("10.1.2.12/24", false);
+    table->nodes[3] = make_bgp_node("10.1.1.13/24", true);
     assert_int_equal(bgp_announcers(table, &vip), 1 << 1);
     vip.settings.every_node = true;
     assert_int_equal(bgp_announcers(table, &vip), 1 << 0 | 1 << 1);
@@ -120,7 +134,8 @@ static void all_nodes_in_a_network_announce_alike(void **state)
 
     uint32_t all = bgp_metric(table, &vip);
     vip.moved = 101;
-    assert_int_equal(bgp_metric(table, &vip), all); /* else they would be unlike for a moment */
+    /* A move must not change the metric, or the nodes would announce different metrics for a moment. */
+    assert_int_equal(bgp_metric(table, &vip), all);
     table->nodes[0].status = NODE_FENCED;
     table->nodes[0].fence = 110;
     uint32_t first = bgp_metric(table, &vip);
@@ -136,10 +151,10 @@ static void all_nodes_in_a_network_announce_alike(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_session_is_up_or_has_an_error),
-        cmocka_unit_test(the_longest_configuration_has_room),
-        cmocka_unit_test(a_later_owner_is_preferred),
-        cmocka_unit_test(all_nodes_in_a_network_announce_alike),
+        cmocka_unit_test(test_session_line_gives_state_and_error),
+        cmocka_unit_test(test_longest_configuration_fits_the_buffer),
+        cmocka_unit_test(test_later_owner_gets_lower_metric),
+        cmocka_unit_test(test_nodes_in_owners_subnet_announce_same_metric),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
-/* Happy path: BIRD greets, is asked for its sessions, and answers a line for each.
+/* A client of BIRD's control socket: sends `show protocols`, and collects one line for each BGP session.
  *
- * Failure modes: no BIRD, or it ends: told() hears so at once, and the next question connects anew; a line longer than the buffer, or an answer
- * that does not come to its end: the connection is closed, as if BIRD had ended. */
+ * If BIRD is not running or exits, the callback is notified at once, and the next query reconnects. A line
+ * that exceeds the buffer, or a reply that never ends, closes the connection as if BIRD had exited. */
 
 #include "io/bgp/bird.h"
 
@@ -10,19 +10,28 @@
 #include "io/net/sockaddr.h"
 #include "io/process/handles.h"
 
-#define LINE_MAX_BYTES 1024
-#define PATIENCE 6 /* questions that wait for an answer: a busy host may keep BIRD waiting, whose sessions last three seconds at least */
+#define LINE_BUFFER_BYTES 1024
+#define COMMAND_BUFFER_BYTES 64
+
+/* BIRD counts as unresponsive if it has not replied after this many further queries were due. A busy host may
+ * delay BIRD, whose sessions survive that for at least three seconds. */
+#define UNANSWERED_QUERIES_MAX 6
+
+/* These reply codes end the reply to `show protocols`. The greeting (0001) and the reply to `configure`
+ * (0003) are ignored. */
+#define CODE_OK "0000 "
+#define CODE_NO_PROTOCOLS_MATCH "8003 "
 
 struct bird_connection
 {
     struct handles handles;
     uv_poll_t poll;
     struct bird *bird;
-    bool anew;
-    unsigned waits; /* for the end of an answer, since so many questions */
+    bool reload_pending;   /* The next query is preceded by the command `configure`. */
+    unsigned n_unanswered; /* calls of bird_ask() since the last complete reply */
     struct bird_session sessions[NEIGHBORS_MAX];
-    size_t n;
-    char line[LINE_MAX_BYTES];
+    size_t buffered_bytes;
+    char buffer[LINE_BUFFER_BYTES];
 };
 
 void bird_close(struct bird *bird)
@@ -31,79 +40,119 @@ void bird_close(struct bird *bird)
     bird->connection = NULL;
 }
 
-static void fail(struct bird *bird)
+static void disconnect_and_report_failure(struct bird *bird)
 {
     bird_close(bird);
     bird->told(bird->ud, NULL);
 }
 
-/* "0000 " and others with a blank behind the number end an answer: 0001 greets, 0003 follows `configure`. */
-static void take_line(struct bird_connection *connection, const char *line)
+static bool has_reply_code(const char *line, const char *code)
+{
+    return strncmp(line, code, strlen(code)) == 0;
+}
+
+static void handle_reply_line(struct bird_connection *connection, const char *line)
 {
     struct bird_session session;
-    int i = bird_read_session(line, &session);
+    int neighbor = bird_read_session(line, &session);
 
-    if (i >= 0) {
-        connection->sessions[i] = session;
+    if (neighbor >= 0) {
+        connection->sessions[neighbor] = session;
     }
-    if (strncmp(line, "0000 ", 5) == 0 || strncmp(line, "8003 ", 5) == 0) {
-        connection->waits = 0;
+    if (has_reply_code(line, CODE_OK) || has_reply_code(line, CODE_NO_PROTOCOLS_MATCH)) {
+        connection->n_unanswered = 0;
         connection->bird->told(connection->bird->ud, connection->sessions);
     }
 }
 
-static void on_readable(uv_poll_t *poll, int status, int events)
+static void on_bird_socket_readable(uv_poll_t *poll, int status, int events)
 {
     struct bird_connection *connection = poll->data;
-    ssize_t n = read(connection->handles.fd, connection->line + connection->n, sizeof connection->line - connection->n);
+    size_t free_bytes = sizeof connection->buffer - connection->buffered_bytes;
+    ssize_t n_read =
+        read(connection->handles.fd, connection->buffer + connection->buffered_bytes, free_bytes);
 
-    if (n == 0 || (n < 0 && errno != EAGAIN)) {
-        fail(connection->bird);
+    if (n_read < 0 && errno == EAGAIN) {
+        return;
     }
-    connection->n += (size_t)MAX(n, 0);
-    for (char *end; !connection->handles.closed && (end = memchr(connection->line, '\n', connection->n));) {
-        *end++ = '\0';
-        take_line(connection, connection->line);
-        connection->n -= (size_t)(end - connection->line);
-        memmove(connection->line, end, connection->n);
+    if (n_read <= 0) { /* read() also returns 0 if an overlong line has filled the buffer. */
+        disconnect_and_report_failure(connection->bird);
+        return;
+    }
+    connection->buffered_bytes += (size_t)n_read;
+    while (!connection->handles.closed) {
+        char *newline = memchr(connection->buffer, '\n', connection->buffered_bytes);
+        if (newline == NULL) {
+            return;
+        }
+        *newline = '\0';
+        handle_reply_line(connection, connection->buffer);
+
+        const char *next_line = newline + 1;
+        connection->buffered_bytes -= (size_t)(next_line - connection->buffer);
+        memmove(connection->buffer, next_line, connection->buffered_bytes);
     }
 }
 
-/* A socket of this host takes or refuses a connection at once. */
-static int connect_to(struct bird *bird)
+/* Connects to BIRD's control socket. connect() on a Unix socket succeeds or fails at once. Returns 0 or
+ * -errno; after an error the caller closes bird->connection. */
+static int connect_to_bird(struct bird *bird)
 {
-    struct sockaddr_un at = {.sun_family = AF_UNIX};
-    struct bird_connection *connection = bird->connection = HANDLES_NEW(struct bird_connection, bird->loop, NULL);
-    int err = connection ? handles_poll(connection, &connection->poll, socket_open(AF_UNIX, SOCK_STREAM, 0), on_readable) : -ENOMEM;
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    struct bird_connection *connection = HANDLES_NEW(struct bird_connection, bird->loop, NULL);
 
-    if (err) {
-        return err;
+    if (connection == NULL) {
+        return -ENOMEM;
     }
     connection->bird = bird;
-    TEXT_COPY(at.sun_path, bird->path);
-    return connect(connection->handles.fd, (struct sockaddr *)&at, sizeof at);
+    bird->connection = connection;
+
+    int fd = socket_open(AF_UNIX, SOCK_STREAM, 0);
+    int err = handles_poll(connection, &connection->poll, fd, on_bird_socket_readable);
+    if (err < 0) {
+        return err;
+    }
+    TEXT_COPY(address.sun_path, bird->path);
+    if (connect(fd, (struct sockaddr *)&address, sizeof address) < 0) {
+        return -errno;
+    }
+    return 0;
 }
 
-/* What does not fit into the socket's buffer at once is never sent: BIRD does not read. */
-void bird_ask(struct bird *bird, bool anew)
+/* Sends `show protocols`, after `configure` if a reload is pending. Returns whether the socket took the whole
+ * command. A partial write is not continued, because a full socket means that BIRD does not read. */
+static bool send_session_query(const struct bird_connection *connection)
 {
-    char question[64];
+    char command[COMMAND_BUFFER_BYTES];
+    int len = TEXT_PRINT(command, "%sshow protocols \"neighbor*\"\n",
+                         connection->reload_pending ? "configure\n" : "");
 
-    if (!bird->connection && connect_to(bird) < 0) {
-        fail(bird);
+    return send(connection->handles.fd, command, (size_t)len, MSG_NOSIGNAL) == len;
+}
+
+void bird_ask(struct bird *bird, bool reload_config)
+{
+    if (bird->connection == NULL && connect_to_bird(bird) < 0) {
+        disconnect_and_report_failure(bird);
         return;
     }
     struct bird_connection *connection = bird->connection;
-    connection->anew |= anew;
-    if (connection->waits > 0 && connection->waits++ < PATIENCE) {
+    if (reload_config) {
+        connection->reload_pending = true;
+    }
+    if (connection->n_unanswered >= UNANSWERED_QUERIES_MAX) {
+        disconnect_and_report_failure(bird);
         return;
     }
-    int n = TEXT_PRINT(question, "%sshow protocols \"neighbor*\"\n", connection->anew ? "configure\n" : "");
-    if (connection->waits || send(connection->handles.fd, question, (size_t)n, MSG_NOSIGNAL) != n) {
-        fail(bird); /* the last answer has not come in all that time */
+    if (connection->n_unanswered > 0) {
+        connection->n_unanswered++;
         return;
     }
-    connection->anew = false;
-    connection->waits = 1;
+    if (!send_session_query(connection)) {
+        disconnect_and_report_failure(bird);
+        return;
+    }
+    connection->reload_pending = false;
+    connection->n_unanswered = 1;
     memset(connection->sessions, 0, sizeof connection->sessions);
 }

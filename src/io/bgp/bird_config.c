@@ -1,6 +1,8 @@
-/* Happy path: the kernel has a route to a VIP, with a mark of its own and a metric (table/bgp.h); BIRD learns it and announces it to each neighbor.
+/* Generates BIRD's configuration file.
  *
- * Failure modes: a router that goes away or refuses is tried again after one to four seconds (BIRD's default is a minute). */
+ * vipd adds a kernel route for each routed VIP, with the protocol number GATEWAY_MARK_BGP and a metric
+ * (table/bgp.h). BIRD learns these routes and announces them to each neighbor. BIRD retries a failed session
+ * after one to four seconds, instead of its default of a minute. */
 
 #include "io/bgp/bird.h"
 
@@ -8,54 +10,76 @@
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 
-#define PATH_STEPS 5 /* more than there are networks between two racks, so a shorter path wins everywhere */
+/* A route that is not urgent has its AS path prepended this many times. That exceeds the number of autonomous
+ * systems between two racks, so an urgent route wins everywhere. */
+#define AS_PATH_PREPENDS 5
 
-static void put_neighbor(struct buffer *text, const struct bird_config *config, unsigned i)
+static void print_kernel_protocol(struct buffer *file, const struct bird_config *config, unsigned family)
 {
-    const struct neighbor *neighbor = &config->neighbors[i];
-    bool scoped = addr_is_link_local(&neighbor->at.addr);
+    buffer_print(file, "protocol kernel vips%u { ", family);
+    if (config->table != 0) {
+        buffer_print(file, "kernel table %u; ", config->table);
+    }
+    buffer_print(file, "learn; scan time 2; ipv%u { import where krt_source = %d; export none; }; }\n",
+                 family, GATEWAY_MARK_BGP);
+}
 
-    buffer_print(text,
-                 "protocol bgp neighbor%u {\n"
-                 "  local as %u;\n"
-                 "  neighbor %s%s%s port %u external;\n"
-                 "  hold time %u;\n"
-                 "  connect delay time 1;\n  connect retry time 2;\n  error wait time 1, 4;\n"
-                 "  graceful restart off;\n%s%s%s%s"
-                 "  ipv%u { import none; export filter announce; };\n"
-                 "}\n",
-                 i + 1, config->as, ADDR_TEXT(&neighbor->at.addr), scoped ? "%" : "", scoped ? neighbor->dev : "", neighbor->at.port, config->hold_s,
-                 config->bfd ? "  bfd on;\n" : "", config->password[0] != '\0' ? "  password \"" : "", config->password, config->password[0] != '\0' ? "\";\n" : "",
-                 neighbor->at.addr.family);
+static void print_export_filter(struct buffer *file, const struct bird_config *config)
+{
+    buffer_print(file, "filter announce {\n  bgp_med = krt_metric;\n  if krt_metric >= %u then {",
+                 BGP_METRIC_URGENT);
+    for (int i = 0; i < AS_PATH_PREPENDS; i++) {
+        buffer_print(file, " bgp_path.prepend(%u);", config->as);
+    }
+    buffer_print(file, " }\n  accept;\n}\n");
+}
+
+static void print_neighbor_protocol(struct buffer *file, const struct bird_config *config, unsigned index)
+{
+    const struct neighbor *neighbor = &config->neighbors[index];
+
+    buffer_print(file, "protocol bgp neighbor%u {\n", index + 1);
+    buffer_print(file, "  local as %u;\n", config->as);
+    buffer_print(file, "  neighbor %s", ADDR_TEXT(&neighbor->at.addr));
+    if (addr_is_link_local(&neighbor->at.addr)) {
+        buffer_print(file, "%%%s", neighbor->dev);
+    }
+    buffer_print(file, " port %u external;\n", neighbor->at.port);
+    buffer_print(file, "  hold time %u;\n", config->hold_s);
+    buffer_print(file, "  connect delay time 1;\n"
+                       "  connect retry time 2;\n"
+                       "  error wait time 1, 4;\n"
+                       "  graceful restart off;\n");
+    if (config->bfd) {
+        buffer_print(file, "  bfd on;\n");
+    }
+    if (config->password[0] != '\0') {
+        buffer_print(file, "  password \"%s\";\n", config->password);
+    }
+    buffer_print(file, "  ipv%u { import none; export filter announce; };\n}\n", neighbor->at.addr.family);
 }
 
 size_t bird_config(const struct bird_config *config, char ret[BIRD_CONFIG_SIZE])
 {
-    struct buffer text = buffer_of(ret, BIRD_CONFIG_SIZE);
-    char id[INET_ADDRSTRLEN] = "", table[32] = "";
+    struct buffer file = buffer_of(ret, BIRD_CONFIG_SIZE);
+    const struct in_addr router_id = {htonl(config->router_id)};
+    char router_id_text[INET_ADDRSTRLEN] = "";
 
-    (void)inet_ntop(AF_INET, &(struct in_addr){htonl(config->router_id)}, id, sizeof id);
-    buffer_print(&text,
-                 "# Written by vipd. To change it: vipctl settings set bgp.as=AS, and bgp: in the node's file.\n"
-                 "log syslog all;\nrouter id %s;\nprotocol device { scan time 2; }\n",
-                 id);
+    /* inet_ntop() cannot fail, because the buffer fits every IPv4 address. */
+    (void)inet_ntop(AF_INET, &router_id, router_id_text, sizeof router_id_text);
+    buffer_print(
+        &file,
+        "# Written by vipd. To change it: vipctl settings set bgp.as=AS, and bgp: in the node's file.\n"
+        "log syslog all;\nrouter id %s;\nprotocol device { scan time 2; }\n",
+        router_id_text);
     if (config->bfd) {
-        buffer_print(&text, "protocol bfd { interface \"*\" { interval 300 ms; multiplier 3; }; }\n");
+        buffer_print(&file, "protocol bfd { interface \"*\" { interval 300 ms; multiplier 3; }; }\n");
     }
-    for (unsigned family = 4; family <= 6; family += 2) {
-        if (config->table != 0) {
-            TEXT_PRINT(table, "kernel table %u; ", config->table);
-        }
-        buffer_print(&text, "protocol kernel vips%u { %slearn; scan time 2; ipv%u { import where krt_source = %d; export none; }; }\n", family, table, family,
-                     GATEWAY_MARK_BGP);
-    }
-    buffer_print(&text, "filter announce {\n  bgp_med = krt_metric;\n  if krt_metric >= %u then {", BGP_METRIC_URGENT);
-    for (int i = 0; i < PATH_STEPS; i++) {
-        buffer_print(&text, " bgp_path.prepend(%u);", config->as);
-    }
-    buffer_print(&text, " }\n  accept;\n}\n");
+    print_kernel_protocol(&file, config, 4);
+    print_kernel_protocol(&file, config, 6);
+    print_export_filter(&file, config);
     for (unsigned i = 0; i < config->n; i++) {
-        put_neighbor(&text, config, i);
+        print_neighbor_protocol(&file, config, i);
     }
-    return text.used;
+    return file.used;
 }
