@@ -136,7 +136,7 @@ static void on_length(struct client *client)
                       "split it: vip add and vip del take up to 1024 VIPs at once");
         return;
     }
-    if (client->body_len > CONTROL_LARGE_BYTES && place_large_bytes(client->control, client->uid) + client->body_len > CONTROL_LARGE_MAX) {
+    if (client->body_len > CONTROL_LARGE_BYTES && control_sum_large_request_bytes(client->control, client->uid) + client->body_len > CONTROL_LARGE_MAX) {
         uv_read_stop((uv_stream_t *)&client->pipe);
         client_refuse(client, CONTROL_FAILED, "other large requests of this user are under way", "try again");
         return;
@@ -196,7 +196,7 @@ static void read_on(struct client *client)
 
 bool control_in_group(const struct control_call *call, gid_t group)
 {
-    return call->client != NULL && !call->client->handles.closed && place_in_group(call->client, group);
+    return call->client != NULL && !call->client->handles.closed && client_is_in_group(call->client, group);
 }
 
 static void on_pause(uv_timer_t *timer);
@@ -222,11 +222,11 @@ static void take(struct control *control)
         handles_close(client);
         return;
     }
-    if (place_owner(client) < 0) {
+    if (client_read_credentials(client) < 0) {
         handles_close(client);
         return;
     }
-    if (!place_find(control, client, &victim, &full)) {
+    if (!control_admit_client(control, client, &victim, &full)) {
         control->stats.refused++;
         client_refuse(client, CONTROL_FAILED, full, "try again");
         return;

@@ -21,7 +21,7 @@ static bool is_program(const struct ucred *peer)
     return (has[0].permitted | has[1].permitted) == 0;
 }
 
-int place_owner(struct client *client)
+int client_read_credentials(struct client *client)
 {
     struct ucred peer;
     socklen_t len = sizeof peer;
@@ -39,7 +39,7 @@ int place_owner(struct client *client)
     return 0;
 }
 
-bool place_in_group(const struct client *client, gid_t group)
+bool client_is_in_group(const struct client *client, gid_t group)
 {
     gid_t *groups;
     socklen_t size = NGROUPS_MAX * sizeof *groups;
@@ -60,7 +60,7 @@ bool place_in_group(const struct client *client, gid_t group)
     return in;
 }
 
-size_t place_large_bytes(const struct control *control, uid_t uid)
+size_t control_sum_large_request_bytes(const struct control *control, uid_t uid)
 {
     size_t bytes = 0;
 
@@ -109,9 +109,9 @@ static struct client *idlest(const struct control *control, const uid_t *uid, co
     return found;
 }
 
-bool place_find(const struct control *control, struct client *newcomer, struct client **ret_victim, const char **ret_why)
+bool control_admit_client(const struct control *control, struct client *newcomer, struct client **ret_victim, const char **ret_why)
 {
-    bool admin = newcomer->uid == 0 || (control->admins != (gid_t)-1 && place_in_group(newcomer, control->admins));
+    bool admin = newcomer->uid == 0 || (control->admins != (gid_t)-1 && client_is_in_group(newcomer, control->admins));
     newcomer->favoured = admin;
     bool many = !admin && count(control, &newcomer->uid) > CONTROL_USER_MAX;
 

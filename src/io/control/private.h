@@ -1,68 +1,83 @@
 #ifndef VIPD_IO_CONTROL_PRIVATE_H
 #define VIPD_IO_CONTROL_PRIVATE_H
 
-/* Between control.c (the connections and their requests) and place.c (which of them has a place). */
+/* The state that the two parts of the control socket's server share: control.c handles connections and
+ * requests, and place.c identifies clients and enforces the connection limits. */
 
 #include "io/control/control.h"
 #include "io/control/socket.h"
 #include "io/process/handles.h"
 #include "wire/control.h"
 
+/* One connection to the control socket. Each client holds a reference to its struct control. */
 struct client
 {
-    struct handles handles; /* it holds the server */
+    struct handles handles;
     uv_pipe_t pipe;
     uv_write_t write;
     struct control *control;
     struct client *next;
-    struct control_call *call; /* with the daemon, or NULL */
-    unsigned char length[CONTROL_FRAME_SIZE];
-    size_t have; /* bytes of the length and the body together */
+    struct control_call *call;                /* the request that the daemon is processing, or NULL */
+    unsigned char length[CONTROL_FRAME_SIZE]; /* the length prefix of the request that is being read */
+    size_t have;                              /* received bytes of the request, including its length prefix */
     unsigned char *body;
     uint32_t body_len;
-    unsigned char *reply; /* being written, or NULL */
+    unsigned char *reply; /* the reply that is being written, or NULL */
     size_t reply_len;
-    uint64_t deadline_ms; /* loop time when it is closed; 0 = never, the daemon has the turn */
-    uint64_t turn_ms;     /* loop time since when it has its turn */
+    /* The connection times out at this loop time. The value is 0 while the daemon processes a request. */
+    uint64_t deadline_ms;
+    uint64_t turn_ms; /* loop time at which the server began to wait for the client's next request */
     uid_t uid;
     gid_t gid;
-    bool favoured; /* root's or an administrator's */
-    bool last;    /* close after this reply */
+    bool favoured; /* The client is root or a member of the admin group. */
+    bool last;     /* The connection is closed after the current reply. */
 };
 
+/* A request that waits for the daemon's reply. */
 struct control_call
 {
-    struct client *client; /* NULL once gone */
+    struct client *client; /* The pointer is NULL after the client has disconnected. */
     unsigned char *body;
 };
 
+/* The server of the control socket. */
 struct control
 {
     struct handles handles;
-    uv_pipe_t *listener; /* a new one when somebody has removed its file */
-    uv_timer_t sweep;
-    uv_timer_t pause; /* until more connections are taken */
+    uv_pipe_t *listener; /* The listener is replaced if the socket's file has been deleted. */
+    uv_timer_t sweep;    /* The sweep timer closes connections whose deadline has passed. */
+    uv_timer_t pause;    /* The pause timer limits the rate at which connections are accepted. */
     const struct control_ops *ops;
     void *ud;
-    struct client *clients; /* closing ones included */
-    size_t queued;
+    struct client *clients; /* a list of all clients, including those that are being closed */
+    size_t queued;          /* total bytes of the replies that are being written */
     struct control_stats stats;
-    struct control_socket at;
-    gid_t group;
-    uint64_t idle_ms, stall_ms;
-    gid_t admins; /* (gid_t)-1: none */
-    bool waiting; /* a connection that could not be taken yet; libuv tells of it only once */
-    unsigned taken;    /* connections since ... */
-    uint64_t taken_ms; /* ... this loop time */
+    struct control_socket at; /* the path and the inode of the socket's file */
+    gid_t group;              /* the group of the socket's file */
+    uint64_t idle_ms;         /* the timeout for a connection without a request */
+    uint64_t stall_ms;        /* the timeout for receiving one request or sending one reply */
+    gid_t admins;             /* the admin group, or (gid_t)-1 if there is none */
+    bool waiting;             /* A connection has yet to be accepted. libuv announces it only once. */
+    unsigned taken;           /* connections accepted in the current rate-limit interval */
+    uint64_t taken_ms;        /* loop time at which the current rate-limit interval began */
 };
 
-/* place.c */
-/* Whose connection it is. -errno. */
-NODISCARD int place_owner(struct client *client);
-bool place_in_group(const struct client *client, gid_t group);
-/* The bytes of the large requests that a user has here, under way or with the daemon. */
-size_t place_large_bytes(const struct control *control, uid_t uid);
-/* Whether there is a place for the newcomer. *ret_victim is to be closed for it, or NULL; false: nobody is, and *ret_why says why. */
-bool place_find(const struct control *control, struct client *newcomer, struct client **ret_victim, const char **ret_why);
+/* Reads the client's uid and gid from its socket. Returns 0 or -errno. */
+NODISCARD int client_read_credentials(struct client *client);
+
+/* Returns whether `group` was the primary or a supplementary group of the client's process when
+ * it connected. */
+bool client_is_in_group(const struct client *client, gid_t group);
+
+/* Returns the total size of the user's requests above CONTROL_LARGE_BYTES that are being read
+ * or processed. */
+size_t control_sum_large_request_bytes(const struct control *control, uid_t uid);
+
+/* Applies the connection limits to a new client, and sets newcomer->favoured.
+ *
+ * Returns true if the client is admitted. *ret_victim is then an idle client that the caller must close in
+ * exchange, or NULL. Returns false, with an error message in *ret_why, if no connection can be evicted. */
+bool control_admit_client(const struct control *control, struct client *newcomer, struct client **ret_victim,
+                          const char **ret_why);
 
 #endif
