@@ -1,7 +1,10 @@
 #ifndef VIPD_IO_CHECK_HTTP_STATUS_H
 #define VIPD_IO_CHECK_HTTP_STATUS_H
 
-/* The status, 100 to 999, in the first line of an answer ("HTTP/1.1 200 OK"), which may be cut off at its end; 0: it is not HTTP/1. */
+/* Parses the status line of an HTTP response for health checks. */
+
+/* Parses a status line such as "HTTP/1.1 200 OK", whose reason phrase may be truncated.
+ * Returns the status code from 100 to 999, or 0 if the string is no status line of HTTP/1. */
 unsigned http_status(const char *line);
 
 #endif
