@@ -1,4 +1,4 @@
-/* io/process/aside: work that a child does with a copy of everything. */
+/* Tests of jobs that run in a forked child with a snapshot of the parent's memory. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,75 +12,75 @@
 
 #include "io/process/aside.h"
 
-static int value; /* as it was when the work began */
+static int shared_value; /* The parent changes this value after the fork. */
 static size_t result_len;
 static int result;
-static unsigned ended;
+static unsigned n_done_calls;
 
-static void tell(void *ud, int fd)
+static void write_shared_value(void *ud, int fd)
 {
-    (void)!write(fd, ud, sizeof value);
+    (void)!write(fd, ud, sizeof shared_value);
 }
 
-static void flood(void *ud, int fd)
+static void write_endless_output(void *ud, int fd)
 {
-    while (write(fd, ud, sizeof value) > 0) {
+    while (write(fd, ud, sizeof shared_value) > 0) {
     }
 }
 
-static void on_done(void *ud, const void *bytes, size_t len)
+static void on_job_done(void *ud, const void *bytes, size_t len)
 {
-    assert_ptr_equal(ud, &value);
-    ended++;
+    assert_ptr_equal(ud, &shared_value);
+    n_done_calls++;
     result_len = len;
     if (len == sizeof result) {
         memcpy(&result, bytes, len);
     }
 }
 
-static void run(void (*work)(void *ud, int fd), bool abandoned)
+static void run_forked_job(void (*work)(void *ud, int fd), bool abandoned)
 {
-    const struct aside_ops ops = {.work = work, .done = on_done};
+    const struct aside_ops ops = {.work = work, .done = on_job_done};
     struct aside *aside;
     uv_loop_t loop;
 
-    ended = 0;
-    value = 7;
+    n_done_calls = 0;
+    shared_value = 7;
     assert_int_equal(uv_loop_init(&loop), 0);
-    assert_int_equal(aside_start(&aside, &loop, 4096, &ops, &value), 0);
-    value = 8;
+    assert_int_equal(aside_start(&aside, &loop, 4096, &ops, &shared_value), 0);
+    shared_value = 8;
     if (abandoned) {
         aside_abandon(aside);
     }
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
-    assert_int_equal(uv_loop_close(&loop), 0); /* nothing of it is left */
+    assert_int_equal(uv_loop_close(&loop), 0); /* uv_loop_close() fails if a handle of the job is left. */
 }
 
-static void the_result_is_of_the_moment_when_it_began(void **state)
+static void test_child_sees_memory_as_of_the_fork(void **state)
 {
-    run(tell, false);
-    assert_true(ended == 1 && result_len == sizeof result && result == 7);
+    run_forked_job(write_shared_value, false);
+    assert_true(n_done_calls == 1 && result_len == sizeof result && result == 7);
 }
 
-static void too_much_is_no_result(void **state)
+static void test_oversized_output_gives_empty_result(void **state)
 {
-    run(flood, false);
-    assert_true(ended == 1 && result_len == 0);
+    run_forked_job(write_endless_output, false);
+    assert_true(n_done_calls == 1 && result_len == 0);
 }
 
-static void one_that_is_abandoned_says_nothing(void **state)
+static void test_abandoned_job_does_not_call_done(void **state)
 {
-    run(flood, true);
-    assert_int_equal(ended, 0);
+    run_forked_job(write_endless_output, true);
+    assert_int_equal(n_done_calls, 0);
     aside_abandon(NULL);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_result_is_of_the_moment_when_it_began),
-        cmocka_unit_test(too_much_is_no_result),
-        cmocka_unit_test(one_that_is_abandoned_says_nothing),
+        cmocka_unit_test(test_child_sees_memory_as_of_the_fork),
+        cmocka_unit_test(test_oversized_output_gives_empty_result),
+        cmocka_unit_test(test_abandoned_job_does_not_call_done),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

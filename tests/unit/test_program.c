@@ -1,4 +1,5 @@
-/* What another user could make lead elsewhere is not run, and only that. */
+/* Tests that program_trusted() rejects exactly those paths that another user could redirect to another
+ * program. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,16 +16,18 @@
 #include "io/process/program.h"
 #include "netns.h"
 
-#define OTHER 65534
+#define OTHER_UID 65534
 
 static char dir[64];
 
-/* The program is right/p, and `own` the other user's directory. */
+/* In each case the intended program is right/p. The directory `own` belongs to the other user, and `shared`
+ * is sticky and writable by all. */
 static const struct
 {
-    const char *make, *path;
+    const char *setup_command;
+    const char *path;
     bool trusted;
-} cases[] = {
+} CASES[] = {
     {":", "right/p", true},
     {":", "right/../right//p", true},
     {"ln -s right/p link", "link", true},
@@ -40,50 +43,59 @@ static const struct
     {"ln -s ../right shared/link; chown -h $OTHER shared/link", "shared/link/p", false},
 };
 
-/* Puts something else in the place of whatever he can. */
-static const char ATTACK[] = "for at in $(find . -depth -mindepth 1 -not -path './wrong*'); do "
-                             "case $at in */p | ./link) to=$PWD/wrong/p;; *) to=$PWD/wrong;; esac; "
-                             "mv -T $at $at.before && ln -s $to $at; done 2>/dev/null; true";
+/* The other user runs this script in the test directory. It replaces every entry that it can with a symbolic
+ * link to the wrong program. */
+static const char REDIRECT_SCRIPT[] = "for at in $(find . -depth -mindepth 1 -not -path './wrong*'); do "
+                                      "case $at in */p | ./link) to=$PWD/wrong/p;; *) to=$PWD/wrong;; esac; "
+                                      "mv -T $at $at.before && ln -s $to $at; done 2>/dev/null; true";
 
-static bool says_right(const char *path)
+static bool runs_original_program(const char *path)
 {
-    char at[80], said[16] = "";
-    snprintf(at, sizeof at, "%s/said", dir);
-    sh("%s >%s", path, at);
-    FILE *file = fopen(at, "re");
+    char output_path[80];
+    char first_line[16] = "";
+
+    snprintf(output_path, sizeof output_path, "%s/said", dir);
+    sh("%s >%s", path, output_path);
+    FILE *file = fopen(output_path, "re");
     assert_non_null(file);
-    (void)!fgets(said, sizeof said, file);
+    (void)!fgets(first_line, sizeof first_line, file);
     fclose(file);
-    return strcmp(said, "right\n") == 0;
+    return strcmp(first_line, "right\n") == 0;
 }
 
-static void nobody_else_can_make_the_path_lead_elsewhere(void **state)
+static void test_path_is_trusted_only_if_others_cannot_redirect_it(void **state)
 {
     char path[192], why[256];
     if (geteuid() != 0) {
         printf("skipped: it takes root to act as another user\n");
         skip();
     }
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        sh("cd %s && rm -rf * && mkdir right wrong own shared && chown %d own && chmod 1777 shared && for word in right wrong; do "
-           "printf '#!/bin/sh\\necho %%s\\n' $word >$word/p; done && chmod 755 */p && OTHER=%d && { %s; }", dir, OTHER, OTHER, cases[i].make);
-        snprintf(path, sizeof path, "%s/%s", dir, cases[i].path);
-        assert_true(says_right(path));
-        int rv = program_trusted(path, why, sizeof why);
-        sh("cd %s && setpriv --reuid %d --regid %d --clear-groups sh -c \"$(cat <<'END'\n%s\nEND\n)\"", dir, OTHER, OTHER, ATTACK);
-        if ((rv == 0) != cases[i].trusted || says_right(path) != cases[i].trusted) {
-            fail_msg("%s; %s: %s, then it says %s", cases[i].make, cases[i].path, rv == 0 ? "trusted" : why, says_right(path) ? "right" : "wrong");
+    for (size_t i = 0; i < LENGTH(CASES); i++) {
+        sh("cd %s && rm -rf * && mkdir right wrong own shared && chown %d own && chmod 1777 shared && for "
+           "word in right wrong; do "
+           "printf '#!/bin/sh\\necho %%s\\n' $word >$word/p; done && chmod 755 */p && OTHER=%d && { %s; }",
+           dir, OTHER_UID, OTHER_UID, CASES[i].setup_command);
+        snprintf(path, sizeof path, "%s/%s", dir, CASES[i].path);
+        assert_true(runs_original_program(path));
+        int err = program_trusted(path, why, sizeof why);
+        sh("cd %s && setpriv --reuid %d --regid %d --clear-groups sh -c \"$(cat <<'END'\n%s\nEND\n)\"", dir,
+           OTHER_UID, OTHER_UID, REDIRECT_SCRIPT);
+        if ((err == 0) != CASES[i].trusted || runs_original_program(path) != CASES[i].trusted) {
+            fail_msg("%s; %s: %s, then it says %s", CASES[i].setup_command, CASES[i].path,
+                     err == 0 ? "trusted" : why, runs_original_program(path) ? "right" : "wrong");
         }
     }
 }
 
-static void what_leads_nowhere_is_refused(void **state)
+static void test_path_without_a_program_is_rejected(void **state)
 {
     char path[192], why[256];
     sh("cd %s && rm -rf * && ln -s p p && ln -s nosuch link && mkdir -p right/directory", dir);
-    const char *const paths[][2] = {
-        {"p", "symbolic links"}, {"link", "nosuch: No such file"}, {"right/directory", "is not a program"}, {"nosuch/p", "nosuch/p is missing: there is no directory /"}};
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+    const char *const paths[][2] = {{"p", "symbolic links"},
+                                    {"link", "nosuch: No such file"},
+                                    {"right/directory", "is not a program"},
+                                    {"nosuch/p", "nosuch/p is missing: there is no directory /"}};
+    for (size_t i = 0; i < LENGTH(paths); i++) {
         snprintf(path, sizeof path, "%s/%s", dir, paths[i][0]);
         assert_true(program_trusted(path, why, sizeof why) < 0);
         assert_non_null(strstr(why, paths[i][1]));
@@ -110,13 +122,16 @@ static void test_overlong_path_is_rejected(void **state)
     assert_int_equal(program_trusted(path, why, sizeof why), -EINVAL);
 }
 
-static int before(void **state)
+static int create_test_directory(void **state)
 {
     strcpy(dir, "/tmp/vipd-program-XXXXXX");
-    return mkdtemp(dir) == NULL || chmod(dir, 0755) < 0;
+    if (mkdtemp(dir) == NULL) {
+        return -1;
+    }
+    return chmod(dir, 0755);
 }
 
-static int after(void **state)
+static int remove_test_directory(void **state)
 {
     sh("rm -rf %s", dir);
     return 0;
@@ -125,10 +140,10 @@ static int after(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nobody_else_can_make_the_path_lead_elsewhere),
-        cmocka_unit_test(what_leads_nowhere_is_refused),
+        cmocka_unit_test(test_path_is_trusted_only_if_others_cannot_redirect_it),
+        cmocka_unit_test(test_path_without_a_program_is_rejected),
         cmocka_unit_test(test_overlong_path_is_rejected),
     };
 
-    return cmocka_run_group_tests(tests, before, after);
+    return cmocka_run_group_tests(tests, create_test_directory, remove_test_directory);
 }

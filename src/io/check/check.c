@@ -378,7 +378,7 @@ static void on_gone(void *ud)
     handles_drop(ud);
 }
 
-static void start_child(struct check_run *run, const struct check_job *job, const struct program *program)
+static void start_child(struct check_run *run, const struct check_job *job, const struct launcher_program *program)
 {
     static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
     const struct child_spec spec = {.program = *program, .timeout_ms = job->spec->timeout_ms};
@@ -400,7 +400,7 @@ static void start_exec_check(struct check_run *run, const struct check_job *job)
     TEXT_PRINT(check, "VIPD_CHECK=%s", job->spec->name);
     TEXT_PRINT(node, "VIPD_NODE=%s", job->node);
     TEXT_PRINT(backend, "VIPD_BACKEND=%s", job->backend ? job->backend : "");
-    start_child(run, job, &(struct program){.path = path, .trusted = true, .env = env});
+    start_child(run, job, &(struct launcher_program){.path = path, .trusted = true, .env = env});
 }
 
 /* ------------------------------------------------------------------ all of them */
@@ -434,10 +434,10 @@ static void start_check_by_kind(struct check_run *run, const struct check_job *j
         start_exec_check(run, job);
         break;
     case CHECK_FILE:
-        start_child(run, job, &(struct program){.path = run->target.text, .instead = look_at_file});
+        start_child(run, job, &(struct launcher_program){.path = run->target.text, .instead = look_at_file});
         break;
     case CHECK_PROCESS:
-        start_child(run, job, &(struct program){.path = run->target.text, .instead = look_for_process});
+        start_child(run, job, &(struct launcher_program){.path = run->target.text, .instead = look_for_process});
         break;
     }
 }

@@ -432,7 +432,7 @@ int announce_init(struct announce **ret, uv_loop_t *loop, const struct announce_
     an->ops = *ops;
     an->ud = ud;
     handles_timer(an, &an->timer);
-    int err = handles_fd(an, socket_open(AF_PACKET, SOCK_RAW, 0)); /* protocol 0: it receives nothing */
+    int err = handles_adopt_fd(an, socket_open(AF_PACKET, SOCK_RAW, 0)); /* protocol 0: it receives nothing */
     if (err < 0) {
         handles_close(an);
         return err;

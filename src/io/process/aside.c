@@ -1,122 +1,176 @@
+/* Runs a computation in a forked child, and collects the child's output from a pipe. */
+
 #include "io/process/aside.h"
-#include "io/process/handles.h"
 
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 
+#include "io/process/handles.h"
 #include "io/process/priority.h"
 
-#define RESULT 3
-#define REAP_MS 10 /* it may not have been given the processor for its last steps */
+#define RESULT_FD 3 /* the child's descriptor of the pipe */
+
+/* waitpid() is polled at this interval, because the child may still be waiting for the CPU in order
+ * to exit. */
+#define REAP_INTERVAL_MS 10
 
 struct aside
 {
     struct handles handles;
     uv_pipe_t pipe;
-    uv_timer_t reap;
+    uv_timer_t reap_timer;
     pid_t pid;
-    uint8_t *bytes;
-    size_t n, size, max;
+    uint8_t *output;
+    size_t output_bytes;
+    size_t capacity_bytes;
+    size_t max_bytes;
     const struct aside_ops *ops;
     void *ud;
 };
 
-/* Connections that the parent closes have to end, so the child has none of them. */
-static _Noreturn void become(pid_t parent, int fd, const struct aside_ops *ops, void *ud)
+static _Noreturn void run_job_in_child(pid_t parent, int fd, const struct aside_ops *ops, void *ud)
 {
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent || (fd != RESULT && dup2(fd, RESULT) < 0)) {
+    if (getppid() != parent) {
         _exit(1);
     }
-    (void)close_range(RESULT + 1, ~0u, 0);
+    if (fd != RESULT_FD && dup2(fd, RESULT_FD) < 0) {
+        _exit(1);
+    }
+    /* The child closes its inherited sockets, or a connection that the parent closes would stay open. */
+    (void)close_range(RESULT_FD + 1, ~0u, 0);
     (void)signal(SIGALRM, SIG_DFL);
-    (void)alarm(ASIDE_S);
+    (void)alarm(FORKED_JOB_TIMEOUT_S);
     priority_leave();
     if (!ops->hurried) {
         (void)setpriority(PRIO_PROCESS, 0, 0);
     }
-    ops->work(ud, RESULT);
+    ops->work(ud, RESULT_FD);
     _exit(0);
 }
 
-static void release(void *self)
+static void free_job_output(void *self)
 {
-    struct aside *aside = self;
+    struct aside *job = self;
 
-    if (aside->bytes) {
-        explicit_bzero(aside->bytes, aside->n); /* it may have a key */
+    if (job->output != NULL) {
+        explicit_bzero(job->output, job->output_bytes); /* The output may contain a secret key. */
     }
-    free(aside->bytes);
+    free(job->output);
 }
 
-static void on_reap(uv_timer_t *timer)
+static void on_reap_timer(uv_timer_t *timer)
 {
-    struct aside *aside = timer->data;
+    struct aside *job = timer->data;
 
-    if (waitpid(aside->pid, NULL, WNOHANG) != 0) {
-        handles_close(aside);
+    if (waitpid(job->pid, NULL, WNOHANG) != 0) {
+        handles_close(job);
     }
 }
 
-static void finish(struct aside *aside)
+static void stop_reading_and_reap_child(struct aside *job)
 {
-    (void)uv_read_stop((uv_stream_t *)&aside->pipe);
-    uv_timer_start(&aside->reap, on_reap, 0, REAP_MS);
+    (void)uv_read_stop((uv_stream_t *)&job->pipe);
+    uv_timer_start(&job->reap_timer, on_reap_timer, 0, REAP_INTERVAL_MS);
 }
 
-static void on_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
+/* Doubles the output buffer, up to the job's size limit. Without memory the buffer stays as it is. */
+static void grow_output_buffer(struct aside *job, size_t initial_bytes)
 {
-    struct aside *aside = handle->data;
-    size_t size = MIN(aside->size ? 2 * aside->size : suggested, aside->max);
-    uint8_t *more = aside->n == aside->size && size > aside->n ? realloc(aside->bytes, size) : NULL;
+    size_t wanted_bytes = job->capacity_bytes > 0 ? 2 * job->capacity_bytes : initial_bytes;
+    size_t capacity_bytes = MIN(wanted_bytes, job->max_bytes);
 
-    if (more) {
-        aside->bytes = more;
-        aside->size = size;
-    }
-    *ret = uv_buf_init((char *)aside->bytes + aside->n, (unsigned)(aside->size - aside->n)); /* none: UV_ENOBUFS follows */
-}
-
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
-{
-    struct aside *aside = stream->data;
-
-    if (n >= 0) {
-        aside->n += (size_t)n;
+    if (capacity_bytes <= job->output_bytes) {
         return;
     }
-    (n == UV_EOF ? finish : aside_abandon)(aside);
-    aside->ops->done(aside->ud, aside->bytes, n == UV_EOF ? aside->n : 0);
+    uint8_t *grown = realloc(job->output, capacity_bytes);
+    if (grown != NULL) {
+        job->output = grown;
+        job->capacity_bytes = capacity_bytes;
+    }
 }
 
-int aside_start(struct aside **ret, uv_loop_t *loop, size_t max, const struct aside_ops *ops, void *ud)
+/* Gives libuv the free part of the output buffer. If that part is empty, libuv reports UV_ENOBUFS. */
+static void allocate_read_buffer(uv_handle_t *handle, size_t suggested_bytes, uv_buf_t *ret)
 {
-    struct aside *aside = HANDLES_NEW(struct aside, loop, release);
-    int fds[2] = {-1, -1};
-    pid_t parent = getpid();
+    struct aside *job = handle->data;
 
-    if (!aside) {
+    if (job->output_bytes == job->capacity_bytes) {
+        grow_output_buffer(job, suggested_bytes);
+    }
+    *ret = uv_buf_init((char *)job->output + job->output_bytes,
+                       (unsigned)(job->capacity_bytes - job->output_bytes));
+}
+
+static void on_child_output(uv_stream_t *stream, ssize_t n_read, const uv_buf_t *buf)
+{
+    struct aside *job = stream->data;
+
+    if (n_read >= 0) {
+        job->output_bytes += (size_t)n_read;
+    } else if (n_read == UV_EOF) {
+        stop_reading_and_reap_child(job);
+        job->ops->done(job->ud, job->output, job->output_bytes);
+    } else {
+        aside_abandon(job);
+        job->ops->done(job->ud, job->output, 0);
+    }
+}
+
+/* Creates the pipe for the job's output, and forks the child. Returns 0 or -errno. */
+static int fork_child_with_pipe(struct aside *job)
+{
+    const pid_t parent = getpid();
+    int fds[2];
+
+    if (pipe2(fds, O_CLOEXEC) < 0) {
+        return -errno;
+    }
+    AUTO_CLOSE int write_fd = fds[1];
+    int err = handles_add_pipe(job, &job->pipe, fds[0]);
+    if (err < 0) {
+        return err;
+    }
+    err = uv_read_start((uv_stream_t *)&job->pipe, allocate_read_buffer, on_child_output);
+    if (err < 0) {
+        return err;
+    }
+    job->pid = fork();
+    if (job->pid < 0) {
+        return -errno;
+    }
+    if (job->pid == 0) {
+        run_job_in_child(parent, write_fd, job->ops, job->ud);
+    }
+    return 0;
+}
+
+int aside_start(struct aside **ret, uv_loop_t *loop, size_t max_bytes, const struct aside_ops *ops, void *ud)
+{
+    struct aside *job = HANDLES_NEW(struct aside, loop, free_job_output);
+
+    if (job == NULL) {
         return -ENOMEM;
     }
-    aside->ops = ops;
-    aside->ud = ud;
-    aside->max = max;
-    handles_timer(aside, &aside->reap);
-    int err = handles_pipe(aside, &aside->pipe, pipe2(fds, O_CLOEXEC) < 0 ? -errno : fds[0]);
-    err = err ? err : uv_read_start((uv_stream_t *)&aside->pipe, on_buffer, on_read);
-    if (!err && (aside->pid = fork()) == 0) {
-        become(parent, fds[1], ops, ud);
+    job->ops = ops;
+    job->ud = ud;
+    job->max_bytes = max_bytes;
+    handles_timer(job, &job->reap_timer);
+
+    int err = fork_child_with_pipe(job);
+    if (err < 0) {
+        handles_close(job);
+        return err;
     }
-    err = aside->pid < 0 ? -errno : err;
-    fd_close(&fds[1]);
-    return handles_opened(aside, err, ret);
+    *ret = job;
+    return 0;
 }
 
-void aside_abandon(struct aside *aside)
+void aside_abandon(struct aside *job)
 {
-    if (aside) {
-        kill(aside->pid, SIGKILL);
-        finish(aside);
+    if (job != NULL) {
+        kill(job->pid, SIGKILL);
+        stop_reading_and_reap_child(job);
     }
 }

@@ -1,31 +1,38 @@
 #ifndef VIPD_IO_ASIDE_H
 #define VIPD_IO_ASIDE_H
 
-/* Long calculations with the present data of this process: a child process, which has a copy of its memory, does them and returns the result
- * as bytes. The loop does not wait for it. */
+/* Runs a long computation in a forked child, so that the event loop does not wait for it. The child has a
+ * copy-on-write snapshot of the daemon's memory, and returns its result as bytes through a pipe. Only the
+ * event loop may call these functions. */
 
 #include <uv.h>
 
 #include "base/base.h"
 
+/* The forked child is killed after this time. */
+#define FORKED_JOB_TIMEOUT_S 60
+
 struct aside;
 
 struct aside_ops
 {
-    /* In the child, without the process' other descriptors and as no real-time process: writes the result to fd. It must not touch the
-     * loop, a lock or the log. */
+    /* Runs in the child, and writes the result to `fd`. The child has normal scheduling and none of the
+     * daemon's sockets or files. The function must not use the event loop, a lock or the log. */
     void (*work)(void *ud, int fd);
-    /* What the child had written when it ended, valid during the call: not all of it, where that took more than ASIDE_S; nothing, where it was more than
-     * `max`. */
+
+    /* Receives the child's output on the event loop. `bytes` is valid only during the call. The output is
+     * incomplete after FORKED_JOB_TIMEOUT_S, and `len` is 0 if the output exceeded its size limit. */
     void (*done)(void *ud, const void *bytes, size_t len);
-    bool hurried; /* the child keeps the nice value of this process */
+
+    bool hurried; /* The child keeps the daemon's nice value instead of resetting it to 0. */
 };
 
-#define ASIDE_S 60
+/* Forks a child that runs ops->work() and whose output must be shorter than `max_bytes`. The job frees itself
+ * after ops->done(). Returns 0, or -errno if no child was started. */
+NODISCARD int aside_start(struct aside **ret, uv_loop_t *loop, size_t max_bytes, const struct aside_ops *ops,
+                          void *ud);
 
-/* -errno: it was not begun. */
-NODISCARD int aside_start(struct aside **ret, uv_loop_t *loop, size_t max, const struct aside_ops *ops, void *ud);
-/* Ends it; done() is not called. NULL is fine. */
-void aside_abandon(struct aside *aside);
+/* Kills the child and frees the job, without calling ops->done(). `job` may be NULL. */
+void aside_abandon(struct aside *job);
 
 #endif

@@ -120,7 +120,7 @@ static void on_timer(uv_timer_t *timer)
 {
     struct child *child = timer->data;
 
-    launcher_kill(child->launcher, child->id);
+    launcher_kill_program(child->launcher, child->id);
     tell(child, CHILD_TIMED_OUT, SIGKILL);
 }
 
@@ -131,7 +131,7 @@ static void on_output(uv_poll_t *poll, int status, int events)
     if (!take_output(child)) {
         (void)uv_poll_stop(poll); /* the exit tells the rest */
     } else if (child->n_output > CHILD_OUTPUT_MAX) {
-        launcher_kill(child->launcher, child->id);
+        launcher_kill_program(child->launcher, child->id);
         tell(child, CHILD_FLOODED, SIGKILL);
     }
 }
@@ -140,7 +140,7 @@ void child_abandon(struct child *child)
 {
     if (child) {
         child->ops = (struct child_ops){0};
-        launcher_kill(child->launcher, child->id); /* its exit frees the rest */
+        launcher_kill_program(child->launcher, child->id); /* its exit frees the rest */
         handles_close(child);
     }
 }
@@ -198,12 +198,12 @@ static int launch_program(struct child *child, struct launcher *launcher, const 
     if (in < 0) {
         return in;
     }
-    return launcher_start(launcher, &spec->program, in, out, on_report, child, &child->id);
+    return launcher_start_program(launcher, &spec->program, in, out, on_report, child, &child->id);
 }
 
 int child_start(struct child **ret, struct launcher *launcher, const struct child_spec *spec, const struct child_ops *ops, void *ud)
 {
-    struct child *child = HANDLES_NEW(struct child, launcher_loop(launcher), release);
+    struct child *child = HANDLES_NEW(struct child, launcher_get_loop(launcher), release);
 
     if (!child) {
         return -ENOMEM;

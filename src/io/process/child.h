@@ -41,7 +41,7 @@ struct child_ops
 
 struct child_spec
 {
-    struct program program;
+    struct launcher_program program;
     const char *input;      /* its standard input, or NULL */
     size_t input_len;       /* at most CHILD_INPUT_MAX */
     uint32_t timeout_ms;

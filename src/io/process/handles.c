@@ -1,3 +1,5 @@
+/* Reference counting for objects that contain libuv handles; see handles.h. */
+
 #include "io/process/handles.h"
 
 #include "io/process/pages.h"
@@ -7,7 +9,7 @@ void *handles_new(uv_loop_t *loop, size_t size, void (*release)(void *self))
     struct handles *handles = pages_sparse(size);
 
     if (handles) {
-        *handles = (struct handles){.loop = loop, .release = release, .fd = -1, .holds = 1};
+        *handles = (struct handles){.loop = loop, .release = release, .fd = -1, .n_refs = 1};
     }
     return handles;
 }
@@ -16,43 +18,55 @@ void handles_add(void *self, void *handle)
 {
     struct handles *handles = self;
 
-    if (handles->n == LENGTH(handles->of)) {
+    if (handles->n_uv_handles == LENGTH(handles->uv_handles)) {
         abort();
     }
-    handles->of[handles->n] = handle;
-    handles->of[handles->n++]->data = self;
-    handles->holds++;
+    handles->uv_handles[handles->n_uv_handles] = handle;
+    handles->uv_handles[handles->n_uv_handles]->data = self;
+    handles->n_uv_handles++;
+    handles->n_refs++;
 }
 
 void handles_timer(void *self, uv_timer_t *timer)
 {
-    (void)uv_timer_init(((struct handles *)self)->loop, timer); /* cannot fail */
+    const struct handles *handles = self;
+
+    (void)uv_timer_init(handles->loop, timer); /* uv_timer_init() cannot fail. */
     handles_add(self, timer);
 }
 
-int handles_fd(void *self, int fd)
+int handles_adopt_fd(void *self, int fd)
 {
-    ((struct handles *)self)->fd = fd;
+    struct handles *handles = self;
+
+    handles->fd = fd;
     return MIN(fd, 0);
 }
 
-int handles_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb readable)
+int handles_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable)
 {
-    int err = handles_fd(self, fd) ? fd : uv_poll_init(((struct handles *)self)->loop, poll, fd);
+    const struct handles *handles = self;
+    int err = handles_adopt_fd(self, fd);
 
-    if (err) {
+    if (err < 0) {
+        return err;
+    }
+    err = uv_poll_init(handles->loop, poll, fd);
+    if (err < 0) {
         return err;
     }
     handles_add(self, poll);
-    return uv_poll_start(poll, UV_READABLE, readable);
+    return uv_poll_start(poll, UV_READABLE, on_readable);
 }
 
-int handles_pipe(void *self, uv_pipe_t *pipe, int fd)
+int handles_add_pipe(void *self, uv_pipe_t *pipe, int fd)
 {
-    (void)uv_pipe_init(((struct handles *)self)->loop, pipe, 0); /* cannot fail */
+    const struct handles *handles = self;
+
+    (void)uv_pipe_init(handles->loop, pipe, 0); /* uv_pipe_init() cannot fail. */
     handles_add(self, pipe);
-    int err = fd < 0 ? fd : uv_pipe_open(pipe, fd);
-    if (err) {
+    int err = uv_pipe_open(pipe, fd);
+    if (err < 0) {
         fd_close(&fd);
     }
     return err;
@@ -60,14 +74,17 @@ int handles_pipe(void *self, uv_pipe_t *pipe, int fd)
 
 void handles_hold(void *self)
 {
-    ((struct handles *)self)->holds++;
+    struct handles *handles = self;
+
+    handles->n_refs++;
 }
 
 void handles_drop(void *self)
 {
     struct handles *handles = self;
 
-    if (--handles->holds > 0) {
+    handles->n_refs--;
+    if (handles->n_refs > 0) {
         return;
     }
     fd_close(&handles->fd);
@@ -77,7 +94,7 @@ void handles_drop(void *self)
     free(self);
 }
 
-static void on_closed(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
     handles_drop(handle->data);
 }
@@ -90,8 +107,8 @@ void handles_close(void *self)
         return;
     }
     handles->closed = true;
-    FOR_FIRST(handle, handles->of, handles->n) {
-        uv_close(*handle, on_closed);
+    FOR_FIRST(handle, handles->uv_handles, handles->n_uv_handles) {
+        uv_close(*handle, on_handle_closed);
     }
     handles_drop(self);
 }

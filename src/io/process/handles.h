@@ -1,43 +1,69 @@
 #ifndef VIPD_IO_PROCESS_HANDLES_H
 #define VIPD_IO_PROCESS_HANDLES_H
 
-/* The life of whatever has handles of the loop. libuv closes a handle in a later turn, so the memory around it is freed only when the last one is
- * closed. Such a struct begins with a struct handles; `self` is its address, and so is handle->data in each callback. */
+/* The common life cycle of all objects that contain libuv handles.
+ *
+ * libuv finishes closing a handle in a later loop iteration, so such an object is reference-counted, and is
+ * freed only after its last handle has been closed. The object's struct begins with a struct handles. The
+ * parameter `self` is the object's address, which is also handle->data in the callbacks of its handles.
+ *
+ * A constructor calls HANDLES_NEW() and adds its handles. If a step fails, it calls handles_close(), just as
+ * the destructor does. Only the event loop may call these functions. */
 
 #include <uv.h>
 
 #include "base/heap.h"
 
+#define HANDLES_PER_OBJECT_MAX 3
+
 struct handles
 {
     uv_loop_t *loop;
     void (*release)(void *self);
-    uv_handle_t *of[3];
-    int fd;         /* closed in the end; -1: none */
-    unsigned n;
-    unsigned holds; /* its handles, what else it waits for, and one until handles_close() */
-    bool closed;    /* handles_close() was called */
+    uv_handle_t *uv_handles[HANDLES_PER_OBJECT_MAX];
+    int fd; /* a descriptor that is closed when the object is freed, or a negative number */
+    unsigned n_uv_handles;
+
+    /* The object has one reference until handles_close(), one for each open handle, and one for each
+     * handles_hold(). */
+    unsigned n_refs;
+
+    bool closed; /* handles_close() has been called. */
 };
 
-/* Zeros; NULL: there is no memory. release(), which may be NULL, is called last of all, before the memory is freed. */
+/* Allocates a zeroed object whose first member is a struct handles. release(), which may be NULL, is called
+ * directly before the object is freed. Returns NULL without memory. */
 #define HANDLES_NEW(type, loop, release) ((type *)handles_new(loop, sizeof(type), release))
 void *handles_new(uv_loop_t *loop, size_t size, void (*release)(void *self));
 
-/* A handle that has been initialised. */
+/* Registers an initialised libuv handle of any type with the object, so that handles_close() closes it. */
 void handles_add(void *self, void *handle);
-void handles_timer(void *self, uv_timer_t *timer);
-/* Each takes the descriptor over, also where it fails, and returns 0 or -errno. For `fd` they take a -errno, too, which they return. */
-NODISCARD int handles_fd(void *self, int fd);
-NODISCARD int handles_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb readable);
-NODISCARD int handles_pipe(void *self, uv_pipe_t *pipe, int fd);
 
-/* Something else than a handle refers to it, and does so no more. */
+/* Initialises a timer, and registers it with the object. */
+void handles_timer(void *self, uv_timer_t *timer);
+
+/* Makes the object the owner of the descriptor `fd`. Returns 0, or `fd` if that is a -errno. */
+NODISCARD int handles_adopt_fd(void *self, int fd);
+
+/* Registers a poll handle that calls on_readable() for `fd`. The object owns the descriptor even after a
+ * failure. Returns 0 or -errno. `fd` may itself be a -errno, which is then returned. */
+NODISCARD int handles_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable);
+
+/* Registers a pipe handle for the descriptor `fd`, which the caller no longer owns, even after a failure.
+ * Returns 0 or -errno. */
+NODISCARD int handles_add_pipe(void *self, uv_pipe_t *pipe, int fd);
+
+/* Takes a reference, which keeps the object's memory valid after handles_close(). */
 void handles_hold(void *self);
+
+/* Releases a reference, and frees the object if that reference was the last. */
 void handles_drop(void *self);
 
-/* Closes the handles. Takes NULL, and may be called again while something holds it. */
+/* Closes all handles of the object, which is freed when no reference remains. `self` may be NULL. A repeated
+ * call does nothing, provided that a reference still keeps the object alive. */
 void handles_close(void *self);
-/* For the end of x_open(): returns `err`. If that is negative it is closed; else it becomes *ret, which is a pointer of its type. */
+
+/* Closes the object if `err` is negative, and otherwise stores its address in *ret. Returns `err`. */
 NODISCARD int handles_opened(void *self, int err, void *ret);
 
 #endif

@@ -1,122 +1,173 @@
-/* Happy path: an order goes out as one message with the descriptors; the launcher reports the end. Failure modes: the socket is full
- * (an order is refused, a kill goes out when there is room); the launcher ends, because somebody killed it: its children are reported as
- * killed, which they are, and another launcher is started. */
+/* The daemon's side of the launcher: sends requests to start or kill programs, and receives the reports.
+ *
+ * If the socket is full, a request to start a program fails, and a request to kill one is sent later. If the
+ * launcher process dies, its programs die with it. They are then reported as killed, and a new launcher is
+ * forked. */
 
-#include "base/buffer.h"
 #include "io/process/launcher_process.h"
 
 #include <sys/wait.h>
 
+#include "base/buffer.h"
 #include "base/log.h"
 
-struct launched
+#define DEFAULT_ENV_VARIABLES 2 /* Every program gets PATH and LANG. */
+#define FREE_SLOT_ID 0
+
+/* The daemon's record of a program that the launcher runs. */
+struct launched_program
 {
-    uint32_t id; /* 0 = free */
-    bool kill;   /* the order to kill is still to be sent */
-    launcher_reported reported;
+    uint32_t id;       /* The id is FREE_SLOT_ID in an unused slot. */
+    bool kill_pending; /* The request to kill the program has yet to be sent. */
+    launcher_report_cb *on_report;
     void *ud;
 };
 
 struct launcher
 {
-    struct handles handles; /* with the socket */
+    struct handles handles; /* handles.fd is the socket to the launcher process. */
     uv_poll_t poll;
-    pid_t pid, dead; /* dead: one that ended and has not been reaped */
-    struct rlimit files;
-    uint32_t last;
-    int n;
-    struct launched children[LAUNCHER_CHILDREN_MAX];
+    pid_t pid;
+    pid_t unreaped_pid; /* a previous launcher process that has not been reaped yet, or 0 */
+    struct rlimit open_files_limit;
+    uint32_t last_id;
+    int n_programs;
+    struct launched_program programs[LAUNCHER_CHILDREN_MAX];
 };
 
-/* Takes the place of the socket before, if there was one: the handle goes on with the same descriptor. Returns that, or -errno. */
-static int begin(struct launcher *launcher)
+static void on_launcher_socket_ready(uv_poll_t *poll, int status, int events);
+
+/* Forks a launcher process. After a restart the new socket gets the descriptor number of the old one, so that
+ * the poll handle stays valid. Returns the socket's descriptor or -errno. */
+static int fork_launcher_process(struct launcher *launcher)
 {
     int ends[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0) {
         return -errno;
     }
-    AUTO_CLOSE int own = ends[0], other = ends[1];
+    AUTO_CLOSE int daemon_end = ends[0];
+    AUTO_CLOSE int launcher_end = ends[1];
+
     launcher->pid = fork();
-    if (launcher->pid == 0) {
-        launcher_serve(other, &launcher->files);
+    if (launcher->pid < 0) {
+        return -errno;
     }
-    int fd = launcher->pid < 0 ? -1 : launcher->handles.fd < 0 ? fd_take(&own) : dup3(own, launcher->handles.fd, O_CLOEXEC);
+    if (launcher->pid == 0) {
+        launcher_serve_requests(launcher_end, &launcher->open_files_limit);
+    }
+    if (launcher->handles.fd < 0) {
+        return fd_take(&daemon_end);
+    }
+    int fd = dup3(daemon_end, launcher->handles.fd, O_CLOEXEC);
     return fd < 0 ? -errno : fd;
 }
 
-static struct launched *find(struct launcher *launcher, uint32_t id)
+static struct launched_program *find_program_by_id(struct launcher *launcher, uint32_t id)
 {
-    FOR_FIRST(child, launcher->children, LAUNCHER_CHILDREN_MAX) {
-        if (child->id == id) {
-            return child;
+    FOR_ALL(program, launcher->programs) {
+        if (program->id == id) {
+            return program;
         }
     }
     return NULL;
 }
 
-/* The last report frees the place first: whoever hears of it may start another. */
-static void pass_on(struct launcher *launcher, const struct launcher_report *report)
+static void free_program_slot(struct launcher *launcher, struct launched_program *slot)
 {
-    struct launched *at = find(launcher, report->id), child;
-    if (report->id == 0 || at == NULL) {
-        return;
+    memset(slot, 0, sizeof *slot);
+    launcher->n_programs--;
+    if (launcher->n_programs == 0) {
+        uv_unref((uv_handle_t *)&launcher->poll);
     }
-    child = *at;
-    if (report->end != LAUNCHER_REFUSED) {
-        memset(at, 0, sizeof *at);
-        if (--launcher->n == 0) {
-            uv_unref((uv_handle_t *)&launcher->poll);
-        }
-    }
-    child.reported(child.ud, report);
 }
 
-static void on_ready(uv_poll_t *poll, int status, int events);
+/* Passes a report to the program's callback. A final report first frees the program's slot, because the
+ * callback may start another program. */
+static void dispatch_program_report(struct launcher *launcher, const struct launcher_report *report)
+{
+    if (report->id == FREE_SLOT_ID) {
+        return;
+    }
+    struct launched_program *slot = find_program_by_id(launcher, report->id);
+    if (slot == NULL) {
+        return;
+    }
+    const struct launched_program program = *slot;
+    switch (report->end) {
+    case LAUNCHER_REFUSED:
+        break;
+    case LAUNCHER_EXITED:
+    case LAUNCHER_SIGNALLED:
+        free_program_slot(launcher, slot);
+        break;
+    }
+    program.on_report(program.ud, report);
+}
 
-static void start_again(struct launcher *launcher)
+/* Replaces a launcher process that has failed, and reports all its programs as killed. */
+static void restart_launcher_process(struct launcher *launcher)
 {
     (void)uv_poll_stop(&launcher->poll);
     (void)kill(launcher->pid, SIGKILL);
-    launcher->dead = launcher->pid;
-    int err = begin(launcher);
-    err = err < 0 ? err : uv_poll_start(&launcher->poll, UV_READABLE, on_ready);
+    launcher->unreaped_pid = launcher->pid;
+
+    int err = fork_launcher_process(launcher);
+    if (err >= 0) {
+        err = uv_poll_start(&launcher->poll, UV_READABLE, on_launcher_socket_ready);
+    }
     log_write(LOG_LAUNCHER, "error=\"%s\"", err < 0 ? strerror(-err) : "none");
-    FOR_FIRST(child, launcher->children, LAUNCHER_CHILDREN_MAX) {
-        if (child->id != 0) {
-            pass_on(launcher, &(struct launcher_report){
-                                  .id = child->id, .end = LAUNCHER_SIGNALLED, .code = SIGKILL});
+
+    FOR_ALL(program, launcher->programs) {
+        if (program->id != FREE_SLOT_ID) {
+            const struct launcher_report killed = {
+                .id = program->id, .end = LAUNCHER_SIGNALLED, .code = SIGKILL};
+            dispatch_program_report(launcher, &killed);
         }
     }
 }
 
-static void send_kills(struct launcher *launcher)
+/* Sends the pending requests to kill programs. If the socket is full, the rest follows when it
+ * is writable. */
+static void send_pending_kill_requests(struct launcher *launcher)
 {
-    bool room = true;
+    int events = UV_READABLE;
 
-    FOR_ALL(child, launcher->children) {
-        if (child->kill && room) {
-            room = send(launcher->handles.fd, &child->id, sizeof child->id, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0 || errno != EAGAIN;
-            child->kill = !room;
+    FOR_ALL(program, launcher->programs) {
+        if (!program->kill_pending) {
+            continue;
         }
+        ssize_t n_sent =
+            send(launcher->handles.fd, &program->id, sizeof program->id, MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (n_sent < 0 && errno == EAGAIN) {
+            events |= UV_WRITABLE;
+            break;
+        }
+        program->kill_pending = false;
     }
-    (void)uv_poll_start(&launcher->poll, room ? UV_READABLE : UV_READABLE | UV_WRITABLE, on_ready);
+    (void)uv_poll_start(&launcher->poll, events, on_launcher_socket_ready);
 }
 
-static void on_ready(uv_poll_t *poll, int status, int events)
+static void on_launcher_socket_ready(uv_poll_t *poll, int status, int events)
 {
     struct launcher *launcher = poll->data;
-    struct launcher_report report;
-    ssize_t n = -1;
+
     if ((events & UV_WRITABLE) != 0) {
-        send_kills(launcher);
+        send_pending_kill_requests(launcher);
     }
-    while (!launcher->handles.closed && (n = recv(launcher->handles.fd, &report, sizeof report, MSG_DONTWAIT)) == sizeof report) {
+    while (!launcher->handles.closed) {
+        struct launcher_report report;
+        ssize_t n_received = recv(launcher->handles.fd, &report, sizeof report, MSG_DONTWAIT);
+
+        if (n_received < 0 && (errno == EAGAIN || errno == EINTR)) {
+            return;
+        }
+        if (n_received != sizeof report) {
+            restart_launcher_process(launcher);
+            return;
+        }
         report.why[sizeof report.why - 1] = '\0';
-        pass_on(launcher, &report);
-    }
-    if (!launcher->handles.closed && (n >= 0 || (errno != EAGAIN && errno != EINTR))) {
-        start_again(launcher);
+        dispatch_program_report(launcher, &report);
     }
 }
 
@@ -124,13 +175,21 @@ int launcher_open(struct launcher **ret, uv_loop_t *loop)
 {
     struct launcher *launcher = HANDLES_NEW(struct launcher, loop, NULL);
 
-    if (!launcher) {
+    if (launcher == NULL) {
         return -ENOMEM;
     }
-    (void)getrlimit(RLIMIT_NOFILE, &launcher->files);
-    int err = handles_poll(launcher, &launcher->poll, begin(launcher), on_ready);
-    uv_unref((uv_handle_t *)&launcher->poll);
-    return handles_opened(launcher, err, ret);
+    /* getrlimit() cannot fail for a valid resource. */
+    (void)getrlimit(RLIMIT_NOFILE, &launcher->open_files_limit);
+
+    int fd = fork_launcher_process(launcher);
+    int err = handles_poll(launcher, &launcher->poll, fd, on_launcher_socket_ready);
+    if (err < 0) {
+        handles_close(launcher);
+        return err;
+    }
+    uv_unref((uv_handle_t *)&launcher->poll); /* An idle launcher does not keep the event loop alive. */
+    *ret = launcher;
+    return 0;
 }
 
 void launcher_close(struct launcher *launcher)
@@ -138,58 +197,103 @@ void launcher_close(struct launcher *launcher)
     handles_close(launcher);
 }
 
-/* Path and environment, one behind the other; the message's size, or 0: they do not fit. */
-static size_t fill(struct launcher_message *message, const struct program *program)
+/* Fills a request with the program's path and environment. Returns the size of the request in bytes, or 0 if
+ * the strings do not fit. */
+static size_t encode_start_request(struct launcher_request *request, const struct launcher_program *program)
 {
-    struct buffer text = buffer_of(message->text, sizeof message->text);
-    int words = 2;
+    struct buffer strings = buffer_of(request->strings, sizeof request->strings);
+    int n_variables = DEFAULT_ENV_VARIABLES;
 
-    buffer_print(&text, "%s%cPATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin%cLANG=C.UTF-8", program->path, '\0', '\0');
-    for (const char *const *word = program->env; word && *word; word++, words++) {
-        buffer_print(&text, "%c%s", '\0', *word);
+    buffer_print(&strings,
+                 "%s%cPATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin%cLANG=C.UTF-8",
+                 program->path, '\0', '\0');
+    if (program->env != NULL) {
+        for (const char *const *variable = program->env; *variable != NULL; variable++) {
+            buffer_print(&strings, "%c%s", '\0', *variable);
+            n_variables++;
+        }
     }
-    message->trusted = program->trusted;
-    message->instead = program->instead;
-    return text.lost || words > LAUNCHER_WORDS_MAX ? 0 : offsetof(struct launcher_message, text) + text.used + 1;
+    if (strings.lost || n_variables > LAUNCHER_ENV_VARIABLES_MAX) {
+        return 0;
+    }
+    request->trusted = program->trusted;
+    request->instead = program->instead;
+    return offsetof(struct launcher_request, strings) + strings.used + 1;
 }
 
-int launcher_start(struct launcher *launcher, const struct program *program, int in, int out, launcher_reported reported, void *ud, uint32_t *ret_id)
+static void reap_previous_launcher(struct launcher *launcher)
 {
-    struct launcher_message message;
-    struct launcher_rights rights = {.header = {.cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS, .cmsg_len = sizeof rights}, .in = in, .out = out};
-    struct iovec text = {.iov_base = &message, .iov_len = fill(&message, program)};
-    struct launched *at = find(launcher, 0);
+    if (launcher->unreaped_pid > 0 && waitpid(launcher->unreaped_pid, NULL, WNOHANG) != 0) {
+        launcher->unreaped_pid = 0;
+    }
+}
 
-    if (launcher->dead > 0 && waitpid(launcher->dead, NULL, WNOHANG) != 0) {
-        launcher->dead = 0;
-    }
-    if (text.iov_len == 0 || !at) {
-        return text.iov_len == 0 ? -E2BIG : -EAGAIN;
-    }
-    message.id = launcher->last = launcher->last == UINT32_MAX ? 1 : launcher->last + 1;
-    const struct msghdr header = {.msg_iov = &text, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
+/* Sends a request to start a program, together with the program's descriptors. Returns 0 or -errno. */
+static int send_start_request(const struct launcher *launcher, struct launcher_request *request, size_t size,
+                              int stdin_fd, int output_fd)
+{
+    struct launcher_descriptors descriptors = {
+        .header = {.cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS, .cmsg_len = sizeof descriptors},
+        .stdin_fd = stdin_fd,
+        .output_fd = output_fd,
+    };
+    struct iovec vector = {.iov_base = request, .iov_len = size};
+    const struct msghdr header = {
+        .msg_iov = &vector,
+        .msg_iovlen = 1,
+        .msg_control = &descriptors,
+        .msg_controllen = sizeof descriptors,
+    };
+
     if (sendmsg(launcher->handles.fd, &header, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
         return -errno;
     }
-    *at = (struct launched){.id = message.id, .reported = reported, .ud = ud};
-    if (launcher->n++ == 0) {
-        uv_ref((uv_handle_t *)&launcher->poll);
-    }
-    *ret_id = message.id;
     return 0;
 }
 
-void launcher_kill(struct launcher *launcher, uint32_t id)
+int launcher_start_program(struct launcher *launcher, const struct launcher_program *program, int stdin_fd,
+                           int output_fd, launcher_report_cb *on_report, void *ud, uint32_t *ret_id)
 {
-    struct launched *at = id ? find(launcher, id) : NULL;
+    struct launcher_request request;
+    size_t size = encode_start_request(&request, program);
+    struct launched_program *slot = find_program_by_id(launcher, FREE_SLOT_ID);
 
-    if (at) {
-        at->kill = true;
-        send_kills(launcher);
+    reap_previous_launcher(launcher);
+    if (size == 0) {
+        return -E2BIG;
+    }
+    if (slot == NULL) {
+        return -EAGAIN;
+    }
+    launcher->last_id = launcher->last_id == UINT32_MAX ? 1 : launcher->last_id + 1;
+    request.id = launcher->last_id;
+
+    int err = send_start_request(launcher, &request, size, stdin_fd, output_fd);
+    if (err < 0) {
+        return err;
+    }
+    *slot = (struct launched_program){.id = request.id, .on_report = on_report, .ud = ud};
+    if (launcher->n_programs == 0) {
+        uv_ref((uv_handle_t *)&launcher->poll);
+    }
+    launcher->n_programs++;
+    *ret_id = request.id;
+    return 0;
+}
+
+void launcher_kill_program(struct launcher *launcher, uint32_t id)
+{
+    if (id == FREE_SLOT_ID) {
+        return;
+    }
+    struct launched_program *program = find_program_by_id(launcher, id);
+    if (program != NULL) {
+        program->kill_pending = true;
+        send_pending_kill_requests(launcher);
     }
 }
 
-uv_loop_t *launcher_loop(const struct launcher *launcher)
+uv_loop_t *launcher_get_loop(const struct launcher *launcher)
 {
     return launcher->handles.loop;
 }

@@ -1,62 +1,77 @@
 #ifndef VIPD_IO_LAUNCHER_H
 #define VIPD_IO_LAUNCHER_H
 
-/* A small process that starts programs on behalf of the daemon. The daemon's loop is a real-time thread; a program that it started
- * itself would have to get the processor before the loop went on (uv_spawn() waits for the exec), and fork() copies the page tables
- * of a large process. The launcher has the ordinary policy; the loop writes to its socket and reads from it, and never waits.
+/* The launcher is a small helper process that starts programs for the daemon.
  *
- * A program inherits its three descriptors and nothing else: priority, signals, limits and the OOM score are the defaults, and it has
- * no capabilities. It is killed when the launcher ends, and the launcher ends with the daemon. */
+ * The daemon's event loop is a real-time thread, and must not start programs itself: uv_spawn() blocks until
+ * the child has been scheduled and has called exec, and fork() copies the page tables of a large process. The
+ * launcher has normal scheduling, and the loop exchanges messages with it through a socket without blocking.
+ *
+ * A program inherits only its three standard descriptors. It has the default priority, signal handling,
+ * limits and OOM score, and no capabilities. It is killed when the launcher exits, and the launcher exits
+ * with the daemon. Only the event loop may call these functions. */
 
 #include "io/process/handles.h"
 
-#define LAUNCHER_TEXT_MAX 8192    /* bytes of a program's path and environment */
-#define LAUNCHER_WORDS_MAX 64     /* of the environment */
-#define LAUNCHER_WHY_SIZE 256
-#define LAUNCHER_CHILDREN_MAX 256 /* at a time, with those that cannot be killed */
+#define LAUNCHER_STRINGS_BYTES_MAX 8192 /* total size of a program's path and environment */
+#define LAUNCHER_ENV_VARIABLES_MAX 64
+#define LAUNCHER_MESSAGE_SIZE 256
+#define LAUNCHER_CHILDREN_MAX 256 /* concurrent programs, including those that cannot be killed */
 
 enum launcher_end
 {
-    LAUNCHER_REFUSED,   /* not started: why tells the reason; LAUNCHER_EXITED follows */
-    LAUNCHER_EXITED,    /* the last report */
-    LAUNCHER_SIGNALLED, /* likewise */
+    LAUNCHER_REFUSED,   /* The program was not started. A LAUNCHER_EXITED report follows. */
+    LAUNCHER_EXITED,    /* The process has exited. No further report follows. */
+    LAUNCHER_SIGNALLED, /* A signal has killed the process. No further report follows. */
 };
 
+/* A message from the launcher about the outcome of one program. */
 struct launcher_report
 {
     uint32_t id;
     enum launcher_end end;
-    int32_t code; /* exit status or signal */
-    char why[LAUNCHER_WHY_SIZE];
+    int32_t code;                    /* the exit status or the signal number */
+    char why[LAUNCHER_MESSAGE_SIZE]; /* the error message of a LAUNCHER_REFUSED report */
 };
 
-struct program
+/* A program for the launcher to start. */
+struct launcher_program
 {
-    const char *path;                 /* absolute; the only word of its command line */
-    const char *const *env;           /* besides PATH and LANG, up to a NULL; or NULL */
-    bool trusted;                     /* refused unless nobody but root could have written it (program.h) */
-    int (*instead)(const char *path); /* not NULL: the new process runs this and no program; returns the exit status */
+    const char *path; /* the absolute path of the program, which gets no arguments */
+    const char *const
+        *env;     /* environment variables besides PATH and LANG; a NULL-terminated array, or NULL */
+    bool trusted; /* The program is started only if it passes program_trusted(). */
+
+    /* If this function is not NULL, the new process calls it instead of exec, and exits with its result. */
+    int (*instead)(const char *path);
 };
 
-typedef void (*launcher_reported)(void *ud, const struct launcher_report *report);
+/* Receives a report about a program. `report` is valid only during the call. */
+typedef void launcher_report_cb(void *ud, const struct launcher_report *report);
 
 struct launcher;
 
-/* Starts the process: before the first secret is in memory. -errno. */
+/* Forks the launcher process. The daemon calls this function before it reads any secret, so that the
+ * launcher's memory contains none. Returns 0 or -errno. */
 NODISCARD int launcher_open(struct launcher **ret, uv_loop_t *loop);
 
-/* Ends the process and its children, of which nothing is reported any more. The memory is freed by the loop. NULL is fine. */
+/* Ends the launcher process and kills its programs, without further reports. The event loop frees the memory
+ * later. `launcher` may be NULL. */
 void launcher_close(struct launcher *launcher);
 
-/* `in` is its standard input, `out` its standard output and error; they stay the caller's.
- * The loop goes on until the last report. 0 with an id; -E2BIG: too much environment; -EAGAIN: too many children, or the host is so busy that
- * the launcher has not taken the orders before. */
-NODISCARD int launcher_start(struct launcher *launcher, const struct program *program, int in, int out, launcher_reported reported, void *ud,
-                             uint32_t *ret_id);
+/* Starts a program with `stdin_fd` as standard input, and `output_fd` as standard output and standard error.
+ * The caller keeps both descriptors. The event loop stays alive until the program's last report.
+ *
+ * Returns 0 and the program's id, -E2BIG if the environment is too large, -EAGAIN if too many programs are
+ * running or the launcher's socket is full, or another -errno. */
+NODISCARD int launcher_start_program(struct launcher *launcher, const struct launcher_program *program,
+                                     int stdin_fd, int output_fd, launcher_report_cb *on_report, void *ud,
+                                     uint32_t *ret_id);
 
-/* Kills the child with its group; its end is reported as ever. 0 is none. */
-void launcher_kill(struct launcher *launcher, uint32_t id);
+/* Kills a program and its process group. The program's end is reported as usual. The id 0 is ignored. */
+void launcher_kill_program(struct launcher *launcher, uint32_t id);
 
-uv_loop_t *launcher_loop(const struct launcher *launcher);
+/* Returns the event loop that was passed to launcher_open(). */
+uv_loop_t *launcher_get_loop(const struct launcher *launcher);
 
 #endif

@@ -1,4 +1,5 @@
-/* One process, one child for each order, until the socket's other end is closed. */
+/* The launcher process: forks one child for each request of the daemon, and reports how each child ends. The
+ * process exits when the daemon closes the socket. */
 
 #include "io/process/launcher_process.h"
 
@@ -11,230 +12,348 @@
 #include "io/process/privilege.h"
 #include "io/process/program.h"
 
-#define SOCKET 3
+#define DAEMON_SOCKET_FD 3
+#define EXIT_NOT_STARTED 127 /* A shell uses the same exit status for a command that it cannot run. */
+#define OOM_SCORE_TEXT_SIZE 16
+#define FREE_SLOT_ID 0
 
-struct running
+struct running_program
 {
-    uint32_t id; /* 0 = free */
+    uint32_t id; /* The id is FREE_SLOT_ID in an unused slot. */
     pid_t pid;
 };
 
-static struct running running[LAUNCHER_CHILDREN_MAX];
+static struct running_program running_programs[LAUNCHER_CHILDREN_MAX];
 
-static void report(const struct launcher_report *what)
+static void send_report_to_daemon(const struct launcher_report *report)
 {
-    (void)!send(SOCKET, what, sizeof *what, MSG_NOSIGNAL);
+    /* An error is ignored: if the daemon is gone, the launcher exits at its next read of the socket. */
+    (void)!send(DAEMON_SOCKET_FD, report, sizeof *report, MSG_NOSIGNAL);
 }
 
-/* ------------------------------------------------------------------ the new process */
+/* ------------------------------------------------------------------ in a new child, before exec */
 
-/* The daemon is to be the last one that the kernel kills for want of memory; its programs are not. Somebody else's process may not
- * write here, and one that cannot be dumped is somebody else's. */
-static void have_default_oom_score(void)
+/* Resets a negative OOM score, which protects the daemon and must not protect its programs. The process is
+ * made dumpable meanwhile, because the files in /proc/self of a non-dumpable process belong to root. */
+static void reset_oom_score(void)
 {
-    char now[16] = "";
-    int dumpable = prctl(PR_GET_DUMPABLE, 0, 0, 0, 0);
+    char score[OOM_SCORE_TEXT_SIZE] = "";
+    int was_dumpable = prctl(PR_GET_DUMPABLE, 0, 0, 0, 0);
+
     (void)prctl(PR_SET_DUMPABLE, 1, 0, 0, 0);
     int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
     if (fd >= 0) {
-        if (read(fd, now, sizeof now - 1) > 0 && now[0] == '-') {
-            (void)!write(fd, "0", 1);
+        if (read(fd, score, sizeof score - 1) > 0 && score[0] == '-') {
+            (void)!write(fd, "0", 1); /* After a failure the program still runs, with the daemon's score. */
         }
         close(fd);
     }
-    (void)prctl(PR_SET_DUMPABLE, dumpable, 0, 0, 0);
+    (void)prctl(PR_SET_DUMPABLE, was_dumpable, 0, 0, 0);
 }
 
-static void have_default_signals(void)
+static void reset_signal_handling(void)
 {
-    sigset_t none;
-    struct sigaction action = {.sa_handler = SIG_DFL};
-    for (int i = 1; i < NSIG; i++) {
-        (void)sigaction(i, &action, NULL); /* refused for those that have no other */
+    const struct sigaction default_action = {.sa_handler = SIG_DFL};
+    sigset_t no_signals;
+
+    for (int number = 1; number < NSIG; number++) {
+        /* The call fails for signals that cannot be caught. */
+        (void)sigaction(number, &default_action, NULL);
     }
-    sigemptyset(&none);
-    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    sigemptyset(&no_signals);
+    (void)sigprocmask(SIG_SETMASK, &no_signals, NULL);
 }
 
-static _Noreturn void refuse(uint32_t id, const char *why)
+static bool redirect_standard_descriptors(const struct launcher_descriptors *descriptors)
 {
-    struct launcher_report what = {.id = id, .end = LAUNCHER_REFUSED};
-    TEXT_COPY(what.why, why);
-    report(&what);
-    _exit(127);
+    if (dup2(descriptors->stdin_fd, STDIN_FILENO) < 0) {
+        return false;
+    }
+    if (dup2(descriptors->output_fd, STDOUT_FILENO) < 0) {
+        return false;
+    }
+    return dup2(descriptors->output_fd, STDERR_FILENO) >= 0;
 }
 
-/* The kernel's words are about the file, which is there, and not about what it names. */
-static const char *why_not(const char *path, int err)
+static _Noreturn void report_start_failure_and_exit(uint32_t id, const char *message)
+{
+    struct launcher_report report = {.id = id, .end = LAUNCHER_REFUSED};
+
+    TEXT_COPY(report.why, message);
+    send_report_to_daemon(&report);
+    _exit(EXIT_NOT_STARTED);
+}
+
+/* Returns a message for the errno of execve(). strerror() alone would mislead: ENOENT also occurs if the
+ * script exists and its interpreter does not. */
+static const char *describe_exec_error(const char *path, int err)
 {
     if (err == ENOENT && access(path, F_OK) == 0) {
-        return "what its first line names (#!) is not there; a line end of Windows would be part of that name";
+        return "what its first line names (#!) is not there; a line end of Windows would be part of that "
+               "name";
     }
-    return err == ENOEXEC ? "neither a program of this machine nor a script whose first line names what runs it (#!/bin/sh)" : strerror(err);
+    if (err == ENOEXEC) {
+        return "neither a program of this machine nor a script whose first line names what runs it "
+               "(#!/bin/sh)";
+    }
+    return strerror(err);
 }
 
-static _Noreturn void become(struct launcher_message *message, const char *end, const struct launcher_rights *fds)
+/* Fills the NULL-terminated array `ret_env` with the variables that follow the path in a request of `size`
+ * bytes. */
+static void parse_request_environment(struct launcher_request *request, size_t size,
+                                      char *ret_env[LAUNCHER_ENV_VARIABLES_MAX + 1])
 {
-    char *args[] = {message->text, NULL}, *env[LAUNCHER_WORDS_MAX + 1], why[LAUNCHER_WHY_SIZE];
-    int n = 0;
+    const char *end = (const char *)request + size;
+    char *variable = request->strings + strlen(request->strings) + 1;
+    int n_variables = 0;
+
+    while (variable < end && n_variables < LAUNCHER_ENV_VARIABLES_MAX) {
+        ret_env[n_variables] = variable;
+        n_variables++;
+        variable += strlen(variable) + 1;
+    }
+    ret_env[n_variables] = NULL;
+}
+
+static _Noreturn void exec_requested_program(struct launcher_request *request, size_t size,
+                                             const struct launcher_descriptors *descriptors)
+{
+    char *path = request->strings;
+    char *args[] = {path, NULL};
+    char *env[LAUNCHER_ENV_VARIABLES_MAX + 1];
+    char message[LAUNCHER_MESSAGE_SIZE];
+
     (void)setsid();
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    have_default_oom_score();
-    have_default_signals();
-    if (dup2(fds->in, 0) < 0 || dup2(fds->out, 1) < 0 || dup2(fds->out, 2) < 0 || chdir("/") < 0) {
-        refuse(message->id, strerror(errno));
+    reset_oom_score();
+    reset_signal_handling();
+    if (!redirect_standard_descriptors(descriptors)) {
+        report_start_failure_and_exit(request->id, strerror(errno));
     }
-    if (message->instead != NULL) {
-        _exit(message->instead(message->text));
+    if (chdir("/") < 0) {
+        report_start_failure_and_exit(request->id, strerror(errno));
     }
-    if (message->trusted && program_trusted(message->text, why, sizeof why) < 0) {
-        refuse(message->id, why);
+    if (request->instead != NULL) {
+        _exit(request->instead(path));
     }
-    for (char *at = message->text + strlen(message->text) + 1; at < end && n < LAUNCHER_WORDS_MAX; at += strlen(at) + 1) {
-        env[n++] = at;
+    if (request->trusted && program_trusted(path, message, sizeof message) < 0) {
+        report_start_failure_and_exit(request->id, message);
     }
-    env[n] = NULL;
-    (void)execve(message->text, args, env);
-    TEXT_PRINT(why, "%.150s: %s", message->text, why_not(message->text, errno));
-    refuse(message->id, why);
+    parse_request_environment(request, size, env);
+    (void)execve(path, args, env);
+    TEXT_PRINT(message, "%.150s: %s", path, describe_exec_error(path, errno));
+    report_start_failure_and_exit(request->id, message);
 }
 
-/* ------------------------------------------------------------------ the launcher */
+/* ------------------------------------------------------------------ in the launcher process */
 
-static struct running *find(uint32_t id)
+static struct running_program *find_running_program(uint32_t id)
 {
-    for (int i = 0; i < LAUNCHER_CHILDREN_MAX; i++) {
-        if (running[i].id == id) {
-            return &running[i];
+    FOR_ALL(program, running_programs) {
+        if (program->id == id) {
+            return program;
         }
     }
     return NULL;
 }
 
-/* It may not have reached its setsid() yet. */
-static void kill_all(pid_t pid)
+/* Kills a child's process group. The child is also killed directly, because it may not have called setsid()
+ * yet. */
+static void kill_process_and_group(pid_t pid)
 {
     (void)kill(-pid, SIGKILL);
     (void)kill(pid, SIGKILL);
 }
 
-static void start(struct launcher_message *message, size_t size, const struct launcher_rights *fds)
+/* Sends the same two reports as for a child whose exec has failed. */
+static void report_fork_failure(uint32_t id, const char *message)
 {
-    struct running *at = find(0);
-    struct launcher_report what = {.id = message->id, .end = LAUNCHER_REFUSED};
-    pid_t pid = at == NULL ? -1 : _Fork(); /* fork() runs a handler of libuv, which closes the numbers of descriptors that were the daemon's */
-    if (pid == 0) {
-        become(message, (const char *)message + size, fds);
-    }
-    if (pid > 0) {
-        *at = (struct running){.id = message->id, .pid = pid};
-        return;
-    }
-    TEXT_COPY(what.why, at == NULL ? "too many programs" : strerror(errno));
-    report(&what);
-    what.end = LAUNCHER_EXITED;
-    what.code = 127;
-    report(&what);
+    struct launcher_report report = {.id = id, .end = LAUNCHER_REFUSED};
+
+    TEXT_COPY(report.why, message);
+    send_report_to_daemon(&report);
+    report.end = LAUNCHER_EXITED;
+    report.code = EXIT_NOT_STARTED;
+    send_report_to_daemon(&report);
 }
 
-/* False: there is nobody who would order anything. */
-static bool serve_one(void)
+static void fork_requested_program(struct launcher_request *request, size_t size,
+                                   const struct launcher_descriptors *descriptors)
 {
-    static struct launcher_message message;
-    struct launcher_rights rights = {.in = -1};
-    struct iovec iov = {.iov_base = &message, .iov_len = sizeof message};
-    struct msghdr header = {.msg_iov = &iov, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
-    ssize_t n = recvmsg(SOCKET, &header, MSG_CMSG_CLOEXEC);
-    if (n <= 0) {
-        return n < 0 && errno == EINTR;
+    struct running_program *slot = find_running_program(FREE_SLOT_ID);
+
+    if (slot == NULL) {
+        report_fork_failure(request->id, "too many programs");
+        return;
     }
-    if (header.msg_controllen == sizeof rights && rights.header.cmsg_len == sizeof rights) {
-        start(&message, (size_t)n, &rights);
-        close(rights.in);
-        close(rights.out);
-    } else if (n == sizeof message.id && message.id != 0 && find(message.id) != NULL) {
-        kill_all(find(message.id)->pid);
+    /* fork() would run libuv's atfork handler, which closes descriptor numbers that the launcher
+     * has reused. */
+    pid_t pid = _Fork();
+    if (pid < 0) {
+        report_fork_failure(request->id, strerror(errno));
+        return;
+    }
+    if (pid == 0) {
+        exec_requested_program(request, size, descriptors);
+    }
+    *slot = (struct running_program){.id = request->id, .pid = pid};
+}
+
+/* Receives and executes one request of the daemon. Returns false if the daemon has closed the socket. */
+static bool serve_next_request(void)
+{
+    static struct launcher_request request;
+    struct launcher_descriptors descriptors = {.stdin_fd = -1};
+    struct iovec vector = {.iov_base = &request, .iov_len = sizeof request};
+    struct msghdr header = {
+        .msg_iov = &vector,
+        .msg_iovlen = 1,
+        .msg_control = &descriptors,
+        .msg_controllen = sizeof descriptors,
+    };
+    ssize_t size = recvmsg(DAEMON_SOCKET_FD, &header, MSG_CMSG_CLOEXEC);
+
+    if (size < 0) {
+        return errno == EINTR;
+    }
+    if (size == 0) {
+        return false;
+    }
+    if (header.msg_controllen == sizeof descriptors && descriptors.header.cmsg_len == sizeof descriptors) {
+        fork_requested_program(&request, (size_t)size, &descriptors);
+        close(descriptors.stdin_fd);
+        close(descriptors.output_fd);
+    } else if (size == sizeof request.id && request.id != FREE_SLOT_ID) {
+        const struct running_program *program = find_running_program(request.id);
+        if (program != NULL) {
+            kill_process_and_group(program->pid);
+        }
     }
     return true;
 }
 
-/* What is left of a group dies with its first process, while the number of that one still belongs to it. */
-static void reap(void)
+/* Frees the slot of a child that has ended, and sends the child's final report. `status` is
+ * from waitpid(). */
+static void report_child_exit(pid_t pid, int status)
 {
-    siginfo_t info = {.si_pid = 0};
-    while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid > 0) {
-        pid_t pid = info.si_pid;
-        int status = 0;
-        (void)kill(-pid, SIGKILL);
-        (void)waitpid(pid, &status, 0);
-        for (int i = 0; i < LAUNCHER_CHILDREN_MAX; i++) {
-            if (running[i].id != 0 && running[i].pid == pid) {
-                struct launcher_report what = {.id = running[i].id, .end = WIFSIGNALED(status) ? LAUNCHER_SIGNALLED : LAUNCHER_EXITED};
-                what.code = WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status);
-                running[i].id = 0;
-                report(&what);
-            }
+    FOR_ALL(program, running_programs) {
+        if (program->id == FREE_SLOT_ID || program->pid != pid) {
+            continue;
         }
-        info.si_pid = 0;
+        struct launcher_report report = {
+            .id = program->id, .end = LAUNCHER_EXITED, .code = WEXITSTATUS(status)};
+        if (WIFSIGNALED(status)) {
+            report.end = LAUNCHER_SIGNALLED;
+            report.code = WTERMSIG(status);
+        }
+        program->id = FREE_SLOT_ID;
+        send_report_to_daemon(&report);
     }
 }
 
-/* The signals that are meant for the daemon reach the launcher, too: its end is that of the socket. */
-static int block_signals(void)
+/* Reaps all children that have ended. The rest of a child's process group is killed before the child is
+ * reaped, because the kernel cannot reuse the group's id until then. */
+static void reap_exited_children(void)
 {
-    sigset_t all, child;
-    sigfillset(&all);
-    (void)sigprocmask(SIG_SETMASK, &all, NULL);
-    sigemptyset(&child);
-    sigaddset(&child, SIGCHLD);
-    return signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+    for (;;) {
+        siginfo_t info = {.si_pid = 0};
+        int status = 0;
+
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || info.si_pid <= 0) {
+            return;
+        }
+        (void)kill(-info.si_pid, SIGKILL);
+        (void)waitpid(info.si_pid, &status, 0);
+        report_child_exit(info.si_pid, status);
+    }
 }
 
-static void leave_everything(int socket, const struct rlimit *files)
+/* Blocks all signals, because signals for the daemon may also reach the launcher, which must exit only when
+ * its socket is closed. Returns a signalfd for SIGCHLD. */
+static int block_signals_and_open_signalfd(void)
 {
-    const struct rlimit none = {0, 0};
-    struct rlimit busy;
+    sigset_t all_signals;
+    sigset_t child_signal;
+
+    sigfillset(&all_signals);
+    (void)sigprocmask(SIG_SETMASK, &all_signals, NULL);
+    sigemptyset(&child_signal);
+    sigaddset(&child_signal, SIGCHLD);
+    return signalfd(-1, &child_signal, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static void drain_signalfd(int fd)
+{
+    struct signalfd_siginfo info;
+    ssize_t n_read;
+
+    do {
+        n_read = read(fd, &info, sizeof info);
+    } while (n_read > 0);
+}
+
+/* Moves `socket` to DAEMON_SOCKET_FD, points the standard descriptors to /dev/null, and closes all others. */
+static void close_inherited_descriptors(int socket)
+{
+    (void)dup2(socket, DAEMON_SOCKET_FD);
+    (void)fcntl(DAEMON_SOCKET_FD, F_SETFD, FD_CLOEXEC);
+    (void)close_range(DAEMON_SOCKET_FD + 1, ~0u, 0);
+
+    int null_fd = open("/dev/null", O_RDWR);
+    if (null_fd < 0) {
+        return;
+    }
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        (void)dup2(null_fd, fd);
+    }
+    /* If a standard descriptor was closed, /dev/null has got its number and must stay open. */
+    if (null_fd > DAEMON_SOCKET_FD) {
+        close(null_fd);
+    }
+}
+
+/* Undoes the daemon's real-time scheduling and its changes of resource limits, which programs must not
+ * inherit. */
+static void reset_scheduling_and_limits(const struct rlimit *open_files_limit)
+{
+    const struct rlimit no_realtime_priority = {0, 0};
+    struct rlimit realtime_cpu;
+
+    priority_leave();
+    (void)setrlimit(RLIMIT_NOFILE, open_files_limit);
+    (void)setrlimit(RLIMIT_RTPRIO, &no_realtime_priority);
+    if (getrlimit(RLIMIT_RTTIME, &realtime_cpu) == 0) {
+        realtime_cpu.rlim_cur = realtime_cpu.rlim_max;
+        (void)setrlimit(RLIMIT_RTTIME, &realtime_cpu);
+    }
+}
+
+void launcher_serve_requests(int socket, const struct rlimit *open_files_limit)
+{
     (void)setsid();
     (void)prctl(PR_SET_NAME, "vipd-launcher");
-    (void)dup2(socket, SOCKET);
-    (void)fcntl(SOCKET, F_SETFD, FD_CLOEXEC);
-    (void)close_range(SOCKET + 1, ~0u, 0);
-    int null = open("/dev/null", O_RDWR); /* one of the three, if that was closed */
-    for (int i = 0; i < SOCKET && null >= 0; i++) {
-        (void)dup2(null, i);
-    }
-    if (null > SOCKET) {
-        close(null);
-    }
-    priority_leave();
-    (void)setrlimit(RLIMIT_NOFILE, files);
-    (void)setrlimit(RLIMIT_RTPRIO, &none);
-    if (getrlimit(RLIMIT_RTTIME, &busy) == 0) {
-        busy.rlim_cur = busy.rlim_max;
-        (void)setrlimit(RLIMIT_RTTIME, &busy);
-    }
-}
-
-void launcher_serve(int socket, const struct rlimit *files)
-{
-    leave_everything(socket, files);
+    close_inherited_descriptors(socket);
+    reset_scheduling_and_limits(open_files_limit);
     if (privilege_leave() < 0) {
         _exit(1);
     }
-    struct pollfd ready[] = {{.fd = SOCKET, .events = POLLIN}, {.fd = block_signals(), .events = POLLIN}};
-    for (bool goes_on = true; goes_on;) {
-        struct signalfd_siginfo signal;
-        (void)poll(ready, 2, -1);
-        while (read(ready[1].fd, &signal, sizeof signal) > 0) {
-        }
-        reap();
-        if (ready[0].revents != 0) {
-            goes_on = serve_one();
+
+    int signal_fd = block_signals_and_open_signalfd();
+    struct pollfd fds[] = {{.fd = DAEMON_SOCKET_FD, .events = POLLIN}, {.fd = signal_fd, .events = POLLIN}};
+    bool is_connected = true;
+    while (is_connected) {
+        (void)poll(fds, LENGTH(fds), -1);
+        drain_signalfd(signal_fd);
+        reap_exited_children();
+        if (fds[0].revents != 0) {
+            is_connected = serve_next_request();
         }
     }
-    for (int i = 0; i < LAUNCHER_CHILDREN_MAX; i++) {
-        if (running[i].id != 0) {
-            kill_all(running[i].pid);
+
+    FOR_ALL(program, running_programs) {
+        if (program->id != FREE_SLOT_ID) {
+            kill_process_and_group(program->pid);
         }
     }
     _exit(0);

@@ -1,29 +1,38 @@
 #ifndef VIPD_IO_LAUNCHER_PROCESS_H
 #define VIPD_IO_LAUNCHER_PROCESS_H
 
-/* The launcher's own side, and what goes over its socket: whole messages, from one binary to itself. Private to launcher*.c. */
+/* The messages from the daemon to the launcher process, and the entry point of that process. Both sides run
+ * the same binary, so the messages are plain structs on a SOCK_SEQPACKET socket. Only launcher*.c use this
+ * header. */
 
 #include <sys/resource.h>
 
 #include "io/process/launcher.h"
 
-/* With two descriptors, in and out; without them an order to kill. */
-struct launcher_message
+/* A request to start a program, which is sent together with a struct launcher_descriptors. A request to kill
+ * a program consists of `id` alone, without descriptors. */
+struct launcher_request
 {
     uint32_t id;
     uint32_t trusted;
-    int (*instead)(const char *path); /* fork() keeps addresses */
-    char text[LAUNCHER_TEXT_MAX];     /* path and environment, each with its NUL */
+    /* The pointer is valid in the launcher, which is a fork of the daemon. */
+    int (*instead)(const char *path);
+    /* The buffer holds the path and then the environment variables, each ending in a NUL. */
+    char strings[LAUNCHER_STRINGS_BYTES_MAX];
 };
 
-struct launcher_rights
+/* The SCM_RIGHTS control message that passes a program's standard descriptors to the launcher. */
+struct launcher_descriptors
 {
     struct cmsghdr header;
-    int in, out;
+    int stdin_fd;
+    int output_fd;
 };
-_Static_assert(sizeof(struct launcher_rights) == CMSG_LEN(2 * sizeof(int)), "as cmsg(3) lays it out");
+_Static_assert(sizeof(struct launcher_descriptors) == CMSG_LEN(2 * sizeof(int)),
+               "the struct has the layout of cmsg(3)");
 
-/* Serves the socket until its other end is closed. files: the limit that children get. */
-_Noreturn void launcher_serve(int socket, const struct rlimit *files);
+/* Runs the launcher process: serves the requests on `socket`, and exits when the daemon closes its end.
+ * `open_files_limit` becomes the RLIMIT_NOFILE of the programs. */
+_Noreturn void launcher_serve_requests(int socket, const struct rlimit *open_files_limit);
 
 #endif

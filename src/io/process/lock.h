@@ -1,10 +1,12 @@
 #ifndef VIPD_IO_LOCK_H
 #define VIPD_IO_LOCK_H
 
+/* Mutexes that the real-time event loop can share with threads of lower priority. */
+
 #include <pthread.h>
 
-/* A mutex that the loop may wait for: whoever holds it has the priority of whoever waits, even one that had to give its own up
- * (priority.h). */
+/* Initialises a mutex with priority inheritance. Its holder runs with the priority of any thread that waits
+ * for it, even if the holder has lost its own real-time priority (priority.h). Returns 0 or -errno. */
 int lock_init(pthread_mutex_t *mutex);
 
 #endif

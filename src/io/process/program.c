@@ -1,102 +1,163 @@
+/* Resolves the path of a program one component at a time, and verifies the owner and the mode of each. */
+
 #include "io/process/program.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
 
-static int refuse(char *ret_why, size_t size, int err, const char *path, const char *why)
+#define SYMLINKS_MAX 40 /* the kernel's limit for one path, see path_resolution(7) */
+#define ANY_EXECUTE_BIT (S_IXUSR | S_IXGRP | S_IXOTH)
+
+/* The caller's buffer for the error message. */
+struct rejection_message
 {
-    snprintf(ret_why, size, "%.150s %s", path, why);
+    char *text;
+    size_t size;
+};
+
+/* The state of resolving a path. */
+struct path_walk
+{
+    char path[PATH_MAX]; /* The symbolic links in the path are replaced by their targets during the walk. */
+    size_t verified_len; /* the length of the prefix of `path` that is verified and has no symbolic link */
+    int n_symlinks;
+    struct stat root;
+    struct stat directory; /* the directory that contains the next component */
+    struct stat component; /* the component that was examined last */
+};
+
+/* Writes "PATH REASON" as the error message. Returns `err`, which is -errno. */
+static int reject_with_reason(const struct rejection_message *message, int err, const char *path,
+                              const char *reason)
+{
+    snprintf(message->text, message->size, "%.150s %s", path, reason);
     return err;
 }
 
-static int fail(char *ret_why, size_t size, int err, const char *path)
+/* Writes the path and the errno's description as the error message. Returns `err`, which is -errno. */
+static int reject_with_errno(const struct rejection_message *message, int err, const char *path)
 {
-    snprintf(ret_why, size, "%.150s: %s", path, strerror(err));
-    return -err;
+    snprintf(message->text, message->size, "%.150s: %s", path, strerror(-err));
+    return err;
 }
 
-#define LINKS_MAX 40 /* path_resolution(7) */
-
-static bool is_others(const struct stat *at)
+static bool is_owned_by_other_user(const struct stat *file)
 {
-    return at->st_uid != 0 && at->st_uid != geteuid();
+    return file->st_uid != 0 && file->st_uid != geteuid();
 }
 
-static bool may_others_write(const struct stat *at)
+static bool is_writable_by_others(const struct stat *file)
 {
-    return (at->st_mode & (S_IWGRP | S_IWOTH)) != 0;
+    return (file->st_mode & (S_IWGRP | S_IWOTH)) != 0;
 }
 
-/* One file, directory or link on the way, in `dir`. In a sticky directory others cannot replace what is not theirs. */
-static int look(const char *path, const struct stat *dir, struct stat *ret, char *ret_why, size_t size)
+/* Verifies the owner and the mode of one file, directory or symbolic link within `directory`, and stores its
+ * status in *ret. Returns 0 or -errno. */
+static int verify_owner_and_mode(const char *path, const struct stat *directory, struct stat *ret,
+                                 const struct rejection_message *message)
 {
     if (lstat(path, ret) < 0) {
-        return fail(ret_why, size, errno, path);
+        return reject_with_errno(message, -errno, path);
     }
-    bool is_link = S_ISLNK(ret->st_mode), is_sticky = S_ISDIR(ret->st_mode) && (ret->st_mode & S_ISVTX) != 0;
-    if (is_others(ret) && (!is_link || may_others_write(dir))) {
-        return refuse(ret_why, size, -EPERM, path, "does not belong to root");
+    bool is_symlink = S_ISLNK(ret->st_mode);
+
+    /* The owner of a symbolic link can replace the link only if its directory is writable. */
+    if (is_owned_by_other_user(ret) && (!is_symlink || is_writable_by_others(directory))) {
+        return reject_with_reason(message, -EPERM, path, "does not belong to root");
     }
-    if (!is_link && !is_sticky && may_others_write(ret)) {
-        return refuse(ret_why, size, -EPERM, path, "can be written by others than root");
+    /* A sticky directory may be writable, because users can replace only their own entries in it. */
+    bool is_sticky_directory = S_ISDIR(ret->st_mode) && (ret->st_mode & S_ISVTX) != 0;
+    if (!is_symlink && !is_sticky_directory && is_writable_by_others(ret)) {
+        return reject_with_reason(message, -EPERM, path, "can be written by others than root");
     }
     return 0;
 }
 
-/* Puts what the link way[0..end] names in its place. Its directory is way[0..*at]. */
-static int follow(char way[PATH_MAX], size_t *at, size_t end)
+/* Verifies the path component that ends at the offset `end` of walk->path. Returns 0 or -errno. */
+static int verify_path_component(struct path_walk *walk, size_t end, const char *original_path,
+                                 const struct rejection_message *message)
 {
-    char target[PATH_MAX], rest[PATH_MAX];
-    TEXT_COPY(rest, way + end);
-    way[end] = '\0';
-    ssize_t n = readlink(way, target, sizeof target);
-    if (n <= 0) {
-        return n < 0 ? -errno : -ENOENT;
+    const char separator = walk->path[end];
+
+    walk->path[end] = '\0';
+    int err = verify_owner_and_mode(walk->path, &walk->directory, &walk->component, message);
+    if (err == -ENOENT && separator != '\0') {
+        snprintf(message->text, message->size, "%.150s is missing: there is no directory %.150s",
+                 original_path, walk->path);
     }
-    *at = target[0] == '/' ? 0 : *at;
-    size_t room = PATH_MAX - *at;
-    return (size_t)snprintf(way + *at, room, "/%.*s%s", (int)n, target, rest) < room ? 0 : -ENAMETOOLONG;
+    walk->path[end] = separator;
+    return err;
+}
+
+/* Replaces the symbolic link that ends at the offset `end` of walk->path by its target. Returns 0
+ * or -errno. */
+static int expand_symlink(struct path_walk *walk, size_t end)
+{
+    char target[PATH_MAX];
+    char rest[PATH_MAX];
+
+    walk->n_symlinks++;
+    if (walk->n_symlinks > SYMLINKS_MAX) {
+        return -ELOOP;
+    }
+    TEXT_COPY(rest, walk->path + end);
+    walk->path[end] = '\0';
+    ssize_t target_len = readlink(walk->path, target, sizeof target);
+    if (target_len < 0) {
+        return -errno;
+    }
+    if (target_len == 0) {
+        return -ENOENT;
+    }
+    if (target[0] == '/') {
+        walk->verified_len = 0;
+    }
+    if (walk->verified_len == 0) {
+        walk->directory = walk->root;
+    }
+    size_t capacity = sizeof walk->path - walk->verified_len;
+    int len = snprintf(walk->path + walk->verified_len, capacity, "/%.*s%s", (int)target_len, target, rest);
+    if ((size_t)len >= capacity) {
+        return -ENAMETOOLONG;
+    }
+    return 0;
 }
 
 int program_trusted(const char *path, char *ret_why, size_t size)
 {
-    char way[PATH_MAX];
-    size_t at = 0; /* way[0..at] has been looked at, and has no link */
-    struct stat root = {0}, dir, here;
-    int err = look("/", &root, &root, ret_why, size);
+    const struct rejection_message message = {.text = ret_why, .size = size};
+    struct path_walk walk = {.verified_len = 0};
+    int err = verify_owner_and_mode("/", &walk.root, &walk.root, &message);
+
     if (err < 0) {
         return err;
     }
-    if (path[0] != '/' || !TEXT_COPY(way, path)) {
-        return refuse(ret_why, size, -EINVAL, path, "is not an absolute path");
+    bool fits = TEXT_COPY(walk.path, path);
+    if (path[0] != '/' || !fits) {
+        return reject_with_reason(&message, -EINVAL, path, "is not an absolute path");
     }
-    dir = here = root;
-    for (int links = 0; way[at] != '\0';) {
-        size_t end = at + strspn(way + at, "/");
-        end += strcspn(way + end, "/");
-        char after = way[end];
-        way[end] = '\0';
-        err = look(way, &dir, &here, ret_why, size);
-        if (err == -ENOENT && after != '\0') {
-            snprintf(ret_why, size, "%.150s is missing: there is no directory %.150s", path, way);
-        }
-        way[end] = after;
+    walk.directory = walk.root;
+    walk.component = walk.root;
+    while (walk.path[walk.verified_len] != '\0') {
+        size_t start = walk.verified_len + strspn(walk.path + walk.verified_len, "/");
+        size_t end = start + strcspn(walk.path + start, "/");
+
+        err = verify_path_component(&walk, end, path, &message);
         if (err < 0) {
             return err;
         }
-        if (!S_ISLNK(here.st_mode)) {
-            at = end;
-            dir = here;
+        if (!S_ISLNK(walk.component.st_mode)) {
+            walk.verified_len = end;
+            walk.directory = walk.component;
             continue;
         }
-        err = ++links > LINKS_MAX ? -ELOOP : follow(way, &at, end);
+        err = expand_symlink(&walk, end);
         if (err < 0) {
-            return fail(ret_why, size, -err, path);
+            return reject_with_errno(&message, err, path);
         }
-        dir = at == 0 ? root : dir;
     }
-    if (!S_ISREG(here.st_mode) || (here.st_mode & 0111) == 0) {
-        return refuse(ret_why, size, -EACCES, path, "is not a program: chmod +x");
+    if (!S_ISREG(walk.component.st_mode) || (walk.component.st_mode & ANY_EXECUTE_BIT) == 0) {
+        return reject_with_reason(&message, -EACCES, path, "is not a program: chmod +x");
     }
     return 0;
 }

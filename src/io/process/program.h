@@ -1,11 +1,15 @@
 #ifndef VIPD_IO_PROGRAM_H
 #define VIPD_IO_PROGRAM_H
 
+/* Verifies that a hook or check program is safe for the daemon to execute. */
+
 #include "base/base.h"
 
-/* Whether root may run the program at path: nobody but root (or this process's user) could have written it, and nobody else can make the path
- * lead to another program, neither by a directory nor by a symbolic link on its way. 0, or -errno with the reason. Asks the file system, which
- * may take its time. */
+/* Verifies that only root or this process's user can modify the program at `path`, and that no other user can
+ * redirect the path by replacing one of its directories or symbolic links.
+ *
+ * Returns 0, or -errno with a message of at most `size` bytes in `ret_why`. The function may block on a slow
+ * file system. */
 NODISCARD int program_trusted(const char *path, char *ret_why, size_t size);
 
 #endif

@@ -7,17 +7,18 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 
-#define LOCK_ALL (MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT)
+#define MLOCKALL_FLAGS (MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT)
 
-static bool locks_all_memory; /* It is set before the first thread starts. */
+/* `locks_all_memory` is set before the first thread starts, so it needs no lock. */
+static bool locks_all_memory;
 
 struct lock_progress
 {
-    unsigned n_objects; /* The first object is the program. */
+    unsigned n_objects; /* dl_iterate_phdr() visits the program first, and then the libraries. */
     int err;
 };
 
-static int lock_object(struct dl_phdr_info *object, size_t size, void *ud)
+static int lock_elf_segments(struct dl_phdr_info *object, size_t size, void *ud)
 {
     struct lock_progress *progress = ud;
 
@@ -28,7 +29,8 @@ static int lock_object(struct dl_phdr_info *object, size_t size, void *ud)
         }
         bool is_own_code = progress->n_objects == 0 && (segment->p_flags & PF_W) == 0;
         unsigned flags = is_own_code ? 0 : MLOCK_ONFAULT;
-        if (mlock2((void *)(object->dlpi_addr + segment->p_vaddr), segment->p_memsz, flags) < 0 && progress->err == 0) {
+        if (mlock2((void *)(object->dlpi_addr + segment->p_vaddr), segment->p_memsz, flags) < 0 &&
+            progress->err == 0) {
             progress->err = -errno;
         }
     }
@@ -41,15 +43,17 @@ int resident_lock_program(void)
     const struct rlimit unlimited = {RLIM_INFINITY, RLIM_INFINITY};
     struct lock_progress progress = {0};
 
-    /* Under any limit, locking future memory could make an allocation fail. */
+    /* Future memory is locked only without RLIMIT_MEMLOCK, because any limit could make an
+     * allocation fail. */
     if (setrlimit(RLIMIT_MEMLOCK, &unlimited) == 0) {
-        locks_all_memory = mlockall(LOCK_ALL) == 0;
+        locks_all_memory = mlockall(MLOCKALL_FLAGS) == 0;
     }
-    dl_iterate_phdr(lock_object, &progress);
+    dl_iterate_phdr(lock_elf_segments, &progress);
     return progress.err;
 }
 
-/* In the functions below, a call that fails only leaves more memory in use, or less of it locked. */
+/* The functions that return memory to the kernel ignore errors: a failed call only leaves more memory in use,
+ * or less of it locked. */
 
 void resident_discard_pages(void *pages, size_t size)
 {
@@ -69,6 +73,6 @@ void resident_trim_heap(void)
     }
     (void)malloc_trim(0);
     if (locks_all_memory) {
-        (void)mlockall(LOCK_ALL);
+        (void)mlockall(MLOCKALL_FLAGS);
     }
 }
