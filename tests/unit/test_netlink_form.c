@@ -1,4 +1,5 @@
-/* The form of a VIP on its interface, and its conversion, against the real kernel. */
+/* Tests against the real kernel of a VIP's prefix length, scope and position in the address list, and of
+ * their correction by netlink_convert(). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,45 +13,47 @@
 #include "io/net/netlink.h"
 
 #define LIFETIME_S 60
-#define NO_HURRY_MS 3600000
+#define UNLIMITED_BUDGET_MS 3600000
 #define FIRST_ADDRESS "ip -o -4 addr show dev v0 | head -n 1"
 
 static uv_loop_t loop;
 static struct netlink *netlink;
 static int n_unrouted; /* reports of a VIP whose local route is gone */
 
-static void on_address(void *ud, const struct addr *addr, bool present, bool marked)
+static void ignore_address_change(void *ud, const struct addr *addr, bool present, bool marked)
 {
 }
 
-static void on_unrouted(void *ud, const struct addr *addr)
+static void count_unrouted_vip(void *ud, const struct addr *addr)
 {
     n_unrouted++;
 }
 
-static int set_up(void **state)
+static int set_up_namespace_and_netlink(void **state)
 {
-    static const struct netlink_ops OPS = {.address = on_address, .deaf = on_unrouted};
+    static const struct netlink_ops OPS = {.address = ignore_address_change, .deaf = count_unrouted_vip};
     static const struct netlink_config CONFIG = {.n = 0};
 
     close(netns_new());
-    sh("ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && ip link set lo up &&"
+    sh("ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && ip link set lo up "
+       "&&"
        " sysctl -qw net.ipv4.conf.all.promote_secondaries=0 net.ipv4.conf.v0.promote_secondaries=0");
     n_unrouted = 0;
     assert_int_equal(uv_loop_init(&loop), 0);
     return netlink_init(&netlink, &loop, &CONFIG, &OPS, NULL);
 }
 
-static int tear_down(void **state)
+static int close_netlink_and_loop(void **state)
 {
     netlink_close(netlink);
     uv_run(&loop, UV_RUN_DEFAULT);
     return uv_loop_close(&loop);
 }
 
-static struct netlink_item item_of(const char *text, bool with_subnet_length)
+static struct netlink_item make_netlink_item(const char *text, bool with_subnet_length)
 {
-    struct netlink_item item = {.dev = "v0", .with_subnet_length = with_subnet_length, .preferred = with_subnet_length};
+    struct netlink_item item = {
+        .dev = "v0", .with_subnet_length = with_subnet_length, .preferred = with_subnet_length};
 
     assert_int_equal(prefix_parse(text, &item.address, NULL), 0);
     return item;
@@ -58,43 +61,43 @@ static struct netlink_item item_of(const char *text, bool with_subnet_length)
 
 static struct netlink_item add_vip(const char *text, bool with_subnet_length)
 {
-    struct netlink_item item = item_of(text, with_subnet_length);
+    struct netlink_item item = make_netlink_item(text, with_subnet_length);
 
     assert_int_equal(netlink_add(netlink, &item, 1, LIFETIME_S, 0), 1);
     assert_int_equal(item.result, 0);
     return item;
 }
 
-static enum netlink_form form_now(const struct netlink_item *item)
+static enum netlink_form sync_and_check_form(const struct netlink_item *item)
 {
     assert_int_equal(netlink_sync(netlink), 0);
     return netlink_check_form(netlink, item);
 }
 
-static void convert(struct netlink_item *item)
+static void convert_and_assert_correct_form(struct netlink_item *item)
 {
-    assert_int_equal(form_now(item), NETLINK_FORM_NEEDS_CONVERTING);
+    assert_int_equal(sync_and_check_form(item), NETLINK_FORM_NEEDS_CONVERTING);
     netlink_convert(netlink, item, LIFETIME_S);
     assert_int_equal(item->result, 0);
-    assert_int_equal(form_now(item), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_and_check_form(item), NETLINK_FORM_CORRECT);
     assert_false(says("ip -4 addr show dev v0", "peer"));
 }
 
-static void test_vip_follows_the_hosts_address(void **state)
+static void test_vip_is_listed_after_the_hosts_address(void **state)
 {
     sh("ip addr add 10.0.0.1/24 dev v0");
     struct netlink_item vip = add_vip("10.0.0.50/24", false);
 
     assert_true(says(FIRST_ADDRESS, "10.0.0.1/24"));
     assert_true(says("ip -4 addr show dev v0", "10.0.0.50/32 scope global"));
-    assert_int_equal(form_now(&vip), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_and_check_form(&vip), NETLINK_FORM_CORRECT);
 
     sh("ip addr add 10.1.0.1/24 dev v0");
-    assert_int_equal(form_now(&vip), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_and_check_form(&vip), NETLINK_FORM_CORRECT);
 
     sh("ip addr del 10.0.0.1/24 dev v0");
     assert_true(says(FIRST_ADDRESS, "10.0.0.50/32"));
-    convert(&vip);
+    convert_and_assert_correct_form(&vip);
     assert_true(says(FIRST_ADDRESS, "10.1.0.1/24"));
 }
 
@@ -109,7 +112,7 @@ static void test_removing_the_primary_vip_keeps_the_others(void **state)
 
     assert_true(says("ip -4 addr show dev v0", "10.0.0.51/24 scope global"));
     assert_true(says("ip -4 addr show dev v0", "10.0.0.52/24 scope global"));
-    assert_int_equal(form_now(&second), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_and_check_form(&second), NETLINK_FORM_CORRECT);
     assert_int_equal(n_unrouted, 0);
     assert_true(says("cat /proc/sys/net/ipv4/conf/v0/promote_secondaries", "0"));
 }
@@ -119,8 +122,8 @@ static void test_hosts_address_takes_the_subnet_over_from_a_vip(void **state)
     (void)add_vip("10.0.0.50/24", true);
     sh("ip addr add 10.0.0.1/24 dev v0");
 
-    struct netlink_item vip = item_of("10.0.0.50/24", false);
-    convert(&vip);
+    struct netlink_item vip = make_netlink_item("10.0.0.50/24", false);
+    convert_and_assert_correct_form(&vip);
     assert_true(says(FIRST_ADDRESS, "10.0.0.1/24"));
     assert_true(says("ip route get 10.0.0.9", "src 10.0.0.1 "));
 }
@@ -134,41 +137,43 @@ static void test_flush_keeps_the_hosts_secondary_address(void **state)
     assert_true(says(FIRST_ADDRESS, "10.0.0.1/24"));
 }
 
-/* The kernel deletes a route when its source address, or the interface's last address, is gone even for a moment. */
-static void test_conversion_never_lacks_the_address(void **state)
+/* The kernel deletes a route when its source address, or the interface's last address, is gone even for a
+ * moment. */
+static void test_conversion_never_removes_the_address(void **state)
 {
     (void)add_vip("10.0.0.50/24", false);
     sh("ip route add 192.0.2.0/24 dev v0 src 10.0.0.50");
 
-    struct netlink_item with_subnet = item_of("10.0.0.50/24", true);
-    convert(&with_subnet);
+    struct netlink_item with_subnet = make_netlink_item("10.0.0.50/24", true);
+    convert_and_assert_correct_form(&with_subnet);
     assert_true(says(FIRST_ADDRESS, "10.0.0.50/24"));
 
-    struct netlink_item host_prefix = item_of("10.0.0.50/24", false);
-    convert(&host_prefix);
+    struct netlink_item host_prefix = make_netlink_item("10.0.0.50/24", false);
+    convert_and_assert_correct_form(&host_prefix);
     sh("ip addr add 10.0.0.1/24 dev v0");
-    convert(&host_prefix);
+    convert_and_assert_correct_form(&host_prefix);
     assert_true(says("ip route", "192.0.2.0/24"));
 }
 
-static void test_every_subnet_is_shown_beyond_the_limit(void **state)
+static void test_each_subnet_keeps_one_prefixed_vip_beyond_the_limit(void **state)
 {
     struct netlink_item vips[NETLINK_SUBNET_VIPS_MAX + 3];
     const int n = LENGTH(vips);
 
     for (int i = 0; i < n; i++) {
-        vips[i] = item_of(i < n - 2 ? "10.0.0.0/16" : "10.1.0.0/16", true);
+        vips[i] = make_netlink_item(i < n - 2 ? "10.0.0.0/16" : "10.1.0.0/16", true);
         vips[i].address.addr.bytes[3] = (uint8_t)(i + 1);
     }
-    assert_int_equal(netlink_add(netlink, vips, n, LIFETIME_S, NO_HURRY_MS), n);
+    assert_int_equal(netlink_add(netlink, vips, n, LIFETIME_S, UNLIMITED_BUDGET_MS), n);
     for (int i = 0; i < n; i++) {
         bool shows_subnet = i < NETLINK_SUBNET_VIPS_MAX || i == n - 2;
-        assert_int_equal(mirror_find(netlink_mirror(netlink), &vips[i].address.addr)->len, shows_subnet ? 16 : 32);
-        assert_int_equal(form_now(&vips[i]), NETLINK_FORM_CORRECT);
+        assert_int_equal(mirror_find(netlink_mirror(netlink), &vips[i].address.addr)->len,
+                         shows_subnet ? 16 : 32);
+        assert_int_equal(sync_and_check_form(&vips[i]), NETLINK_FORM_CORRECT);
     }
 
     assert_int_equal(netlink_address_del(netlink, &vips[n - 2].address.addr), 0);
-    convert(&vips[n - 1]);
+    convert_and_assert_correct_form(&vips[n - 1]);
 }
 
 static void test_ipv6_vip_is_preferred_only_on_request(void **state)
@@ -177,23 +182,30 @@ static void test_ipv6_vip_is_preferred_only_on_request(void **state)
 
     assert_true(says("ip -6 addr show dev v0 -deprecated", "2001:db8::50/64"));
     vip.preferred = false;
-    convert(&vip);
+    convert_and_assert_correct_form(&vip);
     assert_true(says("ip -6 addr show dev v0 deprecated", "2001:db8::50/64"));
 
     vip.with_subnet_length = false;
-    assert_int_equal(form_now(&vip), NETLINK_FORM_NEEDS_REPLACING);
+    assert_int_equal(sync_and_check_form(&vip), NETLINK_FORM_NEEDS_REPLACING);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_vip_follows_the_hosts_address, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_removing_the_primary_vip_keeps_the_others, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_hosts_address_takes_the_subnet_over_from_a_vip, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_flush_keeps_the_hosts_secondary_address, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_conversion_never_lacks_the_address, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_every_subnet_is_shown_beyond_the_limit, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_ipv6_vip_is_preferred_only_on_request, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_vip_is_listed_after_the_hosts_address,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(test_removing_the_primary_vip_keeps_the_others,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(test_hosts_address_takes_the_subnet_over_from_a_vip,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(test_flush_keeps_the_hosts_secondary_address,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(test_conversion_never_removes_the_address,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(test_each_subnet_keeps_one_prefixed_vip_beyond_the_limit,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(test_ipv6_vip_is_preferred_only_on_request,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
     };
 
     if (!netns_available()) {

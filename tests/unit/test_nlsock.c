@@ -1,4 +1,4 @@
-/* Netlink requests against the real kernel, and the parsers of its messages. */
+/* Tests of netlink requests against the real kernel, and of the parsers of the kernel's messages. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,11 +19,12 @@
 static int enter_new_namespace(void **state)
 {
     close(netns_new());
-    sh("ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && ip addr add 10.0.0.1/24 dev v0");
+    sh("ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && ip addr add "
+       "10.0.0.1/24 dev v0");
     return 0;
 }
 
-static void test_refused_route_has_the_kernels_text(void **state)
+static void test_rejected_route_has_the_kernels_message(void **state)
 {
     struct gateway gateway = {.family = 4, .ifindex = {(int32_t)if_nametoindex("v0")}};
     const char *text = "192.0.2.0/24 via 10.0.0.250 src 203.0.113.9";
@@ -40,8 +41,12 @@ static void test_each_request_of_a_batch_has_its_own_result(void **state)
     const struct addr bad = address("2001:db8::50");
     const int ifindex = (int)if_nametoindex("v0");
     struct rtsock_request requests[] = {
-        {.act = RTSOCK_REPLACE, .valid_s = 60, .address = {.addr = bad, .peer = bad, .ifindex = ifindex, .len = 128}},
-        {.act = RTSOCK_REPLACE, .valid_s = 60, .address = {.addr = good, .peer = good, .ifindex = ifindex, .len = 32}},
+        {.act = RTSOCK_REPLACE,
+         .valid_s = 60,
+         .address = {.addr = bad, .peer = bad, .ifindex = ifindex, .len = 128}},
+        {.act = RTSOCK_REPLACE,
+         .valid_s = 60,
+         .address = {.addr = good, .peer = good, .ifindex = ifindex, .len = 32}},
     };
     struct rtsock sock = {0};
 
@@ -64,7 +69,8 @@ static bool count_message(void *ud, const struct nlmsghdr *message)
     return true;
 }
 
-/* The kernel treats a family without routes as it treats IPv6 under ipv6.disable=1: it dumps all other families. */
+/* The kernel treats a family without routes as it treats IPv6 under ipv6.disable=1: it dumps all other
+ * families. */
 static void test_routes_of_another_family_are_skipped(void **state)
 {
     const struct rtmsg header = {.rtm_family = AF_APPLETALK};
@@ -78,8 +84,9 @@ static void test_routes_of_another_family_are_skipped(void **state)
     assert_int_equal(n_passed_on, 0);
 }
 
-/* Builds the message by which a kernel describes an interface whose first attribute of IFLA_INFO_DATA is 1010. */
-static struct nl_msg *build_link(const char *kind)
+/* Builds the message by which a kernel describes an interface whose first attribute of IFLA_INFO_DATA is
+ * 1010. */
+static struct nl_msg *build_link_message(const char *kind)
 {
     const struct ifinfomsg header = {.ifi_index = 7};
     struct nl_msg *message = nlsock_new_message(RTM_NEWLINK, 0, &header, sizeof header);
@@ -96,15 +103,15 @@ static struct nl_msg *build_link(const char *kind)
 
 static void test_only_a_vrf_has_a_table(void **state)
 {
-    AUTO_NLMSG struct nl_msg *vrf = build_link("vrf");
-    AUTO_NLMSG struct nl_msg *bridge = build_link("bridge");
+    AUTO_NLMSG struct nl_msg *vrf = build_link_message("vrf");
+    AUTO_NLMSG struct nl_msg *bridge = build_link_message("bridge");
     struct parsed_link link;
 
     assert_true(nlparse_link(nlmsg_hdr(vrf), &link));
     assert_string_equal(link.name, "blue");
-    assert_int_equal(link.vrf_table, 1010);
+    assert_int_equal(link.vrf_table_id, 1010);
     assert_true(nlparse_link(nlmsg_hdr(bridge), &link));
-    assert_int_equal(link.vrf_table, 0);
+    assert_int_equal(link.vrf_table_id, 0);
 }
 
 static void test_malformed_messages_are_rejected(void **state)
@@ -124,7 +131,7 @@ static void test_malformed_messages_are_rejected(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_refused_route_has_the_kernels_text, enter_new_namespace),
+        cmocka_unit_test_setup(test_rejected_route_has_the_kernels_message, enter_new_namespace),
         cmocka_unit_test_setup(test_each_request_of_a_batch_has_its_own_result, enter_new_namespace),
         cmocka_unit_test_setup(test_routes_of_another_family_are_skipped, enter_new_namespace),
         cmocka_unit_test(test_only_a_vrf_has_a_table),

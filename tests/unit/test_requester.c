@@ -1,4 +1,4 @@
-/* io/net/requester: a request that takes long does not keep the loop. */
+/* Tests that a slow request to the requester's thread does not block the event loop. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,103 +12,109 @@
 
 static uv_loop_t loop;
 static struct requester *requester;
-static uv_sem_t lock; /* as the kernel's: the request waits for it */
-static int late, freed;
+static uv_sem_t rtnl_lock; /* The semaphore simulates the kernel's rtnl lock. */
+static int n_late_results;
+static int n_idle_calls;
 
-static int ask(void *arg)
+static int increment_argument(void *arg)
 {
     int *value = arg;
     *value += 1;
     return *value;
 }
 
-static int wait_for_lock(void *arg)
+static int increment_after_lock(void *arg)
 {
-    uv_sem_wait(&lock);
-    return ask(arg);
+    uv_sem_wait(&rtnl_lock);
+    return increment_argument(arg);
 }
 
-static void on_late(void *ud, void *job, int result)
+static void on_late_result(void *ud, void *arg, int result)
 {
     assert_int_equal(result, 8);
-    assert_ptr_equal(ud, &late);
-    assert_int_equal(*(int *)job, 8);
-    assert_int_equal(freed, 0);
-    late++;
+    assert_ptr_equal(ud, &n_late_results);
+    assert_int_equal(*(int *)arg, 8);
+    assert_int_equal(n_idle_calls, 0);
+    n_late_results++;
 }
 
-static void on_freed(void *ud, uint64_t ms)
+static void on_requester_idle(void *ud, uint64_t ms)
 {
     assert_ptr_equal(ud, &loop);
-    freed++;
+    n_idle_calls++;
 }
 
-static int open_all(void **state)
+static int open_loop_and_requester(void **state)
 {
-    late = freed = 0;
-    assert_int_equal(uv_sem_init(&lock, 0), 0);
+    n_late_results = 0;
+    n_idle_calls = 0;
+    assert_int_equal(uv_sem_init(&rtnl_lock, 0), 0);
     assert_int_equal(uv_loop_init(&loop), 0);
-    assert_int_equal(requester_open(&requester, &loop, on_freed, &loop), 0);
+    assert_int_equal(requester_open(&requester, &loop, on_requester_idle, &loop), 0);
     return 0;
 }
 
-static int close_all(void **state)
+static int close_requester_and_loop(void **state)
 {
     requester_close(requester);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
-    uv_sem_destroy(&lock);
+    uv_sem_destroy(&rtnl_lock);
     return 0;
 }
 
-static void one_that_is_answered(void **state)
+static void test_request_in_time_returns_result_and_argument(void **state)
 {
     int value = 7;
     requester_set_patience(requester, 60000);
-    assert_int_equal(requester_ask(requester, ask, &value, sizeof value), 8);
+    assert_int_equal(requester_ask(requester, increment_argument, &value, sizeof value), 8);
     assert_int_equal(value, 8);
     assert_false(requester_is_late(requester));
-    assert_int_equal(requester_ask(NULL, ask, &value, sizeof value), 9); /* by the caller */
-    assert_int_equal(freed, 0);
+
+    /* Without a requester, the request runs in the calling thread. */
+    assert_int_equal(requester_ask(NULL, increment_argument, &value, sizeof value), 9);
+    assert_int_equal(n_idle_calls, 0);
 }
 
-static void one_that_is_late(void **state)
+static void test_late_request_blocks_others_until_it_completes(void **state)
 {
-    int value = 7, other = 1;
+    int value = 7;
+    int other = 1;
+
     requester_set_patience(requester, 1);
-    assert_int_equal(requester_ask(requester, wait_for_lock, &value, sizeof value), REQUESTER_LATE);
-    requester_follow(requester, on_late, &late);
+    assert_int_equal(requester_ask(requester, increment_after_lock, &value, sizeof value), REQUESTER_LATE);
+    requester_set_late_callback(requester, on_late_result, &n_late_results);
     assert_true(requester_is_late(requester));
-    assert_int_equal(requester_ask(requester, ask, &other, sizeof other), REQUESTER_BUSY);
+    assert_int_equal(requester_ask(requester, increment_argument, &other, sizeof other), REQUESTER_BUSY);
     assert_int_equal(other, 1);
-    uv_sem_post(&lock);
-    while (freed == 0) {
+    uv_sem_post(&rtnl_lock);
+    while (n_idle_calls == 0) {
         (void)uv_run(&loop, UV_RUN_ONCE);
     }
-    assert_int_equal(late, 1);
+    assert_int_equal(n_late_results, 1);
     assert_false(requester_is_late(requester));
     requester_set_patience(requester, -1);
-    assert_int_equal(requester_ask(requester, ask, &other, sizeof other), 2);
+    assert_int_equal(requester_ask(requester, increment_argument, &other, sizeof other), 2);
 }
 
-static void the_end_waits_for_it(void **state)
+static void test_waiting_for_idle_completes_a_late_request(void **state)
 {
     int value = 7;
     requester_set_patience(requester, 1);
-    assert_int_equal(requester_ask(requester, wait_for_lock, &value, sizeof value), REQUESTER_LATE);
-    requester_follow(requester, on_late, &late);
-    uv_sem_post(&lock);
+    assert_int_equal(requester_ask(requester, increment_after_lock, &value, sizeof value), REQUESTER_LATE);
+    requester_set_late_callback(requester, on_late_result, &n_late_results);
+    uv_sem_post(&rtnl_lock);
     requester_settle(requester);
-    assert_int_equal(late, 1);
-    assert_int_equal(freed, 1);
+    assert_int_equal(n_late_results, 1);
+    assert_int_equal(n_idle_calls, 1);
 }
 
-static void its_copy_is_its_own(void **state)
+static void test_late_request_leaves_callers_argument_unchanged(void **state)
 {
     int value = 7;
     requester_set_patience(requester, 1);
-    assert_int_equal(requester_ask(requester, wait_for_lock, &value, sizeof value), REQUESTER_LATE);
-    uv_sem_post(&lock);
+    assert_int_equal(requester_ask(requester, increment_after_lock, &value, sizeof value), REQUESTER_LATE);
+    uv_sem_post(&rtnl_lock);
     requester_settle(requester);
     assert_int_equal(value, 7);
 }
@@ -116,10 +122,14 @@ static void its_copy_is_its_own(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(one_that_is_answered, open_all, close_all),
-        cmocka_unit_test_setup_teardown(one_that_is_late, open_all, close_all),
-        cmocka_unit_test_setup_teardown(the_end_waits_for_it, open_all, close_all),
-        cmocka_unit_test_setup_teardown(its_copy_is_its_own, open_all, close_all),
+        cmocka_unit_test_setup_teardown(test_request_in_time_returns_result_and_argument,
+                                        open_loop_and_requester, close_requester_and_loop),
+        cmocka_unit_test_setup_teardown(test_late_request_blocks_others_until_it_completes,
+                                        open_loop_and_requester, close_requester_and_loop),
+        cmocka_unit_test_setup_teardown(test_waiting_for_idle_completes_a_late_request,
+                                        open_loop_and_requester, close_requester_and_loop),
+        cmocka_unit_test_setup_teardown(test_late_request_leaves_callers_argument_unchanged,
+                                        open_loop_and_requester, close_requester_and_loop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Routes and rules that VIPs bring along: their words, and what the kernel makes of them. */
+/* Tests of the routes and rules of VIPs: their syntax, and how they appear in the real kernel. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,11 +14,9 @@
 #include "io/net/gateway.h"
 #include "io/net/route.h"
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+/* ------------------------------------------------------------------ syntax errors */
 
-/* ------------------------------------------------------------------ what is refused */
-
-static void refuses(bool is_rule, const char *text, const char *word, const char *expected)
+static void assert_parse_error(bool is_rule, const char *text, const char *word, const char *expected)
 {
     struct route_error error = {.expected = NULL};
 
@@ -30,29 +28,30 @@ static void refuses(bool is_rule, const char *text, const char *word, const char
     }
 }
 
-static void test_refused(void **state)
+static void test_invalid_routes_and_rules_are_rejected(void **state)
 {
     (void)state;
-    refuses(false, "10.0.0.1", "", "via GATEWAY");
-    refuses(false, "default via", "", "an address");
-    refuses(false, "default via 10.0.0.300", "10.0.0.300", "an address");
-    refuses(false, "default via 2001:db8::1 src 10.0.0.1", "10.0.0.1", "an IPv6 address");
-    refuses(false, "192.0.2.0/33 via 10.0.0.1", "192.0.2.0/33", "a network");
-    refuses(false, "default via 10.0.0.1 table small", "small", "the number of a table");
-    refuses(false, "default via 10.0.0.1 table 10 vrf blue", "vrf", "one table");
-    refuses(false, "default via 10.0.0.1 vrf", "", "an interface");
-    refuses(false, "default via 10.0.0.1 colour blue", "colour", "one of via");
-    refuses(false, "blackhole 192.0.2.0/24 via 10.0.0.1", "", "no gateway");
-    refuses(false, "default via 10.0.0.1 nexthop via 10.0.0.2", "", "behind each nexthop");
-    refuses(false, "default dev an-interface-of-more-than-15", "an-interface-of-more-than-15", "an interface");
-    refuses(true, "from 10.0.0.50", "", "table NUMBER");
-    refuses(true, "from 10.0.0.0/24 to 2001:db8::/64 table 1", "2001:db8::/64", "an IPv4 network");
-    refuses(true, "from 10.0.0.50 goto 40", "", "behind this one");
-    refuses(true, "l3mdev table 100", "", "without a table");
-    refuses(true, "uidrange 9-1 table 100", "9-1", "numbers of users");
-    refuses(true, "prohibit", "", "which packets");
-    refuses(true, "from 10.0.0.50 table 100 dport 90-80", "90-80", "a port");
-    refuses(true, "fwmark 0x1/zz table 1", "0x1/zz", "a mark");
+    assert_parse_error(false, "10.0.0.1", "", "via GATEWAY");
+    assert_parse_error(false, "default via", "", "an address");
+    assert_parse_error(false, "default via 10.0.0.300", "10.0.0.300", "an address");
+    assert_parse_error(false, "default via 2001:db8::1 src 10.0.0.1", "10.0.0.1", "an IPv6 address");
+    assert_parse_error(false, "192.0.2.0/33 via 10.0.0.1", "192.0.2.0/33", "a network");
+    assert_parse_error(false, "default via 10.0.0.1 table small", "small", "the number of a table");
+    assert_parse_error(false, "default via 10.0.0.1 table 10 vrf blue", "vrf", "one table");
+    assert_parse_error(false, "default via 10.0.0.1 vrf", "", "an interface");
+    assert_parse_error(false, "default via 10.0.0.1 colour blue", "colour", "one of via");
+    assert_parse_error(false, "blackhole 192.0.2.0/24 via 10.0.0.1", "", "no gateway");
+    assert_parse_error(false, "default via 10.0.0.1 nexthop via 10.0.0.2", "", "behind each nexthop");
+    assert_parse_error(false, "default dev an-interface-of-more-than-15", "an-interface-of-more-than-15",
+                       "an interface");
+    assert_parse_error(true, "from 10.0.0.50", "", "table NUMBER");
+    assert_parse_error(true, "from 10.0.0.0/24 to 2001:db8::/64 table 1", "2001:db8::/64", "an IPv4 network");
+    assert_parse_error(true, "from 10.0.0.50 goto 40", "", "behind this one");
+    assert_parse_error(true, "l3mdev table 100", "", "without a table");
+    assert_parse_error(true, "uidrange 9-1 table 100", "9-1", "numbers of users");
+    assert_parse_error(true, "prohibit", "", "which packets");
+    assert_parse_error(true, "from 10.0.0.50 table 100 dport 90-80", "90-80", "a port");
+    assert_parse_error(true, "fwmark 0x1/zz table 1", "0x1/zz", "a mark");
     assert_false(vip_path_is(false, "", NULL));
     assert_false(vip_path_is(false, "default via 10.0.0.1,default via 10.0.0.2", NULL));
     assert_true(vip_routes_are("default via 10.0.0.1,192.0.2.0/24 dev eth1", 4));
@@ -65,7 +64,7 @@ static void test_refused(void **state)
 
 /* ------------------------------------------------------------------ in the kernel */
 
-static struct gateway gateway_of(const char *text, uint8_t family)
+static struct gateway parse_gateway_route(const char *text, uint8_t family)
 {
     struct gateway gateway;
 
@@ -73,18 +72,20 @@ static struct gateway gateway_of(const char *text, uint8_t family)
     gateway.family = family;
     assert_true(vip_route_next(&text, &gateway.route, NULL));
     for (int i = 0; i < gateway.route.n_hops; i++) {
-        gateway.ifindex[i] = (int32_t)if_nametoindex(gateway.route.hops[i].dev[0] != '\0' ? gateway.route.hops[i].dev : "v0");
+        gateway.ifindex[i] =
+            (int32_t)if_nametoindex(gateway.route.hops[i].dev[0] != '\0' ? gateway.route.hops[i].dev : "v0");
     }
     return gateway;
 }
 
-static void test_vrf(void **state)
+static void test_route_in_missing_vrf_is_not_added(void **state)
 {
-    struct gateway gateway = gateway_of("192.0.2.0/24 via 10.0.0.1 vrf blue", 4);
+    struct gateway gateway = parse_gateway_route("192.0.2.0/24 via 10.0.0.1 vrf blue", 4);
     uint32_t table = 0;
 
     (void)state;
-    /* its routes are in no other table where it is not there */
+    /* If the VRF does not exist, its route must not be added to any other table. The interface "blue" is no
+     * VRF. */
     assert_string_equal(gateway.route.vrf, "blue");
     close(netns_new());
     sh("ip link add blue type veth peer name red");
@@ -93,7 +94,7 @@ static void test_vrf(void **state)
     assert_int_equal(gateway_set(&gateway, false, NULL), 0);
 }
 
-static struct vip_rule rule_of(const char *text)
+static struct vip_rule parse_policy_rule(const char *text)
 {
     struct vip_rule rule;
 
@@ -101,12 +102,16 @@ static struct vip_rule rule_of(const char *text)
     return rule;
 }
 
-/* As `ip` shows it once it is there, twice added; nothing of it is left behind, and a route of the host that is alike stays. */
-static const struct
+/* A route or rule in vipd's syntax, and the line by which `ip` shows it once it has been added. */
+struct kernel_case
 {
     uint8_t family;
-    const char *text, *shown;
-} ROUTES[] = {
+    const char *text;
+    const char *shown;
+};
+
+/* clang-format off */
+static const struct kernel_case ROUTES[] = {
     {4, "default via 10.0.0.1", "default via 10.0.0.1 dev v0 proto 119"},
     {4, "0.0.0.0/0 gw 10.0.0.1 table 100", "default via 10.0.0.1 dev v0 table 100 proto 119"},
     {4, "src 10.0.0.9 192.0.2.7/24 via 10.0.0.1 dev v0", "192.0.2.0/24 via 10.0.0.1 dev v0 proto 119 src 10.0.0.9"},
@@ -124,7 +129,9 @@ static const struct
     {6, "2001:db8::/32 nexthop via fd00::1 nexthop via fd00::2 weight 3", "nexthop via fd00::2 dev v0 weight 3"},
     {6, "blackhole 2001:db8::/32 table 9", "blackhole 2001:db8::/32 dev lo table 9 proto 119"},
     {6, "blackhole default table 9", "blackhole default dev lo table 9 proto 119"},
-}, RULES[] = {
+};
+
+static const struct kernel_case RULES[] = {
     {4, "from 10.0.0.50 table 100", "32000:\tfrom 10.0.0.50 lookup 100 proto 119"},
     {4, "from 192.168.2.9/24 to 192.0.2.0/24 table 1 preference 39", "39:\tfrom 192.168.2.0/24 to 192.0.2.0/24 lookup 1 proto 119"},
     {4, "not from 10.0.0.0/8 fwmark 0x10/0xff iif v0 lookup 70000", "32000:\tnot from 10.0.0.0/8 fwmark 0x10/0xff iif v0 lookup 70000 proto 119"},
@@ -136,20 +143,23 @@ static const struct
     {6, "from fd00::50 table 100", "32000:\tfrom fd00::50 lookup 100 proto 119"},
     {6, "fwmark 1 table 100", "32000:\tfrom all fwmark 0x1 lookup 100 proto 119"},
 };
-#define SHOWN "ip -4 route show table all; ip -6 route show table all; ip -4 rule; ip -6 rule"
+/* clang-format on */
 
-static char *settled(void)
+#define SHOW_ROUTES_AND_RULES "ip -4 route show table all; ip -6 route show table all; ip -4 rule; ip -6 rule"
+
+static char *list_routes_once_stable(void)
 {
     wait_says("ip -6 route show table local", "multicast ff00::/8 dev v0");
     wait_says("ip -6 route show table local", "multicast ff00::/8 dev v1");
     wait_says("ip -6 route show table local", "local fd00::9");
     wait_says("ip -6 route show table local", "local fd01::9");
-    return output(SHOWN);
+    return output(SHOW_ROUTES_AND_RULES);
 }
 
-static void prepare(void)
+static void set_up_veth_pair(void)
 {
-    sh("ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 addrgenmode none && ip link set v1 addrgenmode none &&"
+    sh("ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 addrgenmode none && ip "
+       "link set v1 addrgenmode none &&"
        " ip link set v0 up && ip link set v1 up && ip addr add 10.0.0.9/24 dev v0 &&"
        " ip addr add 10.1.0.9/24 dev v1 && ip addr add fd00::9/64 dev v0 nodad &&"
        " ip addr add fd01::9/64 dev v1 nodad");
@@ -157,91 +167,95 @@ static void prepare(void)
     wait_up("v1");
 }
 
-static void test_in_the_kernel(void **state)
+static void test_routes_and_rules_are_added_once_and_removed(void **state)
 {
     (void)state;
     if (!netns_available()) {
         skip();
     }
-    prepare();
-    char *before = settled();
+    set_up_veth_pair();
+    char *before = list_routes_once_stable();
 
-    for (size_t i = 0; i < COUNT(ROUTES); i++) {
-        struct gateway gateway = gateway_of(ROUTES[i].text, ROUTES[i].family);
-        for (int twice = 0; twice < 2; twice++) {
+    for (size_t i = 0; i < LENGTH(ROUTES); i++) {
+        struct gateway gateway = parse_gateway_route(ROUTES[i].text, ROUTES[i].family);
+        for (int attempt = 0; attempt < 2; attempt++) {
             int err = gateway_set(&gateway, true, NULL);
-            if (err != (twice ? ROUTE_THERE : 0) || !says(SHOWN, ROUTES[i].shown)) {
-                fail_msg("%s: %d\n%s", ROUTES[i].text, err, output(SHOWN));
+            if (err != (attempt ? GATEWAY_EXISTS : 0) || !says(SHOW_ROUTES_AND_RULES, ROUTES[i].shown)) {
+                fail_msg("%s: %d\n%s", ROUTES[i].text, err, output(SHOW_ROUTES_AND_RULES));
             }
         }
         assert_int_equal(gateway_set(&gateway, false, NULL), 0);
-        char *after = output(SHOWN);
+        char *after = output(SHOW_ROUTES_AND_RULES);
         assert_string_equal(after, before);
         free(after);
     }
-    for (size_t i = 0; i < COUNT(RULES); i++) {
-        struct vip_rule rule = rule_of(RULES[i].text);
-        for (int twice = 0; twice < 2; twice++) {
+    for (size_t i = 0; i < LENGTH(RULES); i++) {
+        struct vip_rule rule = parse_policy_rule(RULES[i].text);
+        for (int attempt = 0; attempt < 2; attempt++) {
             int err = gateway_set_rule(&rule, RULES[i].family, true, NULL);
-            if (err != (twice ? ROUTE_THERE : 0) || !says(SHOWN, RULES[i].shown)) {
-                fail_msg("%s: %d\n%s", RULES[i].text, err, output(SHOWN));
+            if (err != (attempt ? GATEWAY_EXISTS : 0) || !says(SHOW_ROUTES_AND_RULES, RULES[i].shown)) {
+                fail_msg("%s: %d\n%s", RULES[i].text, err, output(SHOW_ROUTES_AND_RULES));
             }
         }
         assert_int_equal(gateway_set_rule(&rule, RULES[i].family, false, NULL), 0);
-        char *after = output(SHOWN);
+        char *after = output(SHOW_ROUTES_AND_RULES);
         assert_string_equal(after, before);
         free(after);
     }
     free(before);
 }
 
-/* Two interfaces in one subnet: the kernel answers by the first, and may drop what comes by the second for that. */
-static int takes_by(const char *dev)
+/* Looks up the route of a packet for 10.0.0.8 that arrives on `dev`. Both interfaces are in the packet's
+ * subnet. The kernel replies through the first, so a strict rp_filter drops what arrives on the second. */
+static int look_up_incoming_packet(const char *dev)
 {
-    return route_follow(&(struct route_packet){.from = address("10.0.0.5"), .to = address("10.0.0.8"), .comes_by = (int)if_nametoindex(dev)});
+    return route_follow(&(struct route_packet){
+        .from = address("10.0.0.5"), .to = address("10.0.0.8"), .comes_by = (int)if_nametoindex(dev)});
 }
 
-static void test_what_the_kernel_takes(void **state)
+static void test_route_lookup_detects_strict_rp_filter(void **state)
 {
 
     (void)state;
     if (!netns_available()) {
         skip();
     }
-    prepare();
+    set_up_veth_pair();
     sh("ip addr add 10.0.0.8/24 dev v1 && sysctl -qw net.ipv4.conf.all.rp_filter=1");
-    assert_int_equal(takes_by("v0"), 0);
-    int err = takes_by("v1");
+    assert_int_equal(look_up_incoming_packet("v0"), 0);
+    int err = look_up_incoming_packet("v1");
     assert_true(err == -EINVAL || err == -EXDEV);
     sh("sysctl -qw net.ipv4.conf.v1.rp_filter=2");
-    assert_int_equal(takes_by("v1"), 0);
+    assert_int_equal(look_up_incoming_packet("v1"), 0);
 }
 
-/* What a killed daemon left goes, and nothing else: the host has the same routes and rules itself. */
-static void test_flush(void **state)
+/* gateway_flush() removes what a killed daemon has left, and keeps the host's own identical routes
+ * and rules. */
+static void test_flush_removes_only_marked_routes_and_rules(void **state)
 {
     (void)state;
     if (!netns_available()) {
         skip();
     }
-    prepare();
-    sh("ip route add default via 10.0.0.1 && ip route add 192.0.2.0/24 via 10.0.0.1 table 100 && ip rule add from 10.0.0.50 table 100 priority 32000 &&"
+    set_up_veth_pair();
+    sh("ip route add default via 10.0.0.1 && ip route add 192.0.2.0/24 via 10.0.0.1 table 100 && ip rule add "
+       "from 10.0.0.50 table 100 priority 32000 &&"
        " ip -6 route add blackhole 2001:db8::/32 table 9 && ip -6 rule add from fd00::50 table 9");
-    char *before = settled();
+    char *before = list_routes_once_stable();
 
-    for (size_t i = 0; i < COUNT(ROUTES); i++) {
-        struct gateway gateway = gateway_of(ROUTES[i].text, ROUTES[i].family);
-        assert_true(gateway_set(&gateway, true, NULL) >= 0); /* the host may have it */
+    for (size_t i = 0; i < LENGTH(ROUTES); i++) {
+        struct gateway gateway = parse_gateway_route(ROUTES[i].text, ROUTES[i].family);
+        assert_true(gateway_set(&gateway, true, NULL) >= 0); /* The host may already have the same route. */
     }
-    for (size_t i = 0; i < COUNT(RULES); i++) {
-        struct vip_rule rule = rule_of(RULES[i].text);
+    for (size_t i = 0; i < LENGTH(RULES); i++) {
+        struct vip_rule rule = parse_policy_rule(RULES[i].text);
         assert_int_equal(gateway_set_rule(&rule, RULES[i].family, true, NULL), 0);
     }
-    struct vip_rule same = rule_of("from 10.0.0.50 table 100");
+    struct vip_rule same = parse_policy_rule("from 10.0.0.50 table 100");
     assert_int_equal(gateway_set_rule(&same, 4, false, NULL), 0);
     assert_true(says("ip rule", "32000:\tfrom 10.0.0.50 lookup 100\n"));
     assert_int_equal(gateway_flush(GATEWAY_MARK), 0);
-    char *after = output(SHOWN);
+    char *after = output(SHOW_ROUTES_AND_RULES);
     assert_string_equal(after, before);
     free(after);
     free(before);
@@ -250,11 +264,11 @@ static void test_flush(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_vrf),
-        cmocka_unit_test(test_in_the_kernel),
-        cmocka_unit_test(test_flush),
-        cmocka_unit_test(test_what_the_kernel_takes),
+        cmocka_unit_test(test_invalid_routes_and_rules_are_rejected),
+        cmocka_unit_test(test_route_in_missing_vrf_is_not_added),
+        cmocka_unit_test(test_routes_and_rules_are_added_once_and_removed),
+        cmocka_unit_test(test_flush_removes_only_marked_routes_and_rules),
+        cmocka_unit_test(test_route_lookup_detects_strict_rp_filter),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
-/* arp_announce of the interface below virtual MAC addresses (io/net/netlink_vmac.c), in a kernel of one's own: 2 as long as there is one, then
- * what it was, also where another run of the daemon removes what a killed one left. */
+/* Tests arp_announce on the lower interface of virtual MAC addresses (io/net/netlink_vmac.c), in a network
+ * namespace. The value is 2 while a macvlan exists, and is restored afterwards, even by a
+ * restarted daemon. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,72 +14,78 @@
 #include "io/process/worker.h"
 #include "netns.h"
 
-#define SETTING "/proc/sys/net/ipv4/conf/v0/arp_announce"
+#define ARP_ANNOUNCE_FILE "/proc/sys/net/ipv4/conf/v0/arp_announce"
 
 static uv_loop_t loop;
 static struct worker *worker;
 static struct netlink *netlink;
 
-static void nothing(void *ud)
+static void ignore_notification(void *ud)
 {
 }
 
-static void no_address(void *ud, const struct addr *addr, bool present, bool marked)
+static void ignore_address_change(void *ud, const struct addr *addr, bool present, bool marked)
 {
 }
 
-static void no_hardware(void *ud, const char *dev)
+static void ignore_mac_change(void *ud, const char *dev)
 {
 }
 
-static void begin(void)
+static void open_netlink(void)
 {
-    static const struct netlink_ops OPS = {.links = nothing, .address = no_address, .resync = nothing, .hardware = no_hardware, .filter_gone = nothing, .path_gone = nothing};
+    static const struct netlink_ops OPS = {.links = ignore_notification,
+                                           .address = ignore_address_change,
+                                           .resync = ignore_notification,
+                                           .hardware = ignore_mac_change,
+                                           .filter_gone = ignore_notification,
+                                           .path_gone = ignore_notification};
     struct netlink_config config = {.worker = worker};
 
     assert_int_equal(netlink_init(&netlink, &loop, &config, &OPS, NULL), 0);
 }
 
-/* As a killed daemon: what it made stays. */
-static void end(void)
+/* Closes the netlink object as if the daemon had been killed, so its addresses and macvlans remain. */
+static void close_netlink_without_cleanup(void)
 {
     netlink_close(netlink);
     uv_run(&loop, UV_RUN_DEFAULT);
 }
 
-static int setup(void **state)
+static int set_up_namespace_and_netlink(void **state)
 {
     close(netns_new());
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(worker_start(&worker, &loop), 0);
-    sh("ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && ip addr add 10.0.0.1/24 dev v0");
-    begin();
+    sh("ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && ip addr add "
+       "10.0.0.1/24 dev v0");
+    open_netlink();
     return 0;
 }
 
-static int teardown(void **state)
+static int close_netlink_and_loop(void **state)
 {
-    end();
+    close_netlink_without_cleanup();
     worker_stop(worker);
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
     return 0;
 }
 
-static void set(int value)
+static void set_arp_announce(int value)
 {
-    sh("echo %d > " SETTING, value);
+    sh("echo %d > " ARP_ANNOUNCE_FILE, value);
 }
 
-static void assert_set(int value)
+static void assert_arp_announce(int value)
 {
-    char *text = output("cat " SETTING);
+    char *text = output("cat " ARP_ANNOUNCE_FILE);
 
     assert_int_equal(text[0] - '0', value);
     free(text);
 }
 
-static void take(uint8_t number, const char *address)
+static void add_vip_with_virtual_mac(uint8_t number, const char *address)
 {
     const uint8_t mac[6] = {0, 0, 0x5e, 0, 1, number};
     char name[DEV_SIZE];
@@ -93,7 +100,7 @@ static void take(uint8_t number, const char *address)
     assert_int_equal(item.result, 0);
 }
 
-static void release(const char *address)
+static void remove_vip_and_macvlan(const char *address)
 {
     struct prefix prefix;
 
@@ -102,50 +109,53 @@ static void release(const char *address)
     assert_int_equal(netlink_vmac_tidy(netlink), 0);
 }
 
-static void it_comes_back_with_the_last_one(void **state)
+static void test_arp_announce_is_restored_with_last_macvlan(void **state)
 {
-    for (int before = 0; before <= 2; before++) {
-        set(before);
-        take(51, "10.0.0.51/24");
-        take(52, "10.0.0.52/24");
-        assert_set(2);
-        release("10.0.0.51");
-        assert_set(2);
-        release("10.0.0.52");
-        assert_set(before);
+    for (int original = 0; original <= 2; original++) {
+        set_arp_announce(original);
+        add_vip_with_virtual_mac(51, "10.0.0.51/24");
+        add_vip_with_virtual_mac(52, "10.0.0.52/24");
+        assert_arp_announce(2);
+        remove_vip_and_macvlan("10.0.0.51");
+        assert_arp_announce(2);
+        remove_vip_and_macvlan("10.0.0.52");
+        assert_arp_announce(original);
     }
 }
 
-static void a_later_run_puts_it_back(void **state)
+static void test_arp_announce_is_restored_after_restart(void **state)
 {
-    set(1);
-    take(51, "10.0.0.51/24");
-    end();
-    begin();
-    assert_set(2);
-    take(52, "10.0.0.52/24");
-    release("10.0.0.51");
-    end();
-    begin();
+    set_arp_announce(1);
+    add_vip_with_virtual_mac(51, "10.0.0.51/24");
+    close_netlink_without_cleanup();
+    open_netlink();
+    assert_arp_announce(2);
+    add_vip_with_virtual_mac(52, "10.0.0.52/24");
+    remove_vip_and_macvlan("10.0.0.51");
+    close_netlink_without_cleanup();
+    open_netlink();
     assert_int_equal(netlink_flush_marked(netlink, NULL, NULL), 1);
-    assert_set(1);
+    assert_arp_announce(1);
 }
 
-static void the_administrator_has_the_last_word(void **state)
+static void test_administrators_change_of_arp_announce_is_kept(void **state)
 {
-    set(0);
-    take(51, "10.0.0.51/24");
-    set(1);
-    release("10.0.0.51");
-    assert_set(1);
+    set_arp_announce(0);
+    add_vip_with_virtual_mac(51, "10.0.0.51/24");
+    set_arp_announce(1);
+    remove_vip_and_macvlan("10.0.0.51");
+    assert_arp_announce(1);
 
-    take(51, "10.0.0.51/24");
-    set(0);
-    take(52, "10.0.0.52/24"); /* needs it again, and both learn what is to come back */
-    assert_set(2);
-    release("10.0.0.52");
-    release("10.0.0.51");
-    assert_set(0);
+    add_vip_with_virtual_mac(51, "10.0.0.51/24");
+    set_arp_announce(0);
+
+    /* The second macvlan sets arp_announce to 2 again, and both macvlans save the administrator's
+     * new value. */
+    add_vip_with_virtual_mac(52, "10.0.0.52/24");
+    assert_arp_announce(2);
+    remove_vip_and_macvlan("10.0.0.52");
+    remove_vip_and_macvlan("10.0.0.51");
+    assert_arp_announce(0);
 }
 
 int main(void)
@@ -154,9 +164,12 @@ int main(void)
         return 0;
     }
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(it_comes_back_with_the_last_one, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_later_run_puts_it_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_administrator_has_the_last_word, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_arp_announce_is_restored_with_last_macvlan,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(test_arp_announce_is_restored_after_restart,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(test_administrators_change_of_arp_announce_is_kept,
+                                        set_up_namespace_and_netlink, close_netlink_and_loop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -160,7 +160,7 @@ static void queue(struct announce *an, uint16_t key, uint64_t due_ms)
 
 static void send_frame(struct announce *an, const uint8_t *frame, size_t size, int *err)
 {
-    int sent = device_send(an->handles.fd, &an->device.is, frame, size);
+    int sent = device_send_frame(an->handles.fd, &an->device.is, frame, size);
 
     if (sent < 0) {
         *err = sent;
@@ -247,7 +247,7 @@ static int send_parts(struct announce *an, uint16_t key, int parts)
 
     if (!streq(an->device.name, vip->dev)) {
         TEXT_COPY(an->device.name, vip->dev);
-        an->device.err = device_address(an->handles.fd, vip->dev, &an->device.is);
+        an->device.err = device_query_address(an->handles.fd, vip->dev, &an->device.is);
         an->device.forwards = 0;
     }
     an->free_us = MAX(an->free_us, uv_now(an->handles.loop) * 1000);

@@ -1,4 +1,5 @@
-#include "base/buffer.h"
+/* Sysctls, the hardware address and raw frames of one network interface; see device.h. */
+
 #include "io/net/device.h"
 
 #include <fcntl.h>
@@ -8,49 +9,83 @@
 #include <net/if_arp.h>
 #include <sys/ioctl.h>
 
-/* Reads it, or writes *value. */
-static int use_switch(int family, const char *dev, const char *name, int how, char *value)
+#include "base/buffer.h"
+
+#define ETHERTYPE_OFFSET (2 * ETH_ALEN)
+
+/* Opens a sysctl of the interface. Returns the descriptor or -errno. */
+static int open_sysctl(int family, const char *dev, const char *name, int flags)
 {
-    AUTO_CLOSE int fd = open(PHRASE("/proc/sys/net/ipv%d/conf/%s/%s", family, dev, name), how | O_CLOEXEC);
-    ssize_t size = fd < 0 ? -1 : how == O_RDONLY ? read(fd, value, 1) : write(fd, value, 1);
-    return size == 1 ? 0 : size < 0 ? -errno : -EIO;
+    int fd = open(PHRASE("/proc/sys/net/ipv%d/conf/%s/%s", family, dev, name), flags | O_CLOEXEC);
+
+    return fd < 0 ? -errno : fd;
 }
 
 int device_switch(int family, const char *dev, const char *name)
 {
+    AUTO_CLOSE int fd = open_sysctl(family, dev, name, O_RDONLY);
     char value = '0';
-    int err = use_switch(family, dev, name, O_RDONLY, &value);
-    return err < 0 ? err : value;
+
+    if (fd < 0) {
+        return fd;
+    }
+    ssize_t n_read = read(fd, &value, sizeof value);
+    if (n_read < 0) {
+        return -errno;
+    }
+    return n_read == 0 ? -EIO : value;
 }
 
 int device_switch_in_effect(const char *dev, const char *name)
 {
-    int all = device_switch(4, "all", name), own = device_switch(4, dev, name);
-    return MAX(all, own);
+    int value_for_all = device_switch(4, "all", name);
+    int value_for_interface = device_switch(4, dev, name);
+
+    return MAX(value_for_all, value_for_interface);
 }
 
 int device_set_switch(int family, const char *dev, const char *name, int value)
 {
-    return use_switch(family, dev, name, O_WRONLY, &(char){(char)value});
-}
+    AUTO_CLOSE int fd = open_sysctl(family, dev, name, O_WRONLY);
+    const char character = (char)value;
 
-int device_address(int fd, const char *dev, struct device_address *ret)
-{
-    struct ifreq index = {0};
-    TEXT_COPY(index.ifr_name, dev);
-    struct ifreq hardware = index;
-    if (ioctl(fd, SIOCGIFINDEX, &index) < 0 || ioctl(fd, SIOCGIFHWADDR, &hardware) < 0) {
+    if (fd < 0) {
+        return fd;
+    }
+    ssize_t n_written = write(fd, &character, sizeof character);
+    if (n_written < 0) {
         return -errno;
     }
-    *ret = (struct device_address){.ifindex = index.ifr_ifindex, .ethernet = hardware.ifr_hwaddr.sa_family == ARPHRD_ETHER};
-    memcpy(ret->mac, hardware.ifr_hwaddr.sa_data, sizeof ret->mac);
+    return n_written == 0 ? -EIO : 0;
+}
+
+int device_query_address(int fd, const char *dev, struct device_address *ret)
+{
+    struct ifreq index_request = {0};
+
+    TEXT_COPY(index_request.ifr_name, dev);
+    struct ifreq hardware_request = index_request;
+    if (ioctl(fd, SIOCGIFINDEX, &index_request) < 0) {
+        return -errno;
+    }
+    if (ioctl(fd, SIOCGIFHWADDR, &hardware_request) < 0) {
+        return -errno;
+    }
+    *ret = (struct device_address){
+        .ifindex = index_request.ifr_ifindex,
+        .ethernet = hardware_request.ifr_hwaddr.sa_family == ARPHRD_ETHER,
+    };
+    memcpy(ret->mac, hardware_request.ifr_hwaddr.sa_data, sizeof ret->mac);
     return 0;
 }
 
-int device_send(int fd, const struct device_address *device, const uint8_t *frame, size_t size)
+int device_send_frame(int fd, const struct device_address *device, const uint8_t *frame, size_t size)
 {
     struct sockaddr_ll to = {.sll_family = AF_PACKET, .sll_ifindex = device->ifindex};
 
-    memcpy(&to.sll_protocol, frame + 2 * ETH_ALEN, sizeof to.sll_protocol);
-    return sendto(fd, frame, size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to) < 0 ? -errno : 0;
+    memcpy(&to.sll_protocol, frame + ETHERTYPE_OFFSET, sizeof to.sll_protocol);
+    if (sendto(fd, frame, size, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to) < 0) {
+        return -errno;
+    }
+    return 0;
 }

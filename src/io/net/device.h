@@ -1,26 +1,37 @@
 #ifndef VIPD_IO_DEVICE_H
 #define VIPD_IO_DEVICE_H
 
-/* One interface, asked for by its name and without netlink: its switches below /proc/sys/net, its hardware address, and frames that leave by it. */
+/* Access to one network interface by its name, without netlink: its sysctls below /proc/sys/net, its index
+ * and hardware address, and the sending of raw Ethernet frames. */
 
 #include "io/net/sockaddr.h"
 
-/* The first character of a switch of IPv4 or IPv6 (family 4 or 6), or -errno. */
+/* Reads the sysctl /proc/sys/net/ipvFAMILY/conf/DEV/NAME, where `family` is 4 or 6.
+ * Returns the first character of the value, such as '1', or -errno. */
 NODISCARD int device_switch(int family, const char *dev, const char *name);
-/* What counts of a switch of IPv4: the greater one of the interface's and that for all interfaces. */
-NODISCARD int device_switch_in_effect(const char *dev, const char *name);
-NODISCARD int device_set_switch(int family, const char *dev, const char *name, int value); /* 0 or -errno */
 
+/* Reads the effective value of an IPv4 sysctl, which is the greater of the interface's value and the value
+ * for "all". Returns the value's first character, or -errno if neither can be read. */
+NODISCARD int device_switch_in_effect(const char *dev, const char *name);
+
+/* Writes the character `value`, such as '1', to a sysctl of the interface. Returns 0 or -errno. */
+NODISCARD int device_set_switch(int family, const char *dev, const char *name, int value);
+
+/* The index and the hardware address of an interface. */
 struct device_address
 {
     int ifindex;
-    bool ethernet; /* else it has no neighbours, and `mac` says nothing */
+    bool ethernet; /* Other interfaces use neither ARP nor neighbour discovery, and `mac` is meaningless. */
     uint8_t mac[6];
 };
 
-/* fd: any socket. 0 or -errno. */
-NODISCARD int device_address(int fd, const char *dev, struct device_address *ret);
-/* A whole frame of Ethernet, by a socket of AF_PACKET. 0 or -errno. */
-NODISCARD int device_send(int fd, const struct device_address *device, const uint8_t *frame, size_t size);
+/* Queries the index and the hardware address of the interface `dev` by ioctl() on `fd`, which may be any
+ * socket. Returns 0 or -errno. */
+NODISCARD int device_query_address(int fd, const char *dev, struct device_address *ret);
+
+/* Sends a complete Ethernet frame through the AF_PACKET socket `fd`, without blocking. Returns 0
+ * or -errno. */
+NODISCARD int device_send_frame(int fd, const struct device_address *device, const uint8_t *frame,
+                                size_t size);
 
 #endif

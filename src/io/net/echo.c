@@ -1,7 +1,8 @@
-/* A raw socket, with a filter for the answers to it, and for repeated echoes of others: a host may be asked much else.
+/* ICMP echoes through a raw socket; see echo.h.
  *
- * Failure modes: a neighbour that is not found is told by the kernel as an error of the socket, some three seconds later; an answer that was
- * lost is no matter of this file. */
+ * A socket filter passes only the replies to this socket's requests and the retried requests of other nodes,
+ * because a host may receive much other ICMP. If neighbour resolution fails, the kernel queues an error on
+ * the socket about three seconds later. The caller detects lost replies by its own timeout. */
 
 #include "io/net/echo.h"
 
@@ -10,70 +11,174 @@
 
 #include "wire/checksum.h"
 
-#define REPEATED 0x76697064u
-#define LOOPBACK 1 /* its index in every network namespace */
+#define RETRY_MARKER 0x76697064u /* "vipd" in ASCII */
+#define LOOPBACK_IFINDEX 1       /* The index of "lo" is the same in every network namespace. */
+#define RECEIVE_BUFFER_BYTES 128
+#define CONTROL_BUFFER_BYTES 512
+#define IPV4_HEADER_WORDS_MASK 0x0f
+#define IPV4_HEADER_WORD_BYTES 4
 
-struct packet /* in the network's order */
+/* The first sendmsg() may only report the pending error of an earlier packet, so a second one follows. */
+#define SEND_ATTEMPTS 2
+
+/* An ICMP echo request or reply, in network byte order. */
+struct echo_packet
 {
-    uint8_t type, code;
-    uint16_t checksum, id, number;
+    uint8_t type;
+    uint8_t code;
+    uint16_t checksum;
+    uint16_t id;
+    uint16_t sequence;
     uint64_t token;
-    uint32_t repeated; /* REPEATED, or it ends before this */
+    uint32_t retry_marker; /* Only a retry has this field, with the value RETRY_MARKER. */
 } __attribute__((packed));
 
-#define PLAIN_SIZE offsetof(struct packet, repeated)
+#define PLAIN_PACKET_BYTES offsetof(struct echo_packet, retry_marker)
 
-/* The one control message that goes with a packet, of either family. */
-struct packet_info
+/* An IP_PKTINFO or IPV6_PKTINFO control message. */
+struct pktinfo_message
 {
     struct cmsghdr header;
     union
     {
-        struct in_pktinfo four;
-        struct in6_pktinfo six;
+        struct in_pktinfo ipv4;
+        struct in6_pktinfo ipv6;
     };
 };
 
-int echo_open(struct echo *echo)
+/* The socket constants and ICMP types that differ between IPv4 and IPv6. */
+struct family_constants
 {
-    bool four = echo->family == 4;
+    int protocol;
+    int level;
+    int recverr_option;
+    int pktinfo_option;
+    int pktinfo_type;
+    uint8_t request_type;
+    uint8_t reply_type;
+};
+
+static const struct family_constants *get_family_constants(const struct echo *echo)
+{
+    static const struct family_constants IPV4 = {
+        .protocol = IPPROTO_ICMP,
+        .level = SOL_IP,
+        .recverr_option = IP_RECVERR,
+        .pktinfo_option = IP_PKTINFO,
+        .pktinfo_type = IP_PKTINFO,
+        .request_type = ICMP_ECHO,
+        .reply_type = ICMP_ECHOREPLY,
+    };
+    static const struct family_constants IPV6 = {
+        .protocol = IPPROTO_ICMPV6,
+        .level = SOL_IPV6,
+        .recverr_option = IPV6_RECVERR,
+        .pktinfo_option = IPV6_RECVPKTINFO,
+        .pktinfo_type = IPV6_PKTINFO,
+        .request_type = ICMP6_ECHO_REQUEST,
+        .reply_type = ICMP6_ECHO_REPLY,
+    };
+
+    return echo->family == 4 ? &IPV4 : &IPV6;
+}
+
+/* ---------------------------------------------------------------- opening the socket */
+
+static int attach_icmp_filter(const struct echo *echo, int fd)
+{
+    const struct family_constants *constants = get_family_constants(echo);
     struct sock_filter filter[] = {
-        BPF_STMT(four ? BPF_LDX | BPF_B | BPF_MSH : BPF_LDX | BPF_IMM, 0), /* of IPv4 it sees the IP header */
-        BPF_STMT(BPF_LD | BPF_B | BPF_IND, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, four ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY, 0, 2),
-        BPF_STMT(BPF_LD | BPF_H | BPF_IND, offsetof(struct packet, id)),
+        /* Register X gets the offset of the ICMP header. Only a raw IPv4 socket receives the IP header. */
+        BPF_STMT(echo->family == 4 ? BPF_LDX | BPF_B | BPF_MSH : BPF_LDX | BPF_IMM, 0),
+        BPF_STMT(BPF_LD | BPF_B | BPF_IND, offsetof(struct echo_packet, type)),
+        /* An echo reply passes the filter if it has this socket's identifier. */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, constants->reply_type, 0, 2),
+        BPF_STMT(BPF_LD | BPF_H | BPF_IND, offsetof(struct echo_packet, id)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, echo->id, 3, 4),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, four ? ICMP_ECHO : ICMP6_ECHO_REQUEST, echo->answers ? 0 : 3, 3),
-        BPF_STMT(BPF_LD | BPF_W | BPF_IND, PLAIN_SIZE),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, REPEATED, 0, 1),
+        /* An echo request passes the filter if it is a retry and this socket replies to retries. */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, constants->request_type, echo->answers ? 0 : 3, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_IND, offsetof(struct echo_packet, retry_marker)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RETRY_MARKER, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
-    AUTO_CLOSE int fd = socket_open(socket_family(echo->family), SOCK_RAW, four ? IPPROTO_ICMP : (int)IPPROTO_ICMPV6);
-    int err = fd < 0 ? fd : socket_filter(fd, filter, LENGTH(filter)), level = four ? SOL_IP : SOL_IPV6;
 
-    err = err ? err : socket_set(fd, level, four ? IP_RECVERR : IPV6_RECVERR, 1);
-    err = err ? err : socket_set(fd, level, four ? IP_PKTINFO : IPV6_RECVPKTINFO, 1);
-    return echo->fd = err ? err : fd_take(&fd);
+    return socket_filter(fd, filter, LENGTH(filter));
 }
 
-/* ---------------------------------------------------------------- out */
-
-static int send_packet(const struct echo *echo, struct sockaddr_storage *to, const struct echo_source *source, struct packet packet)
+/* Opens a raw ICMP socket with its filter and options. Returns the descriptor or -errno. */
+static int open_icmp_socket(const struct echo *echo)
 {
-    bool four = echo->family == 4;
-    struct packet_info info = {.header = {.cmsg_level = four ? SOL_IP : SOL_IPV6,
-                                          .cmsg_type = four ? IP_PKTINFO : IPV6_PKTINFO,
-                                          .cmsg_len = CMSG_LEN(four ? sizeof info.four : sizeof info.six)}};
-    struct iovec vector = {.iov_base = &packet, .iov_len = packet.repeated ? sizeof packet : PLAIN_SIZE};
-    const struct msghdr header = {
-        .msg_name = to, .msg_namelen = sizeof *to, .msg_iov = &vector, .msg_iovlen = 1, .msg_control = &info, .msg_controllen = info.header.cmsg_len};
+    const struct family_constants *constants = get_family_constants(echo);
+    AUTO_CLOSE int fd = socket_open(socket_family(echo->family), SOCK_RAW, constants->protocol);
 
-    memcpy(four ? (void *)&info.four.ipi_spec_dst : (void *)&info.six.ipi6_addr, source->from.bytes, four ? 4 : 16);
-    *(four ? (unsigned *)&info.four.ipi_ifindex : &info.six.ipi6_ifindex) = source->ifindex;
+    if (fd < 0) {
+        return fd;
+    }
+    int err = attach_icmp_filter(echo, fd);
+    if (err < 0) {
+        return err;
+    }
+    err = socket_set(fd, constants->level, constants->recverr_option, 1);
+    if (err < 0) {
+        return err;
+    }
+    err = socket_set(fd, constants->level, constants->pktinfo_option, 1);
+    if (err < 0) {
+        return err;
+    }
+    return fd_take(&fd);
+}
+
+int echo_open(struct echo *echo)
+{
+    echo->fd = open_icmp_socket(echo);
+    return echo->fd;
+}
+
+/* ---------------------------------------------------------------- sending packets */
+
+static void fill_pktinfo(const struct echo *echo, const struct echo_source *source,
+                         struct pktinfo_message *info)
+{
+    const struct family_constants *constants = get_family_constants(echo);
+
+    memset(info, 0, sizeof *info);
+    info->header.cmsg_level = constants->level;
+    info->header.cmsg_type = constants->pktinfo_type;
+    if (echo->family == 4) {
+        info->header.cmsg_len = CMSG_LEN(sizeof info->ipv4);
+        info->ipv4.ipi_ifindex = (int)source->ifindex;
+        memcpy(&info->ipv4.ipi_spec_dst, source->from.bytes, sizeof info->ipv4.ipi_spec_dst);
+    } else {
+        info->header.cmsg_len = CMSG_LEN(sizeof info->ipv6);
+        info->ipv6.ipi6_ifindex = source->ifindex;
+        memcpy(&info->ipv6.ipi6_addr, source->from.bytes, sizeof info->ipv6.ipi6_addr);
+    }
+}
+
+static int send_icmp_packet(const struct echo *echo, struct sockaddr_storage *to,
+                            const struct echo_source *source, struct echo_packet packet)
+{
+    struct pktinfo_message info;
+
+    fill_pktinfo(echo, source, &info);
+    size_t size = packet.retry_marker != 0 ? sizeof packet : PLAIN_PACKET_BYTES;
+    struct iovec vector = {.iov_base = &packet, .iov_len = size};
+    const struct msghdr header = {
+        .msg_name = to,
+        .msg_namelen = sizeof *to,
+        .msg_iov = &vector,
+        .msg_iovlen = 1,
+        .msg_control = &info,
+        .msg_controllen = info.header.cmsg_len,
+    };
+
     packet.checksum = 0;
-    packet.checksum = four ? htons(checksum_of((const uint8_t *)&packet, vector.iov_len)) : 0; /* IPv6: the kernel's work */
-    for (int i = 0; i < 2; i++) { /* an earlier packet's error comes first, once */
+    if (echo->family == 4) { /* The kernel computes the checksum of ICMPv6 itself. */
+        packet.checksum = htons(checksum_of((const uint8_t *)&packet, size));
+    }
+    for (int i = 0; i < SEND_ATTEMPTS; i++) {
         if (sendmsg(echo->fd, &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
             return 0;
         }
@@ -81,72 +186,166 @@ static int send_packet(const struct echo *echo, struct sockaddr_storage *to, con
     return -errno;
 }
 
-int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source, const struct echo_tag *tag)
+int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source,
+              const struct echo_tag *tag)
 {
-    const struct packet packet = {.type = echo->family == 4 ? ICMP_ECHO : ICMP6_ECHO_REQUEST,
-                                  .id = htons(echo->id),
-                                  .number = htons(tag->number),
-                                  .token = tag->token,
-                                  .repeated = tag->repeated ? htonl(REPEATED) : 0};
-    struct sockaddr_storage name;
+    static const struct echo_source ANY_SOURCE = {0};
+    const struct echo_packet packet = {
+        .type = get_family_constants(echo)->request_type,
+        .id = htons(echo->id),
+        .sequence = htons(tag->number),
+        .token = tag->token,
+        .retry_marker = htonl(tag->repeated ? RETRY_MARKER : 0),
+    };
+    struct sockaddr_storage destination;
 
-    (void)sockaddr_from(&(struct endpoint){.addr = *to}, &name);
-    return echo->fd < 0 ? echo->fd : send_packet(echo, &name, source ? source : &(struct echo_source){0}, packet);
+    if (echo->fd < 0) {
+        return echo->fd;
+    }
+    (void)sockaddr_from(&(struct endpoint){.addr = *to}, &destination);
+    return send_icmp_packet(echo, &destination, source != NULL ? source : &ANY_SOURCE, packet);
 }
 
-/* ---------------------------------------------------------------- in */
+/* ---------------------------------------------------------------- receiving packets */
 
-/* The address to which it came, and the interface. */
-static struct echo_source arrival(const struct echo *echo, struct msghdr *header)
+/* An echo packet from the socket's receive queue or error queue. */
+struct received_echo
 {
-    struct echo_source source = {.from.family = echo->family};
+    struct echo_packet packet;
+    size_t size;                       /* bytes of the packet without its IP header */
+    struct sockaddr_storage peer_name; /* the sender, or the destination of a request that failed */
+    struct endpoint peer;              /* the parsed form of `peer_name` */
+    struct echo_source local;          /* the local address and interface at which the packet arrived */
+};
 
-    for (struct cmsghdr *c = CMSG_FIRSTHDR(header); c; c = CMSG_NXTHDR(header, c)) {
-        const struct packet_info *info = (const void *)c;
-        if (c->cmsg_type == (echo->family == 4 ? IP_PKTINFO : IPV6_PKTINFO)) {
-            memcpy(source.from.bytes, echo->family == 4 ? (const void *)&info->four.ipi_addr : (const void *)&info->six.ipi6_addr, addr_size(&source.from));
-            source.ifindex = echo->family == 4 ? (unsigned)info->four.ipi_ifindex : info->six.ipi6_ifindex;
+enum read_result
+{
+    READ_PACKET,
+    READ_UNUSABLE, /* The packet was malformed, or recvmsg() reported the error of an earlier packet. */
+    READ_QUEUE_EMPTY,
+};
+
+/* Returns the destination address and the incoming interface of a received packet. */
+static struct echo_source parse_pktinfo(const struct echo *echo, struct msghdr *header)
+{
+    struct echo_source local = {.from.family = echo->family};
+
+    for (struct cmsghdr *control = CMSG_FIRSTHDR(header); control != NULL;
+         control = CMSG_NXTHDR(header, control)) {
+        const struct pktinfo_message *info = (const struct pktinfo_message *)control;
+        if (control->cmsg_type != get_family_constants(echo)->pktinfo_type) {
+            continue;
+        }
+        if (echo->family == 4) {
+            memcpy(local.from.bytes, &info->ipv4.ipi_addr, sizeof info->ipv4.ipi_addr);
+            local.ifindex = (unsigned)info->ipv4.ipi_ifindex;
+        } else {
+            memcpy(local.from.bytes, &info->ipv6.ipi6_addr, sizeof info->ipv6.ipi6_addr);
+            local.ifindex = info->ipv6.ipi6_ifindex;
         }
     }
-    return source;
+    return local;
 }
 
-/* An answer or, with MSG_ERRQUEUE, what was sent in vain. False: there is none. */
-static bool receive(const struct echo *echo, int flags, echo_cb *cb, void *ud)
+/* Reads one packet from the receive queue, or from the error queue if `flags` is MSG_ERRQUEUE. */
+static enum read_result read_icmp_packet(const struct echo *echo, int flags, struct received_echo *received)
 {
-    _Alignas(struct packet_info) char control[512];
-    uint8_t bytes[128] = {0};
-    struct sockaddr_storage name;
+    _Alignas(struct pktinfo_message) char control[CONTROL_BUFFER_BYTES];
+    uint8_t bytes[RECEIVE_BUFFER_BYTES] = {0};
     struct iovec vector = {.iov_base = bytes, .iov_len = sizeof bytes};
     struct msghdr header = {
-        .msg_name = &name, .msg_namelen = sizeof name, .msg_iov = &vector, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
-    struct endpoint from;
-    struct packet packet;
-    ssize_t n = recvmsg(echo->fd, &header, MSG_DONTWAIT | flags), skip = echo->family == 4 && !flags ? (bytes[0] & 15) * 4 : 0;
+        .msg_name = &received->peer_name,
+        .msg_namelen = sizeof received->peer_name,
+        .msg_iov = &vector,
+        .msg_iovlen = 1,
+        .msg_control = control,
+        .msg_controllen = sizeof control,
+    };
+    ssize_t n_bytes = recvmsg(echo->fd, &header, MSG_DONTWAIT | flags);
 
-    if (n < skip + (ssize_t)PLAIN_SIZE || !sockaddr_to(&name, &from)) {
-        return n >= 0 || errno != EAGAIN; /* an earlier packet's error is told once */
+    if (n_bytes < 0) {
+        return errno == EAGAIN ? READ_QUEUE_EMPTY : READ_UNUSABLE;
     }
-    memcpy(&packet, bytes + skip, sizeof packet);
-    const struct echo_source came = arrival(echo, &header);
-    const struct echo_tag tag = {.number = ntohs(packet.number), .token = packet.token};
-    if (flags || (packet.type != ICMP_ECHO && packet.type != ICMP6_ECHO_REQUEST)) {
-        if (packet.id == htons(echo->id)) {
-            cb(ud, &from.addr, &tag, flags ? ECHO_UNREACHABLE : came.ifindex == LOOPBACK ? ECHO_HERE : ECHO_ANSWERED);
+    size_t ip_header_bytes = 0;
+    if (echo->family == 4 && flags != MSG_ERRQUEUE) {
+        ip_header_bytes = (size_t)(bytes[0] & IPV4_HEADER_WORDS_MASK) * IPV4_HEADER_WORD_BYTES;
+    }
+    if ((size_t)n_bytes < ip_header_bytes + PLAIN_PACKET_BYTES) {
+        return READ_UNUSABLE;
+    }
+    if (!sockaddr_to(&received->peer_name, &received->peer)) {
+        return READ_UNUSABLE;
+    }
+    memcpy(&received->packet, bytes + ip_header_bytes, sizeof received->packet);
+    received->size = (size_t)n_bytes - ip_header_bytes;
+    received->local = parse_pktinfo(echo, &header);
+    return READ_PACKET;
+}
+
+/* Replies to the retried request of another node. Returns whether the local firewall dropped the reply. */
+static bool reply_and_detect_drop(const struct echo *echo, struct received_echo *request)
+{
+    if (!echo->answers || request->local.ifindex == LOOPBACK_IFINDEX) {
+        return false;
+    }
+    if (request->size != sizeof request->packet) {
+        return false;
+    }
+    /* The source of the reply is the destination of the request, as in the kernel's own reply. */
+    const struct echo_source source = {.from = request->local.from};
+    struct echo_packet reply = request->packet;
+    reply.type = get_family_constants(echo)->reply_type;
+    return send_icmp_packet(echo, &request->peer_name, &source, reply) == -EPERM;
+}
+
+static void handle_icmp_packet(const struct echo *echo, struct received_echo *received, bool is_error,
+                               echo_cb *cb, void *ud)
+{
+    const struct echo_packet *packet = &received->packet;
+    const struct echo_tag tag = {.number = ntohs(packet->sequence), .token = packet->token};
+    bool is_request = packet->type == ICMP_ECHO || packet->type == ICMP6_ECHO_REQUEST;
+
+    if (is_request && !is_error) {
+        if (reply_and_detect_drop(echo, received)) {
+            cb(ud, &received->local.from, &tag, ECHO_MUTE);
         }
-    } else if (echo->answers && came.ifindex != LOOPBACK && n == skip + (ssize_t)sizeof packet) {
-        packet.type = echo->family == 4 ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY;
-        if (send_packet(echo, &name, &(struct echo_source){.from = came.from}, packet) == -EPERM) { /* from that address of this host, as the kernel answers */
-            cb(ud, &came.from, &tag, ECHO_MUTE);
+        return;
+    }
+    if (packet->id != htons(echo->id)) {
+        return;
+    }
+    enum echo_outcome outcome = ECHO_ANSWERED;
+    if (is_error) {
+        outcome = ECHO_UNREACHABLE;
+    } else if (received->local.ifindex == LOOPBACK_IFINDEX) {
+        outcome = ECHO_HERE;
+    }
+    cb(ud, &received->peer.addr, &tag, outcome);
+}
+
+/* Handles up to `max` packets of the receive queue, or of the error queue if `flags` is MSG_ERRQUEUE. */
+static void drain_socket_queue(const struct echo *echo, int flags, unsigned max, echo_cb *cb, void *ud)
+{
+    for (unsigned i = 0; i < max; i++) {
+        struct received_echo received;
+
+        if (echo->fd < 0) {
+            return;
+        }
+        switch (read_icmp_packet(echo, flags, &received)) {
+        case READ_PACKET:
+            handle_icmp_packet(echo, &received, flags == MSG_ERRQUEUE, cb, ud);
+            break;
+        case READ_UNUSABLE:
+            break;
+        case READ_QUEUE_EMPTY:
+            return;
         }
     }
-    return true;
 }
 
 void echo_receive(const struct echo *echo, unsigned max, echo_cb *cb, void *ud)
 {
-    for (unsigned i = 0; i < max && echo->fd >= 0 && receive(echo, MSG_ERRQUEUE, cb, ud); i++) {
-    }
-    for (unsigned i = 0; i < max && echo->fd >= 0 && receive(echo, 0, cb, ud); i++) {
-    }
+    drain_socket_queue(echo, MSG_ERRQUEUE, max, cb, ud);
+    drain_socket_queue(echo, 0, max, cb, ud);
 }

@@ -1,54 +1,60 @@
 #ifndef VIPD_IO_ECHO_H
 #define VIPD_IO_ECHO_H
 
-/* ICMP echoes (RFC 792, RFC 4443) by the kernel's ordinary routing, many at a time. Answers wait in the sockets until they are asked for, so
- * that each costs no turn of the loop.
+/* Sends ICMP echo requests (RFC 792, RFC 4443) through the kernel's normal routing, many at a time. Replies
+ * stay in the socket until echo_receive() reads them, so a reply need not wake the event loop.
  *
- * A repeated echo also asks the daemon of the other side whether its host lets answers out: it sends the answer once more, which a firewall there
- * treats as that of the kernel, and learns whether it was dropped. */
+ * A retried request carries a marker that tests the firewall of the target. The daemon there sends a second
+ * echo reply, which the firewall treats like the kernel's reply. Unlike the kernel, that daemon learns from
+ * sendmsg() whether the reply was dropped. */
 
 #include "io/net/sockaddr.h"
 
-/* A socket of one family. */
+/* A raw ICMP socket of one address family. The caller sets all fields except `fd` before echo_open(). */
 struct echo
 {
-    int fd; /* the caller closes it; -errno: there is none, and nothing goes out */
-    uint8_t family;
-    uint16_t id;
-    bool answers; /* repeated echoes of others */
+    int fd;         /* The caller closes the socket. The value is -errno if echo_open() failed. */
+    uint8_t family; /* 4 or 6 */
+    uint16_t id;    /* the ICMP identifier of the requests that this socket sends */
+    bool answers;   /* The socket replies to the retried echo requests of other nodes. */
 };
 
-/* What goes out and comes back: a stranger does not know the token. */
+/* The data that an echo request carries and its reply repeats. */
 struct echo_tag
 {
-    uint16_t number;
-    uint64_t token;
-    bool repeated; /* earlier echoes got no answer; false of what has come */
+    uint16_t number; /* the ICMP sequence number */
+    uint64_t token;  /* a random value that prevents forged replies */
+    bool repeated;   /* The request is a retry after a timeout. The field is false in a received tag. */
 };
 
 enum echo_outcome
 {
-    ECHO_ANSWERED = 0,
-    ECHO_HERE,        /* by this very host: it has the address itself */
-    ECHO_UNREACHABLE, /* the kernel did not find the neighbour, or a router the host */
-    ECHO_MUTE,        /* `from`, an address of this host, got a repeated echo, and a firewall here drops the answer */
+    ECHO_ANSWERED = 0, /* Another host replied to the echo request. */
+    ECHO_HERE,         /* The reply came over loopback, so this host has the target address itself. */
+    ECHO_UNREACHABLE,  /* Neighbour resolution failed, or a router reported the target as unreachable. */
+    ECHO_MUTE,         /* The local firewall dropped this host's reply to a retried echo request. */
 };
 
-/* Sets `fd`, by the other members, and returns it. */
+/* Opens the socket, and stores the result in echo->fd. Returns the descriptor or -errno. */
 NODISCARD int echo_open(struct echo *echo);
 
-/* What is 0 the kernel chooses. */
+/* The source address and the outgoing interface of a packet. The kernel chooses each field that is zero. */
 struct echo_source
 {
     struct addr from;
     unsigned ifindex;
 };
 
-/* source: or NULL. 0 or -errno: nothing went out. */
-NODISCARD int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source, const struct echo_tag *tag);
+/* Sends one echo request. `source` may be NULL. Returns 0, or -errno if nothing was sent. */
+NODISCARD int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source,
+                        const struct echo_tag *tag);
 
-/* Calls cb for what has come since, at most `max` answers and as many errors; `from` is whom the echo was sent to. */
-typedef void echo_cb(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome);
+/* Receives the outcome of one echo request, whose destination address was `from`. */
+typedef void echo_cb(void *ud, const struct addr *from, const struct echo_tag *tag,
+                     enum echo_outcome outcome);
+
+/* Reads up to `max` queued errors and up to `max` packets without blocking, and calls `cb` for
+ * each outcome. */
 void echo_receive(const struct echo *echo, unsigned max, echo_cb *cb, void *ud);
 
 #endif

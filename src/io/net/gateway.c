@@ -1,54 +1,94 @@
+/* Adds and removes the routes and rules of VIPs through rtnetlink; see gateway.h. */
+
 #include "io/net/gateway.h"
 
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
-/* This metric puts an IPv6 route before all routes that have a default metric, also those of router advertisements. */
+/* This metric puts an IPv6 route before all routes that have a default metric, also those of router
+ * advertisements. */
 #define IPV6_DEFAULT_METRIC 1
 
 /* A dump can miss entries while others are deleted, so a flush repeats until it finds nothing. */
 #define FLUSH_ROUNDS_MAX 16
 
 /* Converts the kernel's result into the result of gateway_set() and gateway_set_rule(). */
-static int result_of_change(int err, bool adds)
+static int translate_change_result(int err, bool adds)
 {
     if (adds) {
-        return err == -EEXIST ? ROUTE_THERE : err;
+        return err == -EEXIST ? GATEWAY_EXISTS : err;
     }
     bool was_absent = err == -ESRCH || err == -ENODEV || err == -ENOENT;
     return was_absent ? 0 : err;
 }
 
-/* The headers of routes and rules have only eight bits for the table. An attribute carries the full number. */
-static uint8_t table_for_header(uint32_t table)
+/* The headers of routes and rules have only eight bits for the table. An attribute carries the
+ * full number. */
+static uint8_t clamp_table_for_header(uint32_t table)
 {
     return table <= UINT8_MAX ? (uint8_t)table : RT_TABLE_UNSPEC;
 }
 
 /* ------------------------------------------------------------------ routes */
 
-static int put_metrics(struct nl_msg *request, const struct vip_route *route)
+static int map_metric_to_rtax(enum vip_route_metric metric)
 {
-    static const uint8_t ATTRIBUTES[VIP_ROUTE_METRICS_N] = {
-        [VIP_ROUTE_MTU] = RTAX_MTU,           [VIP_ROUTE_ADVMSS] = RTAX_ADVMSS,     [VIP_ROUTE_WINDOW] = RTAX_WINDOW,
-        [VIP_ROUTE_HOPLIMIT] = RTAX_HOPLIMIT, [VIP_ROUTE_INITCWND] = RTAX_INITCWND, [VIP_ROUTE_INITRWND] = RTAX_INITRWND,
-        [VIP_ROUTE_QUICKACK] = RTAX_QUICKACK,
-    };
+    switch (metric) {
+    case VIP_ROUTE_MTU:
+        return RTAX_MTU;
+    case VIP_ROUTE_ADVMSS:
+        return RTAX_ADVMSS;
+    case VIP_ROUTE_WINDOW:
+        return RTAX_WINDOW;
+    case VIP_ROUTE_HOPLIMIT:
+        return RTAX_HOPLIMIT;
+    case VIP_ROUTE_INITCWND:
+        return RTAX_INITCWND;
+    case VIP_ROUTE_INITRWND:
+        return RTAX_INITRWND;
+    case VIP_ROUTE_QUICKACK:
+        return RTAX_QUICKACK;
+    }
+    abort();
+}
+
+static uint8_t map_route_kind_to_rtm_type(enum vip_route_kind kind)
+{
+    switch (kind) {
+    case VIP_ROUTE_UNICAST:
+        return RTN_UNICAST;
+    case VIP_ROUTE_BLACKHOLE:
+        return RTN_BLACKHOLE;
+    case VIP_ROUTE_UNREACHABLE:
+        return RTN_UNREACHABLE;
+    case VIP_ROUTE_PROHIBIT:
+        return RTN_PROHIBIT;
+    case VIP_ROUTE_THROW:
+        return RTN_THROW;
+    }
+    abort();
+}
+
+static int put_route_metrics(struct nl_msg *request, const struct vip_route *route)
+{
     struct nlattr *metrics = nla_nest_start(request, RTA_METRICS);
 
     if (metrics == NULL) {
         return -EMSGSIZE;
     }
     for (int i = 0; i < VIP_ROUTE_METRICS_N; i++) {
-        if (route->metrics[i] != 0 && nla_put_u32(request, ATTRIBUTES[i], route->metrics[i]) < 0) {
+        if (route->metrics[i] == 0) {
+            continue;
+        }
+        if (nla_put_u32(request, map_metric_to_rtax((enum vip_route_metric)i), route->metrics[i]) < 0) {
             return -EMSGSIZE;
         }
     }
-    nla_nest_end(request, metrics); /* libnl drops the attribute if it is empty. */
+    nla_nest_end(request, metrics); /* libnl drops RTA_METRICS if it contains no metric. */
     return 0;
 }
 
-static int put_gateway(struct nl_msg *request, const struct addr *gateway)
+static int put_gateway_attribute(struct nl_msg *request, const struct addr *gateway)
 {
     if (gateway->family != 0 && nlsock_put_addr(request, RTA_GATEWAY, gateway) < 0) {
         return -EMSGSIZE;
@@ -56,7 +96,7 @@ static int put_gateway(struct nl_msg *request, const struct addr *gateway)
     return 0;
 }
 
-static int put_multipath(struct nl_msg *request, const struct gateway *gateway)
+static int put_multipath_attribute(struct nl_msg *request, const struct gateway *gateway)
 {
     const struct vip_route *route = &gateway->route;
     struct nlattr *multipath = nla_nest_start(request, RTA_MULTIPATH);
@@ -66,7 +106,10 @@ static int put_multipath(struct nl_msg *request, const struct gateway *gateway)
     }
     for (int i = 0; i < route->n_hops; i++) {
         struct rtnexthop *hop = nlmsg_reserve(request, sizeof *hop, NLMSG_ALIGNTO);
-        if (hop == NULL || put_gateway(request, &route->hops[i].via) < 0) {
+        if (hop == NULL) {
+            return -EMSGSIZE;
+        }
+        if (put_gateway_attribute(request, &route->hops[i].via) < 0) {
             return -EMSGSIZE;
         }
         *hop = (struct rtnexthop){
@@ -80,18 +123,18 @@ static int put_multipath(struct nl_msg *request, const struct gateway *gateway)
     return 0;
 }
 
-static int put_next_hops(struct nl_msg *request, const struct gateway *gateway)
+static int put_next_hop_attributes(struct nl_msg *request, const struct gateway *gateway)
 {
     if (gateway->route.n_hops == 0) {
         return 0;
     }
     if (gateway->route.n_hops > 1) {
-        return put_multipath(request, gateway);
+        return put_multipath_attribute(request, gateway);
     }
     if (gateway->ifindex[0] != 0 && nla_put_u32(request, RTA_OIF, (uint32_t)gateway->ifindex[0]) < 0) {
         return -EMSGSIZE;
     }
-    return put_gateway(request, &gateway->route.hops[0].via);
+    return put_gateway_attribute(request, &gateway->route.hops[0].via);
 }
 
 static int put_route_attributes(struct nl_msg *request, const struct gateway *gateway, uint32_t table)
@@ -112,16 +155,16 @@ static int put_route_attributes(struct nl_msg *request, const struct gateway *ga
     if (metric != 0) {
         NLA_PUT_U32(request, RTA_PRIORITY, metric);
     }
-    if (put_metrics(request, route) < 0) {
+    if (put_route_metrics(request, route) < 0) {
         return -EMSGSIZE;
     }
-    return put_next_hops(request, gateway);
+    return put_next_hop_attributes(request, gateway);
 
 nla_put_failure:
     return -EMSGSIZE;
 }
 
-static uint8_t scope_of_route(const struct gateway *gateway)
+static uint8_t choose_route_scope(const struct gateway *gateway)
 {
     const struct vip_route *route = &gateway->route;
 
@@ -132,28 +175,26 @@ static uint8_t scope_of_route(const struct gateway *gateway)
     return is_on_link ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
 }
 
-static int change_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
+static int add_or_delete_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
 {
-    static const uint8_t TYPES[] = {
-        [VIP_ROUTE_UNICAST] = RTN_UNICAST,   [VIP_ROUTE_BLACKHOLE] = RTN_BLACKHOLE, [VIP_ROUTE_UNREACHABLE] = RTN_UNREACHABLE,
-        [VIP_ROUTE_PROHIBIT] = RTN_PROHIBIT, [VIP_ROUTE_THROW] = RTN_THROW,
-    };
     const struct vip_route *route = &gateway->route;
     const uint32_t table = route->table != 0 ? route->table : RT_TABLE_MAIN;
     const struct rtmsg header = {
         .rtm_family = socket_family(gateway->family),
         .rtm_dst_len = route->to.len,
-        .rtm_table = table_for_header(table),
+        .rtm_table = clamp_table_for_header(table),
         .rtm_tos = route->tos,
         .rtm_protocol = gateway->mark != 0 ? gateway->mark : GATEWAY_MARK,
-        .rtm_scope = scope_of_route(gateway),
-        .rtm_type = TYPES[route->kind],
+        .rtm_scope = choose_route_scope(gateway),
+        .rtm_type = map_route_kind_to_rtm_type(route->kind),
         .rtm_flags = route->n_hops == 1 && route->hops[0].onlink ? RTNH_F_ONLINK : 0,
     };
-    /* Without NLM_F_APPEND, the kernel puts an IPv4 route before the others with the same destination and metric. */
+    /* Without NLM_F_APPEND, the kernel puts an IPv4 route before the others with the same destination and
+     * metric. */
     const int add_flags = gateway->family == 6 ? NLM_F_CREATE | NLM_F_EXCL : NLM_F_CREATE;
-    AUTO_NLMSG struct nl_msg *request =
-        nlsock_new_message(adds ? RTM_NEWROUTE : RTM_DELROUTE, adds ? add_flags : 0, &header, sizeof header);
+    const int type = adds ? RTM_NEWROUTE : RTM_DELROUTE;
+    const int flags = adds ? add_flags : 0;
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
 
     if (request == NULL) {
         return -ENOMEM;
@@ -165,7 +206,8 @@ static int change_route(const struct gateway *gateway, bool adds, struct kernel_
     return nlsock_change(request, ret_reason);
 }
 
-/* Clears the interface of each next hop for which the user named only a gateway. Returns whether there was one. */
+/* Clears the interface of each next hop for which the user named only a gateway. Returns whether any
+ * interface was cleared. */
 static bool clear_implied_interfaces(struct gateway *gateway)
 {
     bool cleared = false;
@@ -180,16 +222,21 @@ static bool clear_implied_interfaces(struct gateway *gateway)
     return cleared;
 }
 
-/* Tries the VIP's interface first. If the kernel refuses that, it may find the gateways on another interface. */
-static int change_route_on_any_interface(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
+/* Adds or deletes a route, first with the VIP's interface for its gateways. If the kernel rejects that, a
+ * second request leaves the choice of the interface to the kernel. */
+static int change_route_on_any_interface(const struct gateway *gateway, bool adds,
+                                         struct kernel_reason *ret_reason)
 {
     struct gateway anywhere = *gateway;
-    int err = change_route(gateway, adds, ret_reason);
+    int err = add_or_delete_route(gateway, adds, ret_reason);
 
-    if (err == 0 || err == -EEXIST || !clear_implied_interfaces(&anywhere)) {
+    if (err == 0 || err == -EEXIST) {
         return err;
     }
-    int second_err = change_route(&anywhere, adds, NULL);
+    if (!clear_implied_interfaces(&anywhere)) {
+        return err;
+    }
+    int second_err = add_or_delete_route(&anywhere, adds, NULL);
     if (!adds || second_err == 0 || second_err == -EEXIST) {
         return second_err;
     }
@@ -200,18 +247,36 @@ int gateway_set(const struct gateway *gateway, bool adds, struct kernel_reason *
 {
     /* The route of a missing VRF must not end up in the main table. */
     if (gateway->route.vrf[0] != '\0' && gateway->route.table == 0) {
-        return result_of_change(-ENODEV, adds);
+        return translate_change_result(-ENODEV, adds);
     }
-    return result_of_change(change_route_on_any_interface(gateway, adds, ret_reason), adds);
+    return translate_change_result(change_route_on_any_interface(gateway, adds, ret_reason), adds);
 }
 
 /* ------------------------------------------------------------------ rules */
+
+static uint8_t map_rule_action_to_fr_act(enum vip_rule_act action)
+{
+    switch (action) {
+    case VIP_RULE_LOOKUP:
+        return FR_ACT_TO_TBL;
+    case VIP_RULE_BLACKHOLE:
+        return FR_ACT_BLACKHOLE;
+    case VIP_RULE_UNREACHABLE:
+        return FR_ACT_UNREACHABLE;
+    case VIP_RULE_PROHIBIT:
+        return FR_ACT_PROHIBIT;
+    case VIP_RULE_GOTO:
+        return FR_ACT_GOTO;
+    }
+    abort();
+}
 
 static int put_rule_selectors(struct nl_msg *request, const struct vip_rule *rule)
 {
     const struct fib_rule_uid_range uids = {.start = rule->uid_first, .end = rule->uid_last};
     const struct fib_rule_port_range source_ports = {.start = rule->sport.first, .end = rule->sport.last};
-    const struct fib_rule_port_range destination_ports = {.start = rule->dport.first, .end = rule->dport.last};
+    const struct fib_rule_port_range destination_ports = {.start = rule->dport.first,
+                                                          .end = rule->dport.last};
 
     if (rule->from.len > 0) {
         NLA_PUT(request, FRA_SRC, (int)addr_size(&rule->from.addr), rule->from.addr.bytes);
@@ -270,22 +335,18 @@ nla_put_failure:
 
 int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds, struct kernel_reason *ret_reason)
 {
-    static const uint8_t ACTIONS[] = {
-        [VIP_RULE_LOOKUP] = FR_ACT_TO_TBL,           [VIP_RULE_BLACKHOLE] = FR_ACT_BLACKHOLE,
-        [VIP_RULE_UNREACHABLE] = FR_ACT_UNREACHABLE, [VIP_RULE_PROHIBIT] = FR_ACT_PROHIBIT,
-        [VIP_RULE_GOTO] = FR_ACT_GOTO,
-    };
     const struct fib_rule_hdr header = {
         .family = socket_family(family),
         .src_len = rule->from.len,
         .dst_len = rule->to.len,
         .tos = rule->tos,
-        .table = table_for_header(rule->table),
-        .action = ACTIONS[rule->act],
+        .table = clamp_table_for_header(rule->table),
+        .action = map_rule_action_to_fr_act(rule->act),
         .flags = rule->inverted ? FIB_RULE_INVERT : 0,
     };
-    AUTO_NLMSG struct nl_msg *request =
-        nlsock_new_message(adds ? RTM_NEWRULE : RTM_DELRULE, adds ? NLM_F_CREATE | NLM_F_EXCL : 0, &header, sizeof header);
+    const int type = adds ? RTM_NEWRULE : RTM_DELRULE;
+    const int flags = adds ? NLM_F_CREATE | NLM_F_EXCL : 0;
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
 
     if (request == NULL) {
         return -ENOMEM;
@@ -294,19 +355,20 @@ int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds, str
     if (err < 0) {
         return err;
     }
-    return result_of_change(nlsock_change(request, ret_reason), adds);
+    return translate_change_result(nlsock_change(request, ret_reason), adds);
 }
 
-/* ------------------------------------------------------------------ flushing */
+/* ------------------------------------------------------------------ deleting all marked routes and rules */
 
-struct flush
+/* The progress of deleting all routes or rules that have one protocol number. */
+struct flush_progress
 {
     uint8_t mark;
-    unsigned n_removed; /* in the current round */
+    unsigned n_removed; /* deletions in the current round */
     int first_err;
 };
 
-static bool has_mark(const struct nlmsghdr *message, uint8_t mark)
+static bool has_protocol_mark(const struct nlmsghdr *message, uint8_t mark)
 {
     struct parsed_route route;
     struct parsed_rule rule;
@@ -317,16 +379,18 @@ static bool has_mark(const struct nlmsghdr *message, uint8_t mark)
     return nlparse_rule(message, &rule) && rule.protocol == mark;
 }
 
-/* The kernel's own description of a route or rule selects exactly that one for deletion. */
-static bool remove_if_marked(void *ud, const struct nlmsghdr *message)
+/* Deletes a dumped route or rule if it has the mark. The request repeats the dumped message, so that it
+ * matches exactly that route or rule. */
+static bool delete_route_or_rule_if_marked(void *ud, const struct nlmsghdr *message)
 {
-    struct flush *flush = ud;
+    struct flush_progress *flush = ud;
 
-    if (!has_mark(message, flush->mark)) {
+    if (!has_protocol_mark(message, flush->mark)) {
         return true;
     }
     int type = message->nlmsg_type == RTM_NEWROUTE ? RTM_DELROUTE : RTM_DELRULE;
-    AUTO_NLMSG struct nl_msg *deletion = nlsock_new_message(type, 0, nlmsg_data(message), (size_t)nlmsg_datalen(message));
+    AUTO_NLMSG struct nl_msg *deletion =
+        nlsock_new_message(type, 0, nlmsg_data(message), (size_t)nlmsg_datalen(message));
     int err = nlsock_change(deletion, NULL);
     if (err == 0) {
         flush->n_removed++;
@@ -337,16 +401,17 @@ static bool remove_if_marked(void *ud, const struct nlmsghdr *message)
 }
 
 /* Removes the marked routes (RTM_GETROUTE) or rules (RTM_GETRULE) of one address family. */
-static int flush_family(int dump_type, uint8_t family, uint8_t mark)
+static int flush_marked_in_family(int dump_type, uint8_t family, uint8_t mark)
 {
-    /* A struct fib_rule_hdr has the same size, and also begins with the family. The kernel filters only routes. */
+    /* A struct rtmsg also serves as the header of a rule dump, because struct fib_rule_hdr has the same size
+     * and also begins with the family. The kernel filters only routes by protocol. */
     const struct rtmsg header = {.rtm_family = family, .rtm_protocol = dump_type == RTM_GETROUTE ? mark : 0};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(dump_type, 0, &header, sizeof header);
-    struct flush flush = {.mark = mark};
+    struct flush_progress flush = {.mark = mark};
 
     for (int round = 0; round < FLUSH_ROUNDS_MAX; round++) {
         flush.n_removed = 0;
-        int err = nlsock_dump_family(request, 0, remove_if_marked, &flush);
+        int err = nlsock_dump_family(request, 0, delete_route_or_rule_if_marked, &flush);
         if (err < 0) {
             return err;
         }
@@ -363,11 +428,12 @@ int gateway_flush(uint8_t mark)
     {
         int dump_type;
         uint8_t family;
-    } LISTS[] = {{RTM_GETRULE, AF_INET}, {RTM_GETRULE, AF_INET6}, {RTM_GETROUTE, AF_INET}, {RTM_GETROUTE, AF_INET6}};
+    } LISTS[] = {
+        {RTM_GETRULE, AF_INET}, {RTM_GETRULE, AF_INET6}, {RTM_GETROUTE, AF_INET}, {RTM_GETROUTE, AF_INET6}};
     int first_err = 0;
 
     for (size_t i = 0; i < LENGTH(LISTS); i++) {
-        int err = flush_family(LISTS[i].dump_type, LISTS[i].family, mark);
+        int err = flush_marked_in_family(LISTS[i].dump_type, LISTS[i].family, mark);
         if (first_err == 0) {
             first_err = err;
         }

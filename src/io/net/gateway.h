@@ -3,36 +3,45 @@
 
 /* Adds and removes the routes and rules of VIPs.
  *
- * Each of them carries one of vipd's protocol numbers as a mark, and only marked routes and rules are ever removed.
- * Every function that changes something waits for the kernel's rtnl lock, so the event loop must not call it. */
+ * Each of them carries one of vipd's protocol numbers as a mark, and only marked routes and rules are ever
+ * removed. Every function that changes something waits for the kernel's rtnl lock, so the event loop must not
+ * call it. */
 
 #include "io/net/kernel_reason.h"
 #include "io/net/route.h"
 
-#define GATEWAY_MARK 0x77     /* `proto 119` */
-#define GATEWAY_MARK_BGP 0x78 /* `proto 120`: BIRD announces these routes. */
+#define GATEWAY_MARK 0x77     /* `ip route` shows this routing protocol number as `proto 119`. */
+#define GATEWAY_MARK_BGP 0x78 /* BIRD announces the routes that have this number, `proto 120`. */
 
-#define ROUTE_THERE 1 /* The route or rule to be added exists already. */
+#define GATEWAY_EXISTS 1 /* The route or rule to be added exists already. */
 
+/* A route of a VIP, with its interfaces resolved for this node. */
 struct gateway
 {
-    struct vip_route route;        /* With a VRF, `table` is the VRF's table, or 0 if the VRF does not exist. */
+    /* For a route in a VRF, `table` is the VRF's table, or 0 if the VRF does not exist. */
+    struct vip_route route;
     int32_t ifindex[VIP_HOPS_MAX]; /* the interface of each next hop */
-    uint8_t family;                /* 4 or 6; a default route without a gateway has no address that shows it */
-    uint8_t mark;                  /* 0 stands for GATEWAY_MARK. */
+    /* The family is 4 or 6. A default route without a gateway has no address that implies it. */
+    uint8_t family;
+    uint8_t mark; /* the route's protocol number, or 0 for GATEWAY_MARK */
 };
 
 /* Adds or removes a route. Removing a route that does not exist is no error.
  *
- * Returns 0, ROUTE_THERE, -ENODEV if the route's VRF does not exist, or another -errno. If `ret_reason` is not NULL,
- * it receives the kernel's explanation of an error. */
+ * Returns 0, GATEWAY_EXISTS, -ENODEV if the route's VRF does not exist, or another -errno. If `ret_reason` is
+ * not NULL, it receives the kernel's explanation of an error. */
 NODISCARD int gateway_set(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason);
 
-/* Adds or removes a rule of the family 4 or 6. Returns what gateway_set() returns. */
+/* Adds or removes a policy routing rule of the family 4 or 6. Removing a rule that does not exist is no
+ * error.
+ *
+ * Returns 0, GATEWAY_EXISTS or -errno. If `ret_reason` is not NULL, it receives the kernel's
+ * error message. */
 NODISCARD int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds,
                                struct kernel_reason *ret_reason);
 
-/* Removes all rules, and all routes of every table, that carry the mark. Returns 0 or the first -errno. */
+/* Removes all rules, and the routes of all tables, whose protocol number is `mark`. Returns 0 or the first
+ * -errno. */
 NODISCARD int gateway_flush(uint8_t mark);
 
 #endif

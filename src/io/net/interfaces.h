@@ -1,17 +1,17 @@
 #ifndef VIPD_IO_NET_INTERFACES_H
 #define VIPD_IO_NET_INTERFACES_H
 
-/* Queries about the interfaces that netlink_links() selects for VIPs. They are cheaper than that function,
- * because they do not describe the interfaces. Only the event loop may call them. */
+/* Queries about the interfaces that netlink_links() selects for VIPs. The queries are cheaper than
+ * netlink_links(), because they collect no prefixes or next hops. Only the event loop may call them. */
 
 #include "io/net/netlink.h"
 
 /* Writes the indexes of the interfaces that can carry VIPs into `ret_ifindexes`. The index is 0 for a
- * configured name that no interface has. Returns how many it wrote. */
+ * configured name that no interface has. Returns the number of indexes. */
 unsigned interfaces_list_indexes(struct netlink *nl, unsigned ret_ifindexes[LINKS_MAX]);
 
-/* Returns whether a limit of `max` interfaces keeps one from carrying VIPs. Configured names also count as
- * exceeding it if their list has the greatest length that the node's file allows. */
+/* Returns whether more than `max` interfaces could carry VIPs. The result is also true if the node's
+ * configuration names LINKS_MAX interfaces, the most that it allows. */
 bool interfaces_exceed_limit(struct netlink *nl, unsigned max);
 
 #endif

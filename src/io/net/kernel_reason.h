@@ -1,7 +1,8 @@
 #ifndef VIPD_IO_NET_KERNEL_REASON_H
 #define VIPD_IO_NET_KERNEL_REASON_H
 
-/* The kernel's own explanation of why it refused a netlink request, such as "Invalid prefsrc address". */
+/* Holds the kernel's message for a rejected netlink request (the extended ack), such as "Invalid prefsrc
+ * address". */
 
 #include "base/base.h"
 
@@ -9,10 +10,10 @@
 
 struct kernel_reason
 {
-    char text[KERNEL_REASON_SIZE]; /* empty if the kernel sent only an errno */
+    char text[KERNEL_REASON_SIZE]; /* The string is empty if the kernel sent only an errno. */
 };
 
-/* Returns the kernel's explanation of the error `err`, which is -errno, or else the errno's standard text. */
+/* Returns the kernel's message if there is one, and otherwise strerror() of `err`, which is -errno. */
 static inline const char *kernel_reason_text(const struct kernel_reason *reason, int err)
 {
     return reason->text[0] != '\0' ? reason->text : strerror(-err);

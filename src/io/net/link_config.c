@@ -1,3 +1,5 @@
+/* Changes the settings of an interface through rtnetlink; see link_config.h. */
+
 #include "io/net/link_config.h"
 
 #include <net/if.h>
@@ -50,7 +52,10 @@ int link_config_disable_ipv6_autoconf(int ifindex, struct kernel_reason *ret_rea
     }
     struct nlattr *families = nla_nest_start(request, IFLA_AF_SPEC);
     struct nlattr *ipv6 = nla_nest_start(request, AF_INET6);
-    if (families == NULL || ipv6 == NULL || nla_put_u8(request, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE) < 0) {
+    if (families == NULL || ipv6 == NULL) {
+        return -EMSGSIZE;
+    }
+    if (nla_put_u8(request, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE) < 0) {
         return -EMSGSIZE;
     }
     nla_nest_end(request, ipv6);

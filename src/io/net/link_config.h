@@ -3,24 +3,26 @@
 
 /* Changes the settings of an interface through rtnetlink, which also works where /proc/sys is read-only.
  *
- * Every function returns 0 or -errno, and stores the kernel's explanation of an error if `ret_reason` is not NULL.
- * The functions wait for the kernel's rtnl lock, so the event loop must not call them. */
+ * Every function returns 0 or -errno, and stores the kernel's explanation of an error if `ret_reason` is not
+ * NULL. The functions wait for the kernel's rtnl lock, so the event loop must not call them. */
 
 #include "io/net/kernel_reason.h"
 
-/* One of the values below /proc/sys/net/ipv4/conf/INTERFACE. */
+/* One IPv4 sysctl of an interface, as found below /proc/sys/net/ipv4/conf/INTERFACE, and its new value. */
 struct link_ipv4_setting
 {
-    int id; /* IPV4_DEVCONF_* */
+    int id; /* an IPV4_DEVCONF_* constant */
     uint32_t value;
 };
 
+/* Sets `n` IPv4 sysctls of the interface with one request. */
 NODISCARD int link_config_set_ipv4(int ifindex, const struct link_ipv4_setting *settings, size_t n,
                                    struct kernel_reason *ret_reason);
 
 /* Stops the kernel from generating IPv6 addresses on the interface. A kernel without IPv6 is no error. */
 NODISCARD int link_config_disable_ipv6_autoconf(int ifindex, struct kernel_reason *ret_reason);
 
+/* Sets the interface administratively up. */
 NODISCARD int link_config_set_up(int ifindex, struct kernel_reason *ret_reason);
 
 /* Deletes the interface. An interface that does not exist is no error. */

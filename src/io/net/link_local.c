@@ -1,3 +1,6 @@
+/* Copies the IPv6 routes of the main table with a preferred source address, so that the host does not use a
+ * VIP as its source; see link_local.h. */
+
 #include "io/net/link_local.h"
 
 #include "io/net/gateway.h"
@@ -5,19 +8,22 @@
 #include "io/net/nlsock.h"
 #include "io/net/rtsock.h"
 
-#define SOURCES_MAX 64
+#define SOURCE_ADDRESSES_MAX 64
 #define METRICS_BYTES_MAX 256
 #define LINK_LOCAL_PREFIX_LEN 10 /* fe80::/10 */
 
-/* The addresses of the host that can take the place of a VIP as source. */
+/* The host's own IPv6 addresses that can serve as source address instead of a VIP. */
 struct own_sources
 {
-    bool has_preferred_global; /* Linux prefers such an address to every VIP, so no copies are needed. */
+    /* The host has a preferred global address, which Linux chooses over any VIP. */
+    bool has_preferred_global;
     int n;
-    struct mirror_address addresses[SOURCES_MAX]; /* link-local, or global and deprecated */
+    /* The array holds link-local addresses and deprecated global addresses. */
+    struct mirror_address addresses[SOURCE_ADDRESSES_MAX];
 };
 
-/* A route of LINK_LOCAL_TABLE. Copies are compared with memcmp(), so each begins as zeros. */
+/* A route of LINK_LOCAL_TABLE. Copies are compared with memcmp(), so each copy is zeroed before it
+ * is filled. */
 struct route_copy
 {
     struct prefix destination;
@@ -44,10 +50,10 @@ struct route_copies
 
 /* ------------------------------------------------------------------ the host's addresses */
 
-static void collect_source(void *ud, const struct rtsock_news *news)
+static void collect_source_address(void *ud, const struct rtsock_news *event)
 {
     struct own_sources *sources = ud;
-    const struct mirror_address *address = &news->address;
+    const struct mirror_address *address = &event->address;
     bool is_link_local = addr_is_link_local(&address->addr);
 
     if (address->addr.family != 6 || address->marked || address->duplicate || address->tentative) {
@@ -63,51 +69,65 @@ static void collect_source(void *ud, const struct rtsock_news *news)
     if (is_link_local && address->deprecated) {
         return;
     }
-    if (sources->n < SOURCES_MAX) {
-        sources->addresses[sources->n++] = *address;
+    if (sources->n < SOURCE_ADDRESSES_MAX) {
+        sources->addresses[sources->n] = *address;
+        sources->n++;
     }
 }
 
-static int read_own_sources(struct own_sources *sources)
+static int read_own_source_addresses(struct own_sources *sources)
 {
-    /* This socket does not know whether the kernel keeps marks, so it recognizes VIPs by their attributes, too. */
+    /* It is unknown here whether the kernel stores IFA_PROTO. So `markless` makes the socket also recognize
+     * VIPs by their metric and flags. */
     struct rtsock sock = {.markless = true};
     int err = rtsock_open(&sock, false);
 
     if (err < 0) {
         return err;
     }
-    err = rtsock_dump(&sock, RTM_GETADDR, collect_source, sources);
+    err = rtsock_dump(&sock, RTM_GETADDR, collect_source_address, sources);
     rtsock_close(&sock);
     return MIN(err, 0);
 }
 
-/* Ranks a source as Linux does: first by the destination's scope, then by the interface. 0 means unusable. */
-static int rank_source(const struct mirror_address *source, bool to_link_local, int ifindex)
+/* How suitable a source address is for a route. A greater rank is better. */
+enum source_rank
+{
+    SOURCE_UNUSABLE,
+    SOURCE_LINK_LOCAL_TO_GLOBAL,
+    SOURCE_GLOBAL_ON_OTHER_INTERFACE,
+    SOURCE_GLOBAL_ON_SAME_INTERFACE,
+    SOURCE_LINK_LOCAL_TO_LINK_LOCAL,
+};
+
+/* Ranks a source address as Linux does: first by the scope of the destination, then by the interface. */
+static enum source_rank rank_source_address(const struct mirror_address *source, bool to_link_local,
+                                            int ifindex)
 {
     bool is_on_interface = source->ifindex == ifindex;
 
     if (addr_is_link_local(&source->addr)) {
         if (!is_on_interface) {
-            return 0;
+            return SOURCE_UNUSABLE;
         }
-        return to_link_local ? 4 : 1;
+        return to_link_local ? SOURCE_LINK_LOCAL_TO_LINK_LOCAL : SOURCE_LINK_LOCAL_TO_GLOBAL;
     }
     if (to_link_local) {
-        return 0;
+        return SOURCE_UNUSABLE;
     }
-    return is_on_interface ? 3 : 2;
+    return is_on_interface ? SOURCE_GLOBAL_ON_SAME_INTERFACE : SOURCE_GLOBAL_ON_OTHER_INTERFACE;
 }
 
 /* Returns the best source for a route, or an address of family 0 if none is usable. */
-static struct addr choose_source(const struct own_sources *sources, const struct prefix *destination, int ifindex)
+static struct addr choose_source_address(const struct own_sources *sources, const struct prefix *destination,
+                                         int ifindex)
 {
     bool to_link_local = destination->len >= LINK_LOCAL_PREFIX_LEN && addr_is_link_local(&destination->addr);
     struct addr best = {0};
-    int best_rank = 0;
+    enum source_rank best_rank = SOURCE_UNUSABLE;
 
     for (int i = 0; i < sources->n; i++) {
-        int rank = rank_source(&sources->addresses[i], to_link_local, ifindex);
+        enum source_rank rank = rank_source_address(&sources->addresses[i], to_link_local, ifindex);
         if (rank > best_rank) {
             best = sources->addresses[i].addr;
             best_rank = rank;
@@ -118,8 +138,9 @@ static struct addr choose_source(const struct own_sources *sources, const struct
 
 /* ------------------------------------------------------------------ reading routes */
 
-/* The kernel would merge two routes with gateways, the same destination and the same priority into one. */
-static bool would_merge(const struct route_copies *copies, const struct route_copy *copy)
+/* Returns whether the kernel would merge `copy` and one of `copies` into a multipath route. The kernel merges
+ * routes that both have a gateway, the same destination and the same priority. */
+static bool would_merge_into_multipath(const struct route_copies *copies, const struct route_copy *copy)
 {
     if (copy->gateway.family == 0) {
         return false;
@@ -134,8 +155,9 @@ static bool would_merge(const struct route_copies *copies, const struct route_co
     return false;
 }
 
-/* Fills a zeroed copy. Of several next hops, the copy has only the first. */
-static void fill_copy(const struct parsed_route *route, const struct own_sources *sources, struct route_copy *copy)
+/* Fills the zeroed `copy` from a dumped route. The copy of a multipath route has only the first next hop. */
+static void fill_route_copy(const struct parsed_route *route, const struct own_sources *sources,
+                            struct route_copy *copy)
 {
     const struct parsed_hop *hop = &route->hops[0];
 
@@ -144,11 +166,12 @@ static void fill_copy(const struct parsed_route *route, const struct own_sources
     copy->priority = route->priority;
     copy->type = route->header.rtm_type;
     copy->onlink = (hop->flags & RTNH_F_ONLINK) != 0;
-    copy->ifindex = copy->type == RTN_UNICAST ? hop->ifindex : 0; /* The kernel reports "lo" for a route that rejects. */
+    /* The kernel reports "lo" as the interface of a blackhole or unreachable route. */
+    copy->ifindex = copy->type == RTN_UNICAST ? hop->ifindex : 0;
     copy->gateway = hop->gateway;
     copy->source = route->preferred_source;
     if (copy->source.family == 0) {
-        copy->source = choose_source(sources, &copy->destination, copy->ifindex);
+        copy->source = choose_source_address(sources, &copy->destination, copy->ifindex);
     }
     copy->has_preference = route->has_preference;
     copy->preference = route->preference;
@@ -158,7 +181,7 @@ static void fill_copy(const struct parsed_route *route, const struct own_sources
 }
 
 /* Collects the routes that apply to packets without a source address. */
-static bool collect_route(void *ud, const struct nlmsghdr *message)
+static bool collect_route_copy(void *ud, const struct nlmsghdr *message)
 {
     struct route_copies *copies = ud;
     struct parsed_route route;
@@ -177,26 +200,29 @@ static bool collect_route(void *ud, const struct nlmsghdr *message)
         return false;
     }
     struct route_copy *copy = &copies->routes[copies->n];
-    fill_copy(&route, copies->sources, copy);
-    while (copies->table == RT_TABLE_MAIN && would_merge(copies, copy)) {
+    fill_route_copy(&route, copies->sources, copy);
+    while (copies->table == RT_TABLE_MAIN && would_merge_into_multipath(copies, copy)) {
         copy->priority++;
     }
     copies->n++;
     return true;
 }
 
-static int read_routes(uint32_t table, const struct own_sources *sources, struct route_copies *copies)
+static int read_ipv6_routes(uint32_t table, const struct own_sources *sources, struct route_copies *copies)
 {
     const struct rtmsg header = {.rtm_family = AF_INET6};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
 
-    if (request == NULL || nla_put_u32(request, RTA_TABLE, table) < 0) {
+    if (request == NULL) {
+        return -ENOMEM;
+    }
+    if (nla_put_u32(request, RTA_TABLE, table) < 0) {
         return -ENOMEM;
     }
     copies->table = table;
     copies->sources = sources;
 
-    int err = nlsock_dump_family(request, 0, collect_route, copies);
+    int err = nlsock_dump_family(request, 0, collect_route_copy, copies);
     if (err < 0 && err != -ENOENT) { /* ENOENT means that the table does not exist yet. */
         return err;
     }
@@ -205,7 +231,7 @@ static int read_routes(uint32_t table, const struct own_sources *sources, struct
 
 /* ------------------------------------------------------------------ changing routes and rules */
 
-static int put_copy(struct nl_msg *request, const struct route_copy *copy)
+static int put_route_copy_attributes(struct nl_msg *request, const struct route_copy *copy)
 {
     NLA_PUT_U32(request, RTA_TABLE, LINK_LOCAL_TABLE);
     NLA_PUT(request, RTA_DST, sizeof copy->destination.addr.bytes, copy->destination.addr.bytes);
@@ -229,7 +255,7 @@ nla_put_failure:
     return -EMSGSIZE;
 }
 
-static int change_copy(const struct route_copy *copy, int type, int flags)
+static int send_route_copy_request(const struct route_copy *copy, int type, int flags)
 {
     const struct rtmsg header = {
         .rtm_family = AF_INET6,
@@ -243,26 +269,28 @@ static int change_copy(const struct route_copy *copy, int type, int flags)
     if (request == NULL) {
         return -ENOMEM;
     }
-    int err = put_copy(request, copy);
+    int err = put_route_copy_attributes(request, copy);
     if (err < 0) {
         return err;
     }
     return nlsock_change(request, NULL);
 }
 
-/* If the kernel refuses a copy, a `throw` route takes its place, so that the lookup continues in the main table. */
-static int add_copy(const struct route_copy *copy)
+/* Adds a route to LINK_LOCAL_TABLE. If the kernel rejects the route, a `throw` route is added instead, so
+ * that the lookup continues in the main table. */
+static int add_route_copy(const struct route_copy *copy)
 {
-    const struct route_copy throw_route = {.destination = copy->destination, .priority = copy->priority, .type = RTN_THROW};
-    int err = change_copy(copy, RTM_NEWROUTE, NLM_F_CREATE);
+    const struct route_copy throw_route = {
+        .destination = copy->destination, .priority = copy->priority, .type = RTN_THROW};
+    int err = send_route_copy_request(copy, RTM_NEWROUTE, NLM_F_CREATE);
 
     if (err < 0 && err != -EEXIST) {
-        err = change_copy(&throw_route, RTM_NEWROUTE, NLM_F_CREATE);
+        err = send_route_copy_request(&throw_route, RTM_NEWROUTE, NLM_F_CREATE);
     }
     return err == -EEXIST ? 0 : err;
 }
 
-static bool contains_copy(const struct route_copies *copies, const struct route_copy *copy)
+static bool contains_route_copy(const struct route_copies *copies, const struct route_copy *copy)
 {
     for (int i = 0; i < copies->n; i++) {
         if (memcmp(&copies->routes[i], copy, sizeof *copy) == 0) {
@@ -273,24 +301,24 @@ static bool contains_copy(const struct route_copies *copies, const struct route_
 }
 
 /* Makes LINK_LOCAL_TABLE contain the desired routes. Continues after an error, and returns the first one. */
-static int sync_routes(const struct route_copies *installed, const struct route_copies *desired)
+static int sync_route_copies(const struct route_copies *installed, const struct route_copies *desired)
 {
     int first_err = 0;
 
     for (int i = 0; i < installed->n; i++) {
-        if (contains_copy(desired, &installed->routes[i])) {
+        if (contains_route_copy(desired, &installed->routes[i])) {
             continue;
         }
-        int err = change_copy(&installed->routes[i], RTM_DELROUTE, 0);
+        int err = send_route_copy_request(&installed->routes[i], RTM_DELROUTE, 0);
         if (first_err == 0 && err != -ESRCH) {
             first_err = err;
         }
     }
     for (int i = 0; i < desired->n; i++) {
-        if (contains_copy(installed, &desired->routes[i])) {
+        if (contains_route_copy(installed, &desired->routes[i])) {
             continue;
         }
-        int err = add_copy(&desired->routes[i]);
+        int err = add_route_copy(&desired->routes[i]);
         if (first_err == 0) {
             first_err = err;
         }
@@ -298,8 +326,8 @@ static int sync_routes(const struct route_copies *installed, const struct route_
     return first_err;
 }
 
-/* A rule with a source prefix never matches a packet that has no source yet. So the first rule sends the sources
- * in ::/1 to the main table, and the second, inverted one matches only packets without a source. */
+/* A rule with a source prefix never matches a packet that has no source yet. So the first rule sends the
+ * sources in ::/1 to the main table, and the second, inverted one matches only packets without a source. */
 static const struct vip_rule SOURCE_TO_MAIN_RULE = {
     .table = RT_TABLE_MAIN,
     .priority = LINK_LOCAL_PRIORITY,
@@ -314,7 +342,7 @@ static const struct vip_rule NO_SOURCE_TO_COPIES_RULE = {
     .from = {.addr = {.family = 6, .bytes = {0x80}}, .len = 1},
 };
 
-static int add_rules(void)
+static int add_source_selection_rules(void)
 {
     int err = gateway_set_rule(&SOURCE_TO_MAIN_RULE, 6, true, NULL);
 
@@ -325,13 +353,13 @@ static int add_rules(void)
     return MIN(err, 0);
 }
 
-static int remove_rules(void)
+static int remove_source_selection_rules(void)
 {
     int first_err = gateway_set_rule(&NO_SOURCE_TO_COPIES_RULE, 6, false, NULL);
     int second_err = gateway_set_rule(&SOURCE_TO_MAIN_RULE, 6, false, NULL);
     int err = first_err < 0 ? first_err : second_err;
 
-    /* A kernel without IPv6 has no such rules. */
+    /* A kernel without IPv6 has no IPv6 rules to remove. */
     return err == -EAFNOSUPPORT || err == -EOPNOTSUPP ? 0 : err;
 }
 
@@ -339,19 +367,24 @@ static int remove_rules_and_routes(const struct route_copies *installed, struct 
 {
     desired->n = 0;
 
-    int rules_err = remove_rules();
-    int routes_err = sync_routes(installed, desired);
+    int rules_err = remove_source_selection_rules();
+    int routes_err = sync_route_copies(installed, desired);
     return rules_err < 0 ? rules_err : routes_err;
 }
 
-/* Reads the installed copies and, if the host needs copies, the desired ones. Returns 0 or -errno. */
-static int read_copies(bool wanted, struct route_copies *installed, struct route_copies *desired, bool *ret_needed)
+/* Reads the route copies in LINK_LOCAL_TABLE into `installed`. If the host needs copies, the function also
+ * derives `desired` from the main table. Returns 0 or -errno. */
+static int read_installed_and_desired_copies(bool wanted, struct route_copies *installed,
+                                             struct route_copies *desired, bool *ret_needed)
 {
     struct own_sources sources = {0};
-    int sources_err = wanted ? read_own_sources(&sources) : 0;
+    int sources_err = 0;
 
+    if (wanted) {
+        sources_err = read_own_source_addresses(&sources);
+    }
     /* The installed copies are read even after an error, so that the caller can remove them. */
-    int err = read_routes(LINK_LOCAL_TABLE, &(struct own_sources){0}, installed);
+    int err = read_ipv6_routes(LINK_LOCAL_TABLE, &(struct own_sources){0}, installed);
     if (sources_err < 0) {
         return sources_err;
     }
@@ -362,7 +395,7 @@ static int read_copies(bool wanted, struct route_copies *installed, struct route
     if (!*ret_needed) {
         return 0;
     }
-    return read_routes(RT_TABLE_MAIN, &sources, desired);
+    return read_ipv6_routes(RT_TABLE_MAIN, &sources, desired);
 }
 
 int link_local_set(bool wanted)
@@ -374,19 +407,20 @@ int link_local_set(bool wanted)
     if (installed == NULL || desired == NULL) {
         return -ENOMEM;
     }
-    int read_err = read_copies(wanted, installed, desired, &needed);
+    int read_err = read_installed_and_desired_copies(wanted, installed, desired, &needed);
     if (read_err < 0 || !needed) {
-        /* The copies also go after an error, because stale copies would keep overriding the main table. */
+        /* The copies are also removed after an error, because stale copies would keep overriding the main
+         * table. */
         int remove_err = remove_rules_and_routes(installed, desired);
         return read_err < 0 ? read_err : remove_err;
     }
 
     /* The routes come first, so that the rules never point to an incomplete table. */
-    int err = sync_routes(installed, desired);
+    int err = sync_route_copies(installed, desired);
     if (err < 0) {
         return err;
     }
-    err = add_rules();
+    err = add_source_selection_rules();
     if (err < 0) {
         return err;
     }
@@ -397,7 +431,8 @@ int link_local_set(bool wanted)
 
 void link_local_subscribe(struct nl_sock *monitor, bool subscribes)
 {
-    /* These calls fail only without memory. The copies then follow at the next change of an address. */
+    /* A change of membership fails only without memory. The route copies are then still updated at the next
+     * change of an address. */
     if (subscribes) {
         (void)nl_socket_add_membership(monitor, RTNLGRP_IPV6_ROUTE);
     } else {
@@ -405,12 +440,13 @@ void link_local_subscribe(struct nl_sock *monitor, bool subscribes)
     }
 }
 
-static bool note_route_change(void *ud, const struct nlmsghdr *message)
+static bool detect_foreign_route_change(void *ud, const struct nlmsghdr *message)
 {
     bool *changed = ud;
     struct parsed_route route;
 
-    if (!nlparse_route(message, &route) || route.table != LINK_LOCAL_TABLE || route.header.rtm_protocol != GATEWAY_MARK) {
+    if (!nlparse_route(message, &route) || route.table != LINK_LOCAL_TABLE ||
+        route.header.rtm_protocol != GATEWAY_MARK) {
         *changed = true;
     }
     return true;
@@ -421,7 +457,7 @@ bool link_local_routes_changed(struct nl_sock *monitor)
     bool changed = false;
 
     for (;;) {
-        int err = nlsock_receive(monitor, note_route_change, &changed);
+        int err = nlsock_receive(monitor, detect_foreign_route_change, &changed);
         if (err == -ENOBUFS) {
             changed = true;
         } else if (err < 0) {

@@ -1,3 +1,5 @@
+/* Finds connections with source NAT in netfilter's conntrack table; see masquerade.h. */
+
 #include "io/net/masquerade.h"
 
 #include <linux/netfilter/nfnetlink.h>
@@ -7,7 +9,8 @@
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
-/* The bit of CTA_FILTER_ORIG_FLAGS that selects by destination address. The kernel's headers do not export it. */
+/* The bit of CTA_FILTER_ORIG_FLAGS that selects by destination address. The kernel's headers do not export
+ * it. */
 #define FILTER_FLAG_DESTINATION 2
 
 #define CONNTRACK_COUNT_FILE "/proc/sys/net/netfilter/nf_conntrack_count"
@@ -15,11 +18,11 @@
 struct masquerade_search
 {
     const struct addr *server;
-    masquerade_fn *each;
+    masquerade_cb *cb;
     void *ud;
 };
 
-/* Reports a connection if netfilter translates its client, but not its server. */
+/* Reports a conntrack entry to the search's callback if the entry has source NAT and no destination NAT. */
 static bool report_if_masqueraded(void *ud, const struct nlmsghdr *message)
 {
     const struct masquerade_search *search = ud;
@@ -35,7 +38,8 @@ static bool report_if_masqueraded(void *ud, const struct nlmsghdr *message)
     if (!addr_equal(&original.destination.addr, search->server)) {
         return true;
     }
-    if (!endpoint_equal(&reply.source, &original.destination) || endpoint_equal(&original.source, &reply.destination)) {
+    if (!endpoint_equal(&reply.source, &original.destination) ||
+        endpoint_equal(&original.source, &reply.destination)) {
         return true;
     }
     const struct masquerade connection = {
@@ -44,46 +48,55 @@ static bool report_if_masqueraded(void *ud, const struct nlmsghdr *message)
         .server = original.destination,
         .udp = original.protocol == IPPROTO_UDP,
     };
-    search->each(search->ud, &connection);
+    search->cb(search->ud, &connection);
     return true;
 }
 
-/* Lets the kernel select the connections to an IPv4 address. Kernels before 5.8 ignore the filter. */
+/* Appends a filter, so that the kernel dumps only the connections to the IPv4 address `server`. Kernels
+ * before 5.8 ignore the filter. */
 static int put_destination_filter(struct nl_msg *request, const struct addr *server)
 {
     struct nlattr *tuple = nla_nest_start(request, CTA_TUPLE_ORIG);
     struct nlattr *addresses = nla_nest_start(request, CTA_TUPLE_IP);
 
-    if (tuple == NULL || addresses == NULL || nlsock_put_addr(request, CTA_IP_V4_DST, server) < 0) {
+    if (tuple == NULL || addresses == NULL) {
+        return -EMSGSIZE;
+    }
+    if (nlsock_put_addr(request, CTA_IP_V4_DST, server) < 0) {
         return -EMSGSIZE;
     }
     nla_nest_end(request, addresses);
     nla_nest_end(request, tuple);
 
     struct nlattr *filter = nla_nest_start(request, CTA_FILTER);
-    if (filter == NULL || nla_put_u32(request, CTA_FILTER_ORIG_FLAGS, FILTER_FLAG_DESTINATION) < 0) {
+    if (filter == NULL) {
+        return -EMSGSIZE;
+    }
+    if (nla_put_u32(request, CTA_FILTER_ORIG_FLAGS, FILTER_FLAG_DESTINATION) < 0) {
         return -EMSGSIZE;
     }
     nla_nest_end(request, filter);
     return 0;
 }
 
-int masquerade_list(const struct addr *server, masquerade_fn *each, void *ud)
+int masquerade_list(const struct addr *server, masquerade_cb *cb, void *ud)
 {
     const struct nfgenmsg header = {.nfgen_family = socket_family(server->family), .version = NFNETLINK_V0};
-    struct masquerade_search search = {.server = server, .each = each, .ud = ud};
+    struct masquerade_search search = {.server = server, .cb = cb, .ud = ud};
     char first_digit;
 
-    /* Without this test, the request would load kernel modules, or walk an empty table with thousands of buckets. */
+    /* The dump is skipped if nothing is tracked, because it would load kernel modules, or walk an empty table
+     * with thousands of buckets. */
     if (file_read(CONNTRACK_COUNT_FILE, &first_digit, 1) != 1 || first_digit == '0') {
         return 0;
     }
-    AUTO_NLMSG struct nl_msg *request =
-        nlsock_new_message(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET, NLM_F_DUMP, &header, sizeof header);
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET,
+                                                           NLM_F_DUMP, &header, sizeof header);
     if (request == NULL) {
         return -ENOMEM;
     }
-    /* For IPv6 the kernel's filter is inverted: it selects all other addresses. */
+    /* The kernel's conntrack filter is inverted for IPv6 and selects all other addresses, so only IPv4 uses
+     * it. */
     if (server->family == 4 && put_destination_filter(request, server) < 0) {
         return -EMSGSIZE;
     }

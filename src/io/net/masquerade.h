@@ -1,22 +1,27 @@
 #ifndef VIPD_IO_MASQUERADE_H
 #define VIPD_IO_MASQUERADE_H
 
-/* Connections through this host whose client other hosts see at an address of this host, as with Docker's MASQUERADE: netfilter translates them. */
+/* Lists the connections to which netfilter on this host applies source NAT, as Docker's MASQUERADE rule does
+ * for containers. Other hosts see such a connection as coming from an address of this host. */
 
 #include "base/addr.h"
 
+/* One TCP or UDP connection with source NAT. */
 struct masquerade
 {
-    struct endpoint client;
-    struct endpoint seen; /* what other hosts take for the client */
+    struct endpoint client; /* the client's address and port before NAT */
+    struct endpoint seen;   /* the client's address and port after NAT, as other hosts see them */
     struct endpoint server;
     bool udp;
 };
 
-typedef void masquerade_fn(void *ud, const struct masquerade *one);
+typedef void masquerade_cb(void *ud, const struct masquerade *connection);
 
-/* Calls each() for every one to an address. Waits while the kernel walks its table of connections, some milliseconds: not for the event loop.
- * Where nothing tracks connections, there are none. 0 or -errno. */
-NODISCARD int masquerade_list(const struct addr *server, masquerade_fn *each, void *ud);
+/* Calls `cb` for each connection to `server` that has source NAT. A host without connection tracking has
+ * none.
+ *
+ * Returns 0 or -errno. The kernel needs some milliseconds to walk its conntrack table, so the event loop must
+ * not call this function. */
+NODISCARD int masquerade_list(const struct addr *server, masquerade_cb *cb, void *ud);
 
 #endif

@@ -229,8 +229,11 @@ static int take_dump(struct netlink *nl, const struct dump *dump, int err)
     return 0;
 }
 
-static void dumped_late(void *nl, void *dump, int err)
+static void dumped_late(void *ud, void *arg, int err)
 {
+    struct netlink *nl = ud;
+    const struct dump *dump = arg;
+
     (void)take_dump(nl, dump, err); /* a failure is tried again by the timer */
     netlink_resume(nl);
 }
@@ -392,7 +395,7 @@ void netlink_pause(struct netlink *nl, void (*late)(void *ud, void *arg, int res
 {
     nl->late = true;
     (void)uv_poll_stop(&nl->poll);
-    requester_follow(nl->config.requester, late, nl);
+    requester_set_late_callback(nl->config.requester, late, nl);
 }
 
 void netlink_resume(struct netlink *nl)

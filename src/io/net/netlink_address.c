@@ -1,6 +1,10 @@
-/* Additions, renewals and deletions of addresses. The requester (requester.h) sends up to RTSOCK_BATCH with one system call. As a rule they are over when
- * it returns; where the kernel takes long, the caller hears REQUESTER_LATE, and ops.address tells of each address in the end. The answers are in the mirror
- * before the notifications that are newer. What an answer does not tell (a transport error), a dump does. */
+/* Adds, renews and deletes addresses.
+ *
+ * The requester (requester.h) sends a batch of up to RTSOCK_BATCH requests with one system call. Normally the
+ * batch is complete when the function returns. If the kernel takes too long, the caller gets REQUESTER_LATE,
+ * and ops.address reports each address later. The results of a batch enter the netlink cache (mirror.h)
+ * before any newer notification. After a transport error the results are unknown, and a dump rebuilds the
+ * cache. */
 
 #include <linux/ip.h>
 
@@ -8,59 +12,67 @@
 #include "io/net/link_config.h"
 #include "io/net/netlink_private.h"
 
-#define PROMOTE "promote_secondaries"
-#define DELETE_ROUNDS 3 /* attempts against something that adds an address again */
-#define SLICE_FIRST 8   /* items of a slice of time, before it is known how long they take */
+#define PROMOTE_SECONDARIES "promote_secondaries"
+/* A deletion is repeated, because another program may add the address again. */
+#define DELETE_RETRIES_MAX 3
+#define FIRST_SLICE_ITEMS 8 /* items in the first slice, before their processing time is known */
+#define NS_PER_MS 1000000
+#define LIFETIME_FOREVER_S UINT32_MAX
 
-/* ------------------------------------------------------------------ a batch */
+/* ------------------------------------------------------------------ batches of address requests */
 
-/* Whether the kernel has the address no more, by what it answered to a deletion. */
-static bool is_absent(int result)
+/* Returns whether the kernel's reply to a deletion means that the address is gone. */
+static bool is_deletion_successful(int result)
 {
     return result == 0 || result == -EADDRNOTAVAIL || result == -ENODEV || result == -ENXIO;
 }
 
-/* Begins a batch, unless the last one is late. Reads the pending notifications first. Returns 0 or -errno. */
-static int begin(struct netlink *nl)
+/* Reads the pending notifications, and begins a batch. Returns 0, REQUESTER_BUSY if the previous batch is
+ * late, or another -errno. */
+static int begin_address_batch(struct netlink *nl)
 {
     int err = netlink_sync(nl);
 
-    if (!err) {
-        nl->submission.sock = &nl->requests;
+    if (err < 0) {
+        return err;
     }
-    return err;
+    nl->submission.sock = &nl->requests;
+    return 0;
 }
 
-static bool has_secondaries(const struct mirror *mirror, const struct mirror_address *primary)
+static bool has_secondary_addresses(const struct mirror *mirror, const struct mirror_address *primary)
 {
     const struct prefix subnet = {.addr = primary->peer, .len = primary->len};
 
-    if (primary->addr.family != 4 || primary->secondary || primary->len == 32) {
+    if (primary->addr.family != 4 || primary->secondary || primary->len == addr_bits(&primary->addr)) {
         return false; /* Most VIPs are host prefixes, and need no search. */
     }
-    FOR_ADDRESSES(at, mirror) {
-        if (at->secondary && at->ifindex == primary->ifindex && at->len == primary->len && prefix_contains(&subnet, &at->peer)) {
+    FOR_ADDRESSES(entry, mirror) {
+        if (entry->secondary && entry->ifindex == primary->ifindex && entry->len == primary->len &&
+            prefix_contains(&subnet, &entry->peer)) {
             return true;
         }
     }
     return false;
 }
 
-static void push(struct netlink *nl, enum rtsock_act act, const struct mirror_address *address, uint32_t valid_s)
+static void append_to_batch(struct netlink *nl, enum rtsock_act act, const struct mirror_address *address,
+                            uint32_t valid_s)
 {
     if (nl->submission.n == RTSOCK_BATCH) {
         return; /* Only deletions can overflow a batch, and their next round finds the address again. */
     }
-    nl->submission.requests[nl->submission.n++] = (struct rtsock_request){
+    nl->submission.requests[nl->submission.n] = (struct rtsock_request){
         .act = act,
         .address = *address,
         .valid_s = valid_s,
-        .has_secondaries = act == RTSOCK_DELETE && has_secondaries(&nl->mirror, address),
+        .has_secondaries = act == RTSOCK_DELETE && has_secondary_addresses(&nl->mirror, address),
         .result = -EBUSY,
     };
+    nl->submission.n++;
 }
 
-static int set_promotion(int ifindex, bool enabled)
+static int set_promote_secondaries(int ifindex, bool enabled)
 {
     const struct link_ipv4_setting setting = {IPV4_DEVCONF_PROMOTE_SECONDARIES, enabled};
 
@@ -74,9 +86,10 @@ struct promotions
     int ifindex[RTSOCK_BATCH];
 };
 
-/* Deleting the primary IPv4 address of a subnet deletes all other addresses of that subnet, unless the interface has
- * promote_secondaries. This function enables that setting where the batch needs it. Returns 0 or -errno. */
-static int enable_promotions(const struct submission *submission, struct promotions *enabled)
+/* Deleting the primary IPv4 address of a subnet deletes all other addresses of that subnet, unless the
+ * interface has promote_secondaries. This function enables that setting where the batch needs it. Returns 0
+ * or -errno. */
+static int enable_promote_secondaries(const struct submission *submission, struct promotions *enabled)
 {
     for (int i = 0; i < submission->n; i++) {
         int ifindex = submission->requests[i].address.ifindex;
@@ -85,52 +98,70 @@ static int enable_promotions(const struct submission *submission, struct promoti
         if (!submission->requests[i].has_secondaries || if_indextoname((unsigned)ifindex, dev) == NULL) {
             continue;
         }
-        if (device_switch_in_effect(dev, PROMOTE) > '0') {
+        if (device_switch_in_effect(dev, PROMOTE_SECONDARIES) > '0') {
             continue;
         }
-        int err = set_promotion(ifindex, true);
+        int err = set_promote_secondaries(ifindex, true);
         if (err < 0 && err != -ENODEV) {
             return err;
         }
-        enabled->ifindex[enabled->n++] = ifindex;
+        enabled->ifindex[enabled->n] = ifindex;
+        enabled->n++;
     }
     return 0;
 }
 
-/* Runs in the requester's thread. */
-static int send_batch(void *arg)
+/* Sends a struct submission to the kernel, in the requester's thread. Returns 0 or -errno. */
+static int send_address_batch(void *arg)
 {
     struct submission *submission = arg;
     struct promotions enabled = {.n = 0};
-    int err = enable_promotions(submission, &enabled);
+    int err = enable_promote_secondaries(submission, &enabled);
 
     if (err == 0) {
         err = rtsock_submit(submission->sock, submission->requests, submission->n);
     }
     for (int i = 0; i < enabled.n; i++) {
-        (void)set_promotion(enabled.ifindex[i], false); /* This fails only if the interface is gone. */
+        /* Resetting the sysctl fails only if the interface is gone. */
+        (void)set_promote_secondaries(enabled.ifindex[i], false);
     }
     return err;
 }
 
-static void take_answers(struct netlink *nl, const struct submission *submission, int err)
+static bool has_request_succeeded(const struct rtsock_request *request)
+{
+    switch (request->act) {
+    case RTSOCK_REPLACE:
+    case RTSOCK_RENEW:
+        return request->result == 0;
+    case RTSOCK_DELETE:
+        return is_deletion_successful(request->result);
+    }
+    abort();
+}
+
+/* Updates the netlink cache with the successful requests of a batch, and ends the batch. */
+static void apply_batch_results_to_cache(struct netlink *nl, const struct submission *submission, int err)
 {
     FOR_FIRST(request, submission->requests, submission->n) {
-        if (request->act == RTSOCK_DELETE ? is_absent(request->result) : request->result == 0) {
+        if (has_request_succeeded(request)) {
             netlink_take_address(nl, &request->address, request->act == RTSOCK_DELETE);
         } else {
-            nl->links_dirty = true; /* it may be the interface that refuses */
+            nl->links_dirty = true; /* The cause may be a change of the interface, such as disabled IPv6. */
         }
     }
-    nl->stale |= err < 0;
+    if (err < 0) {
+        nl->stale = true;
+    }
     nl->submission.n = 0;
 }
 
-static void submitted_late(void *nl, void *arg, int err)
+static void on_late_batch_completed(void *ud, void *arg, int err)
 {
+    struct netlink *nl = ud;
     const struct submission *submission = arg;
 
-    take_answers(nl, submission, err);
+    apply_batch_results_to_cache(nl, submission, err);
     netlink_resume(nl);
     FOR_FIRST(request, submission->requests, submission->n) {
         netlink_queue_change(nl, &request->address, false);
@@ -138,51 +169,76 @@ static void submitted_late(void *nl, void *arg, int err)
     netlink_arm(nl);
 }
 
-/* Each request has its result then, until the next begin(). 0, or -errno: some have no answer, or the mirror cannot be trusted. */
-static int submit(struct netlink *nl)
+/* Submits the batch. Each request keeps its result until the next batch begins.
+ *
+ * Returns 0, or -errno if some requests have no reply or the netlink cache is stale. */
+static int submit_address_batch(struct netlink *nl)
 {
     struct submission *submission = &nl->submission;
-    size_t size = offsetof(struct submission, requests) + (size_t)submission->n * sizeof *submission->requests;
-    int err = submission->n > 0 ? requester_ask(nl->config.requester, send_batch, submission, size) : 0;
+    size_t size =
+        offsetof(struct submission, requests) + (size_t)submission->n * sizeof *submission->requests;
+    int err = 0;
 
+    if (submission->n > 0) {
+        err = requester_ask(nl->config.requester, send_address_batch, submission, size);
+    }
     if (!requester_is_unanswered(err)) {
-        take_answers(nl, submission, err);
+        apply_batch_results_to_cache(nl, submission, err);
         netlink_arm(nl);
-        return err ? err : netlink_sync(nl);
+        if (err < 0) {
+            return err;
+        }
+        return netlink_sync(nl);
     }
     FOR_FIRST(request, submission->requests, submission->n) {
         request->result = err;
     }
     if (err == REQUESTER_LATE) {
-        netlink_pause(nl, submitted_late);
+        netlink_pause(nl, on_late_batch_completed);
     } else {
         submission->n = 0;
     }
     return err;
 }
 
-/* Works through items in slices until the budget is used up: each has as many as the last one's speed lets into what is left. */
-static int in_slices(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms,
-                     void (*work)(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s))
+/* Passes the items to process_slice() in slices, until `budget_ms` is used up. The speed of each slice
+ * determines the size of the next one. Returns the number of processed items, which includes the
+ * first slice. */
+static int process_items_within_budget(struct netlink *nl, struct netlink_item *items, int n,
+                                       uint32_t valid_s, uint32_t budget_ms,
+                                       void (*process_slice)(struct netlink *nl, struct netlink_item *items,
+                                                             int n, uint32_t valid_s))
 {
-    uint64_t now = uv_hrtime(), end = now + (uint64_t)budget_ms * 1000000, slice = SLICE_FIRST;
-    int done = 0;
+    uint64_t now_ns = uv_hrtime();
+    const uint64_t deadline_ns = now_ns + (uint64_t)budget_ms * NS_PER_MS;
+    uint64_t slice_items_max = FIRST_SLICE_ITEMS;
+    int n_done = 0;
 
-    while (done < n && (done == 0 || now < end)) {
-        uint64_t before = now, size = MIN((uint64_t)(n - done), slice);
-        work(nl, items + done, (int)size, valid_s);
-        done += (int)size;
-        now = uv_hrtime();
-        slice = (end - MIN(now, end)) * size / MAX(now - before, 1);
-        slice = MAX(MIN(slice, MIN(2 * size, RTSOCK_BATCH)), 1); /* the first ones of a list are quicker */
+    while (n_done < n && (n_done == 0 || now_ns < deadline_ns)) {
+        const uint64_t started_ns = now_ns;
+        const uint64_t n_slice = MIN((uint64_t)(n - n_done), slice_items_max);
+
+        process_slice(nl, items + n_done, (int)n_slice, valid_s);
+        n_done += (int)n_slice;
+        now_ns = uv_hrtime();
+
+        uint64_t remaining_ns = deadline_ns - MIN(now_ns, deadline_ns);
+        uint64_t elapsed_ns = MAX(now_ns - started_ns, 1);
+        uint64_t n_affordable = remaining_ns * n_slice / elapsed_ns;
+
+        /* A slice at most doubles, because the kernel gets slower as its address list grows. */
+        uint64_t growth_limit = MIN(2 * n_slice, RTSOCK_BATCH);
+        slice_items_max = MIN(n_affordable, growth_limit);
+        slice_items_max = MAX(slice_items_max, 1);
     }
-    return done;
+    return n_done;
 }
 
 /* ------------------------------------------------------------------ additions */
 
-/* Makes the request for one; 0, or the item's result. */
-static int prepare_add(struct netlink *nl, const struct netlink_item *item, uint32_t valid_s)
+/* Validates an item, and appends the request that adds its address to the batch. Returns 0 if the request was
+ * appended, and otherwise the item's result: NETLINK_NO_LINK, NETLINK_FOREIGN or -errno. */
+static int append_addition_to_batch(struct netlink *nl, const struct netlink_item *item, uint32_t valid_s)
 {
     const struct addr *addr = &item->address.addr;
     const struct mirror_link *link = netlink_link(nl, item->dev);
@@ -190,40 +246,52 @@ static int prepare_add(struct netlink *nl, const struct netlink_item *item, uint
     if (nl->sealed) {
         return -ESHUTDOWN;
     }
-    if ((addr->family != 4 && addr->family != 6) || valid_s == 0 || valid_s == UINT32_MAX /* "for ever" */ || (link && link->loopback)) {
+    if (addr->family != 4 && addr->family != 6) {
         return -EINVAL;
     }
-    if (!link) {
+    if (valid_s == 0 || valid_s == LIFETIME_FOREVER_S) {
+        return -EINVAL;
+    }
+    if (link == NULL) {
         return NETLINK_NO_LINK;
     }
+    if (link->loopback) {
+        return -EINVAL;
+    }
     const struct mirror_address desired = netlink_desired_entry(nl, item, link);
-    FOR_ENTRIES_OF(at, &nl->mirror, addr) {
-        if (!at->marked) {
+    FOR_ENTRIES_OF(entry, &nl->mirror, addr) {
+        if (!entry->marked) {
             return NETLINK_FOREIGN;
         }
     }
-    FOR_ENTRIES_OF(at, &nl->mirror, &desired.addr) {
-        if (at->ifindex == link->ifindex && at->zone != desired.zone) {
-            return -EEXIST; /* Another link-local VIP has this address, under another name of the same interface. */
+    FOR_ENTRIES_OF(entry, &nl->mirror, &desired.addr) {
+        if (entry->ifindex == link->ifindex && entry->zone != desired.zone) {
+            /* Another link-local VIP has this address, under another name of the same interface. */
+            return -EEXIST;
         }
     }
-    /* An entry that exists is only renewed. If its form is outdated, netlink_convert() corrects that later. */
+    /* An address that exists is only renewed. If it has a wrong prefix length or other outdated attributes,
+     * netlink_convert() corrects them later. */
     const struct mirror_address *current = mirror_find(&nl->mirror, addr);
     bool exists = current && current->ifindex == link->ifindex;
-    push(nl, RTSOCK_REPLACE, exists ? current : &desired, valid_s);
+    append_to_batch(nl, RTSOCK_REPLACE, exists ? current : &desired, valid_s);
     return 0;
 }
 
-static void add_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
+static void add_address_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
 {
     const struct rtsock_request *request = nl->submission.requests;
-    int err = begin(nl);
+    int err = begin_address_batch(nl);
 
-    FOR_FIRST(item, items, n) {
-        item->result = err ? err : prepare_add(nl, item, valid_s);
-    }
-    if (!err) {
-        (void)submit(nl);
+    if (err < 0) {
+        FOR_FIRST(item, items, n) {
+            item->result = err;
+        }
+    } else {
+        FOR_FIRST(item, items, n) {
+            item->result = append_addition_to_batch(nl, item, valid_s);
+        }
+        (void)submit_address_batch(nl); /* Each request carries its own result. */
     }
     FOR_FIRST(item, items, n) {
         if (item->result == 0) {
@@ -231,50 +299,58 @@ static void add_slice(struct netlink *nl, struct netlink_item *items, int n, uin
             item->reason = request->reason;
             request++;
         }
-        item->result = item->result == -ENODEV ? NETLINK_NO_LINK : item->result;
+        if (item->result == -ENODEV) {
+            item->result = NETLINK_NO_LINK;
+        }
     }
 }
 
 int netlink_add(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms)
 {
-    return in_slices(nl, items, n, valid_s, budget_ms, add_slice);
+    return process_items_within_budget(nl, items, n, valid_s, budget_ms, add_address_slice);
 }
 
-/* The kernel can change neither the prefix length, nor the scope, nor the position of an IPv4 address. So the address is
- * deleted and added again, while a stand-in keeps it on the interface with its routes and sockets. The stand-in is the
- * same address with another peer, which makes it a separate entry. */
-static void push_ipv4_conversion(struct netlink *nl, const struct mirror_address *current, const struct mirror_address *desired, uint32_t valid_s)
+/* The kernel can change neither the prefix length, nor the scope, nor the position of an IPv4 address. So the
+ * address is deleted and added again, while a placeholder keeps it on the interface with its routes and
+ * sockets. The placeholder is the same address with another peer, which makes it a separate entry. */
+static void append_ipv4_conversion_to_batch(struct netlink *nl, const struct mirror_address *current,
+                                            const struct mirror_address *desired, uint32_t valid_s)
 {
-    static const struct addr STAND_IN_PEER = {.family = 4, .bytes = {192, 0, 0, 8}}; /* the dummy address of RFC 7600 */
-    struct mirror_address stand_in = *desired;
+    /* The placeholder's peer is the IPv4 dummy address of RFC 7600. */
+    static const struct addr PLACEHOLDER_PEER = {.family = 4, .bytes = {192, 0, 0, 8}};
+    struct mirror_address placeholder = *desired;
 
-    stand_in.peer = STAND_IN_PEER;
-    stand_in.len = addr_bits(&stand_in.addr);
-    if (addr_equal(&current->peer, &STAND_IN_PEER)) {
-        stand_in = *current; /* An earlier conversion did not finish. */
+    placeholder.peer = PLACEHOLDER_PEER;
+    placeholder.len = addr_bits(&placeholder.addr);
+    if (addr_equal(&current->peer, &PLACEHOLDER_PEER)) {
+        placeholder = *current; /* The placeholder is left over from an unfinished conversion. */
     } else {
-        push(nl, RTSOCK_REPLACE, &stand_in, valid_s);
-        push(nl, RTSOCK_DELETE, current, 0);
+        append_to_batch(nl, RTSOCK_REPLACE, &placeholder, valid_s);
+        append_to_batch(nl, RTSOCK_DELETE, current, 0);
     }
-    push(nl, RTSOCK_REPLACE, desired, valid_s);
-    push(nl, RTSOCK_DELETE, &stand_in, 0);
+    append_to_batch(nl, RTSOCK_REPLACE, desired, valid_s);
+    append_to_batch(nl, RTSOCK_DELETE, &placeholder, 0);
 }
 
 void netlink_convert(struct netlink *nl, struct netlink_item *item, uint32_t valid_s)
 {
-    item->result = nl->sealed ? -ESHUTDOWN : begin(nl);
+    if (nl->sealed) {
+        item->result = -ESHUTDOWN;
+        return;
+    }
+    item->result = begin_address_batch(nl);
     if (item->result < 0 || netlink_check_form(nl, item) != NETLINK_FORM_NEEDS_CONVERTING) {
         return;
     }
     const struct mirror_address desired = netlink_desired_entry(nl, item, netlink_link(nl, item->dev));
     if (desired.addr.family == 4) {
-        push_ipv4_conversion(nl, mirror_find(&nl->mirror, &desired.addr), &desired, valid_s);
+        append_ipv4_conversion_to_batch(nl, mirror_find(&nl->mirror, &desired.addr), &desired, valid_s);
     } else {
-        push(nl, RTSOCK_REPLACE, &desired, valid_s);
+        append_to_batch(nl, RTSOCK_REPLACE, &desired, valid_s);
     }
 
     int n_sent = nl->submission.n;
-    item->result = submit(nl);
+    item->result = submit_address_batch(nl);
     for (int i = 0; i < n_sent && item->result == 0; i++) {
         item->result = nl->submission.requests[i].result;
         item->reason = nl->submission.requests[i].reason;
@@ -287,111 +363,125 @@ void netlink_seal(struct netlink *nl)
 }
 
 /* ------------------------------------------------------------------ renewals
- * They go on all the time, and nobody waits for them. What the kernel then tells of a renewed address is what the mirror has already. */
+ *
+ * Renewals of address lifetimes run continually on a worker thread, and the loop does not wait for them. The
+ * kernel's notification of a renewed address does not change the netlink cache. */
 
-static void renew(void *ud)
+static void send_renewals_on_worker(void *ud)
 {
     struct netlink *nl = ud;
 
-    for (int at = 0; at < nl->renewal.n; at += RTSOCK_BATCH) { /* netlink.h says what becomes of a failure */
-        (void)!rtsock_submit(&nl->renewal.sock, &nl->renewal.requests[at], MIN(nl->renewal.n - at, RTSOCK_BATCH));
+    for (int first = 0; first < nl->renewal.n; first += RTSOCK_BATCH) {
+        int n_batch = MIN(nl->renewal.n - first, RTSOCK_BATCH);
+
+        /* Errors are ignored: an address that is not renewed expires, and the kernel then reports its
+         * removal. */
+        (void)!rtsock_submit(&nl->renewal.sock, &nl->renewal.requests[first], n_batch);
     }
 }
 
-static void renewed(void *ud)
+static void on_renewals_sent(void *ud)
 {
     const struct netlink *nl = ud;
     nl->renewal.done(nl->renewal.ud);
 }
 
-bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, uint32_t valid_s, void (*done)(void *ud), void *ud)
+bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, uint32_t valid_s,
+                   void (*done)(void *ud), void *ud)
 {
-    if (worker_has(nl->config.worker, renew)) {
+    if (worker_has(nl->config.worker, send_renewals_on_worker)) {
         return false;
     }
     nl->renewal.n = 0;
     FOR_FIRST(item, items, MIN(n, NETLINK_RENEW_MAX)) {
-        const struct mirror_address *at = mirror_find(&nl->mirror, &item->address.addr);
-        if (at && at->marked) {
-            nl->renewal.requests[nl->renewal.n++] = (struct rtsock_request){.act = RTSOCK_RENEW, .address = *at, .valid_s = valid_s};
+        const struct mirror_address *entry = mirror_find(&nl->mirror, &item->address.addr);
+        if (entry && entry->marked) {
+            nl->renewal.requests[nl->renewal.n] =
+                (struct rtsock_request){.act = RTSOCK_RENEW, .address = *entry, .valid_s = valid_s};
+            nl->renewal.n++;
         }
     }
     nl->renewal.done = done;
     nl->renewal.ud = ud;
-    worker_run(nl->config.worker, renew, renewed, nl);
+    worker_run(nl->config.worker, send_renewals_on_worker, on_renewals_sent, nl);
     return true;
 }
 
 /* ------------------------------------------------------------------ deletions */
 
-struct lookup
+/* The input and output of query_ipv6_address(). */
+struct address_query
 {
     struct rtsock *sock;
     struct mirror_address found;
 };
 
-static int look_up(void *arg)
+static int query_ipv6_address(void *arg)
 {
-    struct lookup *lookup = arg;
-    return rtsock_lookup6(lookup->sock, &lookup->found.addr, lookup->found.ifindex, &lookup->found);
+    struct address_query *query = arg;
+    return rtsock_lookup6(query->sock, &query->found.addr, query->found.ifindex, &query->found);
 }
 
-/* Makes sure that the mirror knows an address that is to be deleted. For IPv6 the kernel is asked, because it sends the notification of
- * another program's addition only from a work queue. Returns 0 or -errno. */
-static int prepare_delete(struct netlink *nl, const struct addr *addr)
+/* Ensures that the netlink cache has an IPv6 address that is about to be deleted. The kernel is queried,
+ * because it sends the notification of another program's new IPv6 address only later, from a work queue.
+ * Returns 0 or -errno. */
+static int refresh_cached_ipv6_address(struct netlink *nl, const struct addr *addr)
 {
-    struct lookup lookup = {.sock = &nl->requests, .found.addr = addr_without_zone(addr)};
+    struct address_query query = {.sock = &nl->requests, .found.addr = addr_without_zone(addr)};
 
     if (addr->family != 6) {
         return 0;
     }
     if (addr_zone(addr) != 0) {
-        lookup.found.ifindex = netlink_zone_ifindex(nl, addr);
-        if (lookup.found.ifindex == 0) {
+        query.found.ifindex = netlink_zone_ifindex(nl, addr);
+        if (query.found.ifindex == 0) {
             return 0;
         }
     }
-    int err = requester_ask(nl->config.requester, look_up, &lookup, sizeof lookup);
+    int err = requester_ask(nl->config.requester, query_ipv6_address, &query, sizeof query);
     if (err == 0) {
-        netlink_take_address(nl, &lookup.found, false);
+        netlink_take_address(nl, &query.found, false);
     }
     return MIN(err, 0);
 }
 
-/* Adds the deletions of the items' secondary entries, or of all their other entries, to the batch. */
-static void push_deletions(struct netlink *nl, const struct netlink_item *items, int n, bool secondary)
+/* Appends deletions of the items' addresses to the batch: of the secondary addresses if `secondary` is true,
+ * and otherwise of all others. */
+static void append_deletions_to_batch(struct netlink *nl, const struct netlink_item *items, int n,
+                                      bool secondary)
 {
     FOR_FIRST(item, items, n) {
-        FOR_ENTRIES_OF(at, &nl->mirror, &item->address.addr) {
-            if (item->result == 0 && at->secondary == secondary) {
-                push(nl, RTSOCK_DELETE, at, 0);
+        FOR_ENTRIES_OF(entry, &nl->mirror, &item->address.addr) {
+            if (item->result == 0 && entry->secondary == secondary) {
+                append_to_batch(nl, RTSOCK_DELETE, entry, 0);
             }
         }
     }
 }
 
-/* One round; returns how many entries it found, or -errno when nothing can be said. */
-static int delete_round(struct netlink *nl, struct netlink_item *items, int n)
+/* Deletes all entries that the kernel has for the items' addresses, and stores each item's result. Returns
+ * the number of deletions that were sent, or -errno if the state of the kernel is unknown. */
+static int run_deletion_round(struct netlink *nl, struct netlink_item *items, int n)
 {
     int err = netlink_sync(nl);
 
-    if (err) {
+    if (err < 0) {
         return err;
     }
     FOR_FIRST(item, items, n) {
-        item->result = prepare_delete(nl, &item->address.addr);
+        item->result = refresh_cached_ipv6_address(nl, &item->address.addr);
     }
-    err = begin(nl);
-    if (err) {
+    err = begin_address_batch(nl);
+    if (err < 0) {
         return err;
     }
     /* Secondary addresses go first, so that the kernel promotes none that is about to be deleted. */
-    push_deletions(nl, items, n, true);
-    push_deletions(nl, items, n, false);
-    int sent = nl->submission.n;
-    err = submit(nl);
-    FOR_FIRST(request, nl->submission.requests, sent) {
-        if (is_absent(request->result)) {
+    append_deletions_to_batch(nl, items, n, true);
+    append_deletions_to_batch(nl, items, n, false);
+    int n_sent = nl->submission.n;
+    err = submit_address_batch(nl);
+    FOR_FIRST(request, nl->submission.requests, n_sent) {
+        if (is_deletion_successful(request->result)) {
             continue;
         }
         FOR_FIRST(item, items, n) {
@@ -401,73 +491,114 @@ static int delete_round(struct netlink *nl, struct netlink_item *items, int n)
             }
         }
     }
-    return err ? err : sent;
+    return err < 0 ? err : n_sent;
 }
 
-static void delete_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
+static void delete_address_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
 {
-    int found = 1;
-
-    for (int round = 0; round <= DELETE_ROUNDS && found > 0; round++) {
-        found = delete_round(nl, items, n); /* the last one finds nothing, as a rule: it is the kernel's answer */
+    /* Normally the second round finds nothing to delete, which confirms that the addresses are gone. */
+    for (int round = 0; round <= DELETE_RETRIES_MAX; round++) {
+        int n_found = run_deletion_round(nl, items, n);
+        if (n_found < 0) {
+            FOR_FIRST(item, items, n) {
+                item->result = n_found;
+            }
+            return;
+        }
+        if (n_found == 0) {
+            break;
+        }
     }
-    if (found >= 0) {
-        (void)!netlink_vmac_tidy(nl); /* logged there; what has no address answers for none */
-    }
+    /* netlink_vmac_tidy() logs its errors. A macvlan that is left without an address replies for no VIP. */
+    (void)!netlink_vmac_tidy(nl);
     FOR_FIRST(item, items, n) {
-        item->result = found < 0 ? found : item->result == 0 && netlink_has(nl, &item->address.addr) ? -EBUSY : item->result;
+        if (item->result == 0 && netlink_has(nl, &item->address.addr)) {
+            item->result = -EBUSY;
+        }
     }
 }
 
 int netlink_del(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
 {
-    return in_slices(nl, items, n, 0, budget_ms, delete_slice);
+    return process_items_within_budget(nl, items, n, 0, budget_ms, delete_address_slice);
 }
 
 int netlink_address_del(struct netlink *nl, const struct addr *addr)
 {
     struct netlink_item item = {.address.addr = *addr};
 
-    delete_slice(nl, &item, 1, 0);
+    delete_address_slice(nl, &item, 1, 0);
     return item.result;
 }
 
-/* Returns how many it found, or -errno. */
-static int flush_round(struct netlink *nl, void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud)
+/* Submits a batch of deletions, and calls `cb`, if it is not NULL, for each deleted address. Returns 0 or the
+ * first -errno. */
+static int submit_flush_batch(struct netlink *nl,
+                              void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud)
 {
-    int found = 0, at = 0, err = netlink_dump(nl);
+    int n_sent = nl->submission.n;
+    int err = submit_address_batch(nl);
 
-    while (!err && at < nl->mirror.end && !(err = begin(nl))) {
-        for (; at < nl->mirror.end && nl->submission.n < RTSOCK_BATCH; at++) {
-            if (nl->mirror.addresses[at].marked) {
-                push(nl, RTSOCK_DELETE, &nl->mirror.addresses[at], 0);
-            }
+    FOR_FIRST(request, nl->submission.requests, n_sent) {
+        if (request->result == 0 && cb != NULL) {
+            cb(ud, &request->address.addr, mirror_name(&nl->mirror, request->address.ifindex));
         }
-        int sent = nl->submission.n;
-        found += sent;
-        err = submit(nl);
-        FOR_FIRST(request, nl->submission.requests, sent) {
-            if (request->result == 0 && cb) {
-                cb(ud, &request->address.addr, mirror_name(&nl->mirror, request->address.ifindex));
-            }
-            err = err || is_absent(request->result) ? err : request->result;
+        if (err == 0 && !is_deletion_successful(request->result)) {
+            err = request->result;
         }
     }
-    netlink_arm(nl);
-    return err ? err : found;
+    return err;
 }
 
-int netlink_flush_marked(struct netlink *nl, void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud)
+/* Dumps all addresses, and deletes those that have vipd's mark. Returns the number of such addresses, or
+ * -errno. */
+static int dump_and_delete_marked_addresses(struct netlink *nl,
+                                            void (*cb)(void *ud, const struct addr *addr, const char *dev),
+                                            void *ud)
 {
-    int removed = 0;
+    int n_found = 0;
+    int index = 0;
+    int err = netlink_dump(nl);
 
-    for (int round = 0; round <= DELETE_ROUNDS; round++) {
-        int n = flush_round(nl, cb, ud);
-        if (n <= 0) {
-            int err = n < 0 ? n : netlink_vmac_tidy(nl);
-            return err < 0 ? err : removed;
+    if (err < 0) {
+        return err;
+    }
+    while (index < nl->mirror.end) {
+        err = begin_address_batch(nl);
+        if (err < 0) {
+            return err;
         }
-        removed += n;
+        for (; index < nl->mirror.end && nl->submission.n < RTSOCK_BATCH; index++) {
+            if (nl->mirror.addresses[index].marked) {
+                append_to_batch(nl, RTSOCK_DELETE, &nl->mirror.addresses[index], 0);
+            }
+        }
+        n_found += nl->submission.n;
+        err = submit_flush_batch(nl, cb, ud);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return n_found;
+}
+
+int netlink_flush_marked(struct netlink *nl, void (*cb)(void *ud, const struct addr *addr, const char *dev),
+                         void *ud)
+{
+    int n_removed = 0;
+
+    for (int round = 0; round <= DELETE_RETRIES_MAX; round++) {
+        int n_found = dump_and_delete_marked_addresses(nl, cb, ud);
+
+        netlink_arm(nl);
+        if (n_found < 0) {
+            return n_found;
+        }
+        if (n_found == 0) {
+            int err = netlink_vmac_tidy(nl);
+            return err < 0 ? err : n_removed;
+        }
+        n_removed += n_found;
     }
     return -EBUSY;
 }

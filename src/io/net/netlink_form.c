@@ -1,11 +1,12 @@
-/* The form in which a VIP is on its interface: prefix length, scope, preference, and position in the list of addresses.
- * docs/design/addresses.md has the reasons. This file only reads the mirror; netlink_address.c changes the kernel. */
+/* Chooses and validates the form of a VIP's address: its prefix length, its scope, whether it is deprecated,
+ * and its position in the interface's address list. docs/design/addresses.md has the reasons. This file only
+ * reads the netlink cache (mirror.h); netlink_address.c changes the kernel. */
 
 #include "io/net/netlink_private.h"
 
 /* ------------------------------------------------------------------ a summary of each interface */
 
-static void count_address(struct link_summary *summary, const struct mirror_address *address)
+static void add_address_to_summary(struct link_summary *summary, const struct mirror_address *address)
 {
     if (address->marked) {
         if (address->len < addr_bits(&address->addr)) {
@@ -19,8 +20,9 @@ static void count_address(struct link_summary *summary, const struct mirror_addr
     }
 }
 
-/* Returns the summary of the interface's IPv4 addresses. The summaries are computed once after each change. */
-static const struct link_summary *summary_of(struct netlink *nl, const struct mirror_link *link)
+/* Returns the summary of the interface's IPv4 addresses. All summaries are recomputed on the first call after
+ * the netlink cache has changed. */
+static const struct link_summary *get_link_summary(struct netlink *nl, const struct mirror_link *link)
 {
     const struct mirror *mirror = &nl->mirror;
 
@@ -30,7 +32,8 @@ static const struct link_summary *summary_of(struct netlink *nl, const struct mi
         }
         FOR_ADDRESSES(address, mirror) {
             if (address->addr.family == 4) {
-                count_address(&nl->summaries[mirror_link(mirror, address->ifindex) - mirror->links], address);
+                ptrdiff_t position = mirror_link(mirror, address->ifindex) - mirror->links;
+                add_address_to_summary(&nl->summaries[position], address);
             }
         }
         nl->summaries_valid = true;
@@ -40,24 +43,28 @@ static const struct link_summary *summary_of(struct netlink *nl, const struct mi
 
 /* ------------------------------------------------------------------ the prefix length */
 
-/* Returns whether the entry is a VIP on that interface, and has the prefix length of that subnet. */
-static bool shows_subnet(const struct mirror_address *entry, int ifindex, const struct prefix *subnet)
+/* Returns whether `entry` is a VIP on the interface `ifindex` that lies in `subnet` and has its prefix
+ * length. */
+static bool is_vip_with_subnet_prefix(const struct mirror_address *entry, int ifindex,
+                                      const struct prefix *subnet)
 {
-    return entry->marked && entry->ifindex == ifindex && entry->len == subnet->len && prefix_contains(subnet, &entry->addr);
+    return entry->marked && entry->ifindex == ifindex && entry->len == subnet->len &&
+           prefix_contains(subnet, &entry->addr);
 }
 
-/* Returns whether a VIP in the kernel, or in the batch that is being built, shows the subnet on that interface. */
-static bool is_subnet_shown(struct netlink *nl, int ifindex, const struct prefix *subnet)
+/* Returns whether a VIP on the interface already has the prefix length of `subnet`, either in the kernel or
+ * in the batch that is being built. */
+static bool has_vip_with_subnet_prefix(struct netlink *nl, int ifindex, const struct prefix *subnet)
 {
     for (int i = 0; i < nl->submission.n; i++) {
-        if (shows_subnet(&nl->submission.requests[i].address, ifindex, subnet)) {
+        if (is_vip_with_subnet_prefix(&nl->submission.requests[i].address, ifindex, subnet)) {
             return true;
         }
     }
     /* Consecutive calls usually concern the same subnet, so the search begins where the last one ended. */
     for (int i = 0; i < nl->mirror.end; i++) {
         int index = (nl->last_subnet_vip + i) % nl->mirror.end;
-        if (shows_subnet(&nl->mirror.addresses[index], ifindex, subnet)) {
+        if (is_vip_with_subnet_prefix(&nl->mirror.addresses[index], ifindex, subnet)) {
             nl->last_subnet_vip = index;
             return true;
         }
@@ -65,21 +72,24 @@ static bool is_subnet_shown(struct netlink *nl, int ifindex, const struct prefix
     return false;
 }
 
-/* Counts the interface's IPv4 VIPs that have their subnet's prefix length, including the batch that is being built. */
-static int count_subnet_vips(struct netlink *nl, const struct mirror_link *link)
+/* Counts the interface's IPv4 VIPs that have their subnet's prefix length, including the batch that is being
+ * built. */
+static int count_vips_with_subnet_prefix(struct netlink *nl, const struct mirror_link *link)
 {
-    int count = summary_of(nl, link)->n_subnet_vips;
+    int count = get_link_summary(nl, link)->n_subnet_vips;
 
     for (int i = 0; i < nl->submission.n; i++) {
         const struct mirror_address *pending = &nl->submission.requests[i].address;
-        if (pending->ifindex == link->ifindex && pending->addr.family == 4 && pending->len < addr_bits(&pending->addr)) {
+        if (pending->ifindex == link->ifindex && pending->addr.family == 4 &&
+            pending->len < addr_bits(&pending->addr)) {
             count++;
         }
     }
     return count;
 }
 
-static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_item *item, const struct mirror_link *link)
+static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_item *item,
+                                    const struct mirror_link *link)
 {
     const struct prefix *vip = &item->address;
     const struct mirror_address *current = mirror_find(&nl->mirror, &vip->addr);
@@ -90,15 +100,17 @@ static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_ite
     if (vip->addr.family == 6 || (current != NULL && current->len == vip->len)) {
         return vip->len;
     }
-    if (count_subnet_vips(nl, link) < NETLINK_SUBNET_VIPS_MAX || !is_subnet_shown(nl, link->ifindex, vip)) {
+    if (count_vips_with_subnet_prefix(nl, link) < NETLINK_SUBNET_VIPS_MAX ||
+        !has_vip_with_subnet_prefix(nl, link->ifindex, vip)) {
         return vip->len;
     }
     return addr_bits(&vip->addr);
 }
 
-/* ------------------------------------------------------------------ the whole form */
+/* ------------------------------------------------------------------ the complete form of an address */
 
-struct mirror_address netlink_desired_entry(struct netlink *nl, const struct netlink_item *item, const struct mirror_link *link)
+struct mirror_address netlink_desired_entry(struct netlink *nl, const struct netlink_item *item,
+                                            const struct mirror_link *link)
 {
     return (struct mirror_address){
         .addr = addr_without_zone(&item->address.addr),
@@ -112,13 +124,15 @@ struct mirror_address netlink_desired_entry(struct netlink *nl, const struct net
     };
 }
 
-/* Programs take the first IPv4 address of an interface for the host's own, and so does the kernel's choice of a source. */
-static bool precedes_own_address(struct netlink *nl, const struct mirror_link *link, const struct mirror_address *entry)
+/* Returns whether the kernel lists the VIP `entry` before the host's own IPv4 address. That order is harmful,
+ * because many programs and the kernel's source selection use the first address of an interface. */
+static bool precedes_host_address(struct netlink *nl, const struct mirror_link *link,
+                                  const struct mirror_address *entry)
 {
     if (entry->addr.family != 4 || entry->secondary) {
         return false;
     }
-    uint64_t first_own_position = summary_of(nl, link)->first_own_position;
+    uint64_t first_own_position = get_link_summary(nl, link)->first_own_position;
     return first_own_position != UINT64_MAX && entry->position < first_own_position;
 }
 
@@ -139,11 +153,13 @@ enum netlink_form netlink_check_form(struct netlink *nl, const struct netlink_it
     }
     const struct mirror_address desired = netlink_desired_entry(nl, item, link);
     if (addr->family == 6 && entry->len != desired.len) {
-        return NETLINK_FORM_NEEDS_REPLACING; /* An interface cannot have an IPv6 address twice, not even for a moment. */
+        /* A conversion needs a temporary second entry, but an interface cannot have an IPv6 address twice. */
+        return NETLINK_FORM_NEEDS_REPLACING;
     }
     bool has_desired_attributes = entry->len == desired.len && entry->deprecated == desired.deprecated &&
-                                  (addr->family == 6 || entry->global_scope) && addr_equal(&entry->peer, &desired.peer);
-    if (!has_desired_attributes || precedes_own_address(nl, link, entry)) {
+                                  (addr->family == 6 || entry->global_scope) &&
+                                  addr_equal(&entry->peer, &desired.peer);
+    if (!has_desired_attributes || precedes_host_address(nl, link, entry)) {
         return NETLINK_FORM_NEEDS_CONVERTING;
     }
     return NETLINK_FORM_CORRECT;

@@ -70,7 +70,7 @@ struct netlink
         struct rtsock_request requests[NETLINK_RENEW_MAX];
     } renewal;
     bool summaries_valid;
-    int last_subnet_vip; /* the index in the mirror at which is_subnet_shown() last succeeded */
+    int last_subnet_vip; /* the index in the mirror at which has_vip_with_subnet_prefix() last succeeded */
     struct link_summary summaries[MIRROR_LINKS_MAX]; /* by the position in the mirror */
     struct mirror mirror;
     bool has_subnet[MIRROR_LINKS_MAX]; /* for netlink_links(), by the position in the mirror */

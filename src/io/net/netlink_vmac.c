@@ -1,9 +1,10 @@
-/* Interfaces for virtual MAC addresses: macvlans. Each carries one VIP, and is there for as long as that: what takes the address away takes the
- * interface with it, before anybody is told that the VIP has been released.
+/* Creates and deletes the macvlan interfaces that give VIPs a virtual MAC address. Each macvlan carries one
+ * VIP. It is deleted together with the VIP's address, before the release of the VIP is reported.
  *
- * Answers leave by the interface below. When that asks for a client's MAC address it must not do so as the VIP, or the client would learn the host's MAC
- * address for it. So arp_announce is 2 there as long as it carries a virtual MAC address, and then what it was before. The interfaces
- * above keep that, as their own arp_announce: it is there after a crash, and gone with them after a reboot. */
+ * Replies leave by the lower interface. Its ARP requests must not use the VIP as sender, or the client would
+ * learn the host's MAC address for the VIP. So the lower interface has arp_announce=2 while it has such a
+ * macvlan, and gets its original value back afterwards. The original value is saved as the arp_announce of
+ * each macvlan, where it survives a crash of the daemon and disappears with a reboot. */
 
 #include <linux/ip.h>
 
@@ -12,28 +13,32 @@
 #include "io/net/netlink_private.h"
 #include "io/net/nlsock.h"
 
-#define ANNOUNCE "arp_announce"
-#define ANNOUNCE_BEST '2'
-#define OWN_ADDRESSES '1' /* arp_ignore, which is set together with arp_announce */
+#define ARP_ANNOUNCE "arp_announce"
+/* ARP requests use the best local address of the interface as sender. */
+#define ARP_ANNOUNCE_BEST_LOCAL '2'
+#define ARP_IGNORE_OTHER_INTERFACES '1' /* The interface replies to ARP only for its own addresses. */
 #define RP_FILTER_LOOSE 2
+#define SLOT_MODULUS_IN_NAME 100000 /* Five digits of the VIP's slot fit into an interface name. */
 
 /* ------------------------------------------------------------------ requests */
 
-/* What is to become of an interface, and of arp_announce on the one below. */
+/* A request to create or delete a macvlan, and then to set arp_announce on the lower interface.
+ * Sysctl values are characters, such as '2'. */
 struct vmac_change
 {
-    int ifindex, below; /* ifindex 0: it is to be made */
+    int ifindex; /* the macvlan to delete, or 0 to create one */
+    int lower_ifindex;
     char name[DEV_SIZE];
     uint8_t mac[6];
-    int kept;          /* arp_announce of the new one */
-    char on[DEV_SIZE]; /* "": nothing is written there */
-    int announce;
-    struct kernel_reason reason; /* the kernel's explanation if it refuses the change */
+    int saved_arp_announce;    /* the lower interface's original value, to be saved in the new macvlan */
+    char lower_name[DEV_SIZE]; /* The name is empty if the lower interface keeps its arp_announce. */
+    int lower_arp_announce;
+    struct kernel_reason reason; /* the kernel's error message if it rejects the change */
 };
 
-static int put_macvlan(struct nl_msg *request, const struct vmac_change *change)
+static int put_macvlan_attributes(struct nl_msg *request, const struct vmac_change *change)
 {
-    NLA_PUT_U32(request, IFLA_LINK, (uint32_t)change->below);
+    NLA_PUT_U32(request, IFLA_LINK, (uint32_t)change->lower_ifindex);
     NLA_PUT_STRING(request, IFLA_IFNAME, change->name);
     NLA_PUT(request, IFLA_ADDRESS, sizeof change->mac, change->mac);
 
@@ -55,9 +60,13 @@ nla_put_failure:
 static int create_macvlan(struct vmac_change *change)
 {
     const struct ifinfomsg header = {.ifi_family = AF_UNSPEC};
-    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, &header, sizeof header);
+    AUTO_NLMSG struct nl_msg *request =
+        nlsock_new_message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, &header, sizeof header);
 
-    if (request == NULL || put_macvlan(request, change) < 0) {
+    if (request == NULL) {
+        return -ENOMEM;
+    }
+    if (put_macvlan_attributes(request, change) < 0) {
         return -ENOMEM;
     }
     return nlsock_change(request, &change->reason);
@@ -65,13 +74,13 @@ static int create_macvlan(struct vmac_change *change)
 
 /* Configures a new macvlan, and sets it up.
  *
- * With its default settings the macvlan would answer ARP for the host's other addresses, and would get an IPv6
- * address of its own. Its rp_filter is loose because the replies leave by the lower interface. */
+ * With its default settings the macvlan would answer ARP for the host's other addresses, and would get an
+ * IPv6 address of its own. Its rp_filter is loose because the replies leave by the lower interface. */
 static int configure_macvlan(int ifindex, struct vmac_change *change)
 {
     const struct link_ipv4_setting settings[] = {
-        {IPV4_DEVCONF_ARP_IGNORE, OWN_ADDRESSES - '0'},
-        {IPV4_DEVCONF_ARP_ANNOUNCE, (uint32_t)(change->kept - '0')},
+        {IPV4_DEVCONF_ARP_IGNORE, ARP_IGNORE_OTHER_INTERFACES - '0'},
+        {IPV4_DEVCONF_ARP_ANNOUNCE, (uint32_t)(change->saved_arp_announce - '0')},
         {IPV4_DEVCONF_RP_FILTER, RP_FILTER_LOOSE},
     };
     int err = link_config_set_ipv4(ifindex, settings, LENGTH(settings), &change->reason);
@@ -86,7 +95,7 @@ static int configure_macvlan(int ifindex, struct vmac_change *change)
     return link_config_set_up(ifindex, &change->reason);
 }
 
-static int add_macvlan(struct vmac_change *change)
+static int create_and_configure_macvlan(struct vmac_change *change)
 {
     int err = create_macvlan(change);
 
@@ -99,12 +108,12 @@ static int add_macvlan(struct vmac_change *change)
     }
     err = configure_macvlan(ifindex, change);
     if (err < 0) {
-        (void)!link_config_delete(ifindex, NULL); /* netlink_vmac_tidy() tries again. */
+        (void)!link_config_delete(ifindex, NULL); /* If the deletion fails, netlink_vmac_tidy() retries it. */
     }
     return err;
 }
 
-/* Runs in the requester's thread. */
+/* Carries out a struct vmac_change in the requester's thread. Returns 0 or -errno. */
 static int apply_vmac_change(void *arg)
 {
     struct vmac_change *change = arg;
@@ -113,88 +122,141 @@ static int apply_vmac_change(void *arg)
     if (change->ifindex != 0) {
         err = link_config_delete(change->ifindex, &change->reason);
     } else {
-        err = add_macvlan(change);
+        err = create_and_configure_macvlan(change);
     }
-    if (err == 0 && change->on[0] != '\0') {
-        (void)!device_set_switch(4, change->on, ANNOUNCE, change->announce); /* Containers have a read-only /proc/sys. */
+    if (err == 0 && change->lower_name[0] != '\0') {
+        /* An error is ignored, because /proc/sys is read-only in containers. */
+        (void)!device_set_switch(4, change->lower_name, ARP_ANNOUNCE, change->lower_arp_announce);
     }
     return err;
 }
 
-static int ask(struct netlink *nl, struct vmac_change *change)
+static int submit_vmac_change(struct netlink *nl, struct vmac_change *change)
 {
-    int err = requester_ask(nl->config.requester, apply_vmac_change, change, sizeof *change), synced = netlink_sync(nl);
-    return err ? err : synced;
+    int err = requester_ask(nl->config.requester, apply_vmac_change, change, sizeof *change);
+    int sync_err = netlink_sync(nl);
+
+    if (err < 0) {
+        return err;
+    }
+    return sync_err;
 }
 
-/* ------------------------------------------------------------------ the interfaces */
+/* ------------------------------------------------------------------ adding and removing macvlans */
 
 void netlink_vmac_name(unsigned slot, const uint8_t mac[6], char ret[DEV_SIZE])
 {
-    snprintf(ret, DEV_SIZE, MIRROR_VMAC_PREFIX "%u.%u", mac[5], slot % 100000);
+    snprintf(ret, DEV_SIZE, MIRROR_VMAC_PREFIX "%u.%u", mac[5], slot % SLOT_MODULUS_IN_NAME);
 }
 
-/* What the interface has to have again later. Where it is 2, those above know whether that is the administrator's value. */
-static int announce_before(const struct mirror *mirror, const struct mirror_link *on)
+static bool is_vmac_on_interface(const struct mirror_link *link, int lower_ifindex)
 {
-    int now = device_switch(4, on->name, ANNOUNCE);
+    return link->parent == lower_ifindex && mirror_is_vmac(link);
+}
 
-    FOR_MIRROR_LINKS(above, mirror) {
-        if (above->parent != on->ifindex || !mirror_is_vmac(above)) {
+/* Returns the administrator's arp_announce for the lower interface, or -errno. If the current value is 2, the
+ * original is read from an existing macvlan. Any other current value is new, and is saved in all macvlans. */
+static int sync_original_arp_announce(const struct mirror *mirror, const struct mirror_link *lower)
+{
+    int current = device_switch(4, lower->name, ARP_ANNOUNCE);
+
+    FOR_MIRROR_LINKS(macvlan, mirror) {
+        if (!is_vmac_on_interface(macvlan, lower->ifindex)) {
             continue;
         }
-        if (now == ANNOUNCE_BEST) {
-            return device_switch(4, above->name, ANNOUNCE);
+        if (current == ARP_ANNOUNCE_BEST_LOCAL) {
+            return device_switch(4, macvlan->name, ARP_ANNOUNCE);
         }
-        (void)!device_set_switch(4, above->name, ANNOUNCE, now); /* somebody has changed it meanwhile */
+        /* If the write fails, the macvlan keeps the older saved value. */
+        (void)!device_set_switch(4, macvlan->name, ARP_ANNOUNCE, current);
     }
-    return now;
+    return current;
 }
 
-static int delete(struct netlink *nl, const struct mirror_link *link)
+static bool is_last_vmac_on_interface(const struct mirror *mirror, const struct mirror_link *macvlan)
 {
-    const char *on = mirror_name(&nl->mirror, link->parent);
-    struct vmac_change change = {.ifindex = link->ifindex};
-    bool is_last = true;
-
-    FOR_MIRROR_LINKS(other, &nl->mirror) {
-        is_last = is_last && (other == link || other->parent != link->parent || !mirror_is_vmac(other));
+    FOR_MIRROR_LINKS(other, mirror) {
+        if (other != macvlan && is_vmac_on_interface(other, macvlan->parent)) {
+            return false;
+        }
     }
-    change.announce = device_switch(4, link->name, "arp_ignore") == OWN_ADDRESSES ? device_switch(4, link->name, ANNOUNCE) : 0;
-    if (is_last && change.announce > 0 && change.announce != ANNOUNCE_BEST && device_switch(4, on, ANNOUNCE) == ANNOUNCE_BEST) {
-        TEXT_COPY(change.on, on);
-    }
-    return ask(nl, &change);
+    return true;
 }
 
-int netlink_vmac_add(struct netlink *nl, const char *name, const char *parent, const uint8_t mac[6], struct kernel_reason *ret_reason)
+/* Returns the original arp_announce that is saved in the macvlan, 0 if none is saved, or -errno. One request
+ * sets both arp_ignore and arp_announce, so arp_ignore shows whether the value was saved. */
+static int read_saved_arp_announce(const struct mirror_link *macvlan)
 {
-    const struct mirror_link *link = netlink_link(nl, name), *on = netlink_link(nl, parent);
-
-    if (nl->sealed || !on) {
-        return nl->sealed ? -ESHUTDOWN : -ENODEV;
-    }
-    if (link && link->parent == on->ifindex && memcmp(link->mac, mac, sizeof link->mac) == 0) {
+    if (device_switch(4, macvlan->name, "arp_ignore") != ARP_IGNORE_OTHER_INTERFACES) {
         return 0;
     }
-    int err = link ? delete(nl, link) : 0;
-    if (err || !(on = netlink_link(nl, parent))) {
-        return err ? err : -ENODEV;
+    return device_switch(4, macvlan->name, ARP_ANNOUNCE);
+}
+
+/* Deletes a macvlan. With the last macvlan, the lower interface gets its original arp_announce back, unless
+ * the administrator has changed the value meanwhile. Returns 0 or -errno. */
+static int delete_macvlan(struct netlink *nl, const struct mirror_link *macvlan)
+{
+    const char *lower_name = mirror_name(&nl->mirror, macvlan->parent);
+    int saved = read_saved_arp_announce(macvlan);
+    struct vmac_change change = {.ifindex = macvlan->ifindex, .lower_arp_announce = saved};
+    bool needs_restoring =
+        saved > 0 && saved != ARP_ANNOUNCE_BEST_LOCAL && is_last_vmac_on_interface(&nl->mirror, macvlan);
+
+    if (needs_restoring && device_switch(4, lower_name, ARP_ANNOUNCE) == ARP_ANNOUNCE_BEST_LOCAL) {
+        TEXT_COPY(change.lower_name, lower_name);
     }
-    int before = announce_before(&nl->mirror, on);
-    struct vmac_change change = {.below = on->ifindex, .announce = ANNOUNCE_BEST, .kept = before >= '0' && before <= ANNOUNCE_BEST ? before : ANNOUNCE_BEST};
+    return submit_vmac_change(nl, &change);
+}
+
+int netlink_vmac_add(struct netlink *nl, const char *name, const char *parent, const uint8_t mac[6],
+                     struct kernel_reason *ret_reason)
+{
+    const struct mirror_link *existing = netlink_link(nl, name);
+    const struct mirror_link *lower = netlink_link(nl, parent);
+
+    if (nl->sealed) {
+        return -ESHUTDOWN;
+    }
+    if (lower == NULL) {
+        return -ENODEV;
+    }
+    if (existing != NULL) {
+        if (existing->parent == lower->ifindex && memcmp(existing->mac, mac, sizeof existing->mac) == 0) {
+            return 0;
+        }
+        int err = delete_macvlan(nl, existing);
+        if (err < 0) {
+            return err;
+        }
+        lower = netlink_link(nl, parent); /* The deletion has moved the entries of the netlink cache. */
+        if (lower == NULL) {
+            return -ENODEV;
+        }
+    }
+
+    int original = sync_original_arp_announce(&nl->mirror, lower);
+    bool is_original_valid = original >= '0' && original <= ARP_ANNOUNCE_BEST_LOCAL;
+    struct vmac_change change = {
+        .lower_ifindex = lower->ifindex,
+        .lower_arp_announce = ARP_ANNOUNCE_BEST_LOCAL,
+        .saved_arp_announce = is_original_valid ? original : ARP_ANNOUNCE_BEST_LOCAL,
+    };
     memcpy(change.mac, mac, sizeof change.mac);
     TEXT_COPY(change.name, name);
-    TEXT_COPY(change.on, before != ANNOUNCE_BEST ? on->name : ""); /* `parent` can be another name of it */
-    err = ask(nl, &change);
+    if (original != ARP_ANNOUNCE_BEST_LOCAL) {
+        /* `parent` may be an alternative name, which /proc/sys does not have. */
+        TEXT_COPY(change.lower_name, lower->name);
+    }
+    int err = submit_vmac_change(nl, &change);
     *ret_reason = change.reason;
     return err;
 }
 
-static bool has_address(const struct mirror *mirror, int ifindex)
+static bool link_has_vip(const struct mirror *mirror, int ifindex)
 {
-    FOR_ADDRESSES(at, mirror) {
-        if (at->ifindex == ifindex && at->marked) {
+    FOR_ADDRESSES(entry, mirror) {
+        if (entry->ifindex == ifindex && entry->marked) {
             return true;
         }
     }
@@ -203,20 +265,27 @@ static bool has_address(const struct mirror *mirror, int ifindex)
 
 int netlink_vmac_tidy(struct netlink *nl)
 {
-    int first = 0;
+    int first_err = 0;
 
-    for (int p = nl->mirror.n_links - 1; p >= 0; p--) { /* when one goes, those before it are where they were */
-        const struct mirror_link *link = &nl->mirror.links[p];
-        char name[DEV_SIZE];
-        if (p >= nl->mirror.n_links || !mirror_is_vmac(link) || has_address(&nl->mirror, link->ifindex)) {
+    /* The loop runs backwards, because deleting a link moves only the links after it. */
+    for (int position = nl->mirror.n_links - 1; position >= 0; position--) {
+        if (position >= nl->mirror.n_links) {
+            continue; /* Further links have disappeared during the last deletion. */
+        }
+        const struct mirror_link *link = &nl->mirror.links[position];
+        if (!mirror_is_vmac(link) || link_has_vip(&nl->mirror, link->ifindex)) {
             continue;
         }
+        char name[DEV_SIZE];
         TEXT_COPY(name, link->name);
-        int err = delete(nl, link);
-        if (err && !requester_is_unanswered(err)) {
-            log_write(LOG_NETLINK, "what=\"removing a virtual MAC address\" dev=%s error=\"%s\"", name, strerror(-err));
+        int err = delete_macvlan(nl, link);
+        if (err < 0 && !requester_is_unanswered(err)) {
+            log_write(LOG_NETLINK, "what=\"removing a virtual MAC address\" dev=%s error=\"%s\"", name,
+                      strerror(-err));
         }
-        first = first ? first : err;
+        if (first_err == 0) {
+            first_err = err;
+        }
     }
-    return first;
+    return first_err;
 }

@@ -1,3 +1,5 @@
+/* Parses and validates the kernel's netlink messages; see nlparse.h. */
+
 #include "io/net/nlparse.h"
 
 #include <arpa/inet.h>
@@ -13,14 +15,17 @@
 #define MAC_BYTES 6
 
 /* The policy of an attribute that holds an IPv4 or IPv6 address. */
+/* clang-format off */
 #define IP_ADDRESS_POLICY {.minlen = IPV4_BYTES, .maxlen = IPV6_BYTES}
+/* clang-format on */
 
 /* ------------------------------------------------------------------ attributes */
 
 /* Validates a message, copies its family header, and indexes its attributes by type.
  * `policy` and `ret_attrs` both have `n_types` entries. */
-static bool parse_message(const struct nlmsghdr *message, void *ret_header, size_t header_size,
-                          const struct nla_policy *policy, struct nlattr **ret_attrs, size_t n_types)
+static bool parse_header_and_attributes(const struct nlmsghdr *message, void *ret_header, size_t header_size,
+                                        const struct nla_policy *policy, struct nlattr **ret_attrs,
+                                        size_t n_types)
 {
     if (nlmsg_parse((struct nlmsghdr *)message, (int)header_size, ret_attrs, (int)n_types - 1, policy) < 0) {
         return false;
@@ -30,8 +35,8 @@ static bool parse_message(const struct nlmsghdr *message, void *ret_header, size
 }
 
 /* Validates and indexes the attributes within `nested`. A missing `nested` counts as an empty one. */
-static bool parse_nested(struct nlattr *nested, const struct nla_policy *policy, struct nlattr **ret_attrs,
-                         size_t n_types)
+static bool parse_nested_attributes(struct nlattr *nested, const struct nla_policy *policy,
+                                    struct nlattr **ret_attrs, size_t n_types)
 {
     if (nested == NULL) {
         memset(ret_attrs, 0, n_types * sizeof *ret_attrs);
@@ -40,23 +45,23 @@ static bool parse_nested(struct nlattr *nested, const struct nla_policy *policy,
     return nla_parse_nested(ret_attrs, (int)n_types - 1, nested, policy) == 0;
 }
 
-static uint8_t get_u8(const struct nlattr *attr, uint8_t fallback)
+static uint8_t get_u8_attribute(const struct nlattr *attr, uint8_t fallback)
 {
     return attr != NULL ? nla_get_u8(attr) : fallback;
 }
 
-static uint32_t get_u32(const struct nlattr *attr, uint32_t fallback)
+static uint32_t get_u32_attribute(const struct nlattr *attr, uint32_t fallback)
 {
     return attr != NULL ? nla_get_u32(attr) : fallback;
 }
 
-static const char *get_string(const struct nlattr *attr)
+static const char *get_string_attribute(const struct nlattr *attr)
 {
     return attr != NULL ? nla_get_string(attr) : "";
 }
 
 /* Returns an address of family 0 if the attribute is missing or has the length of neither family. */
-static struct addr get_addr(const struct nlattr *attr)
+static struct addr get_address_attribute(const struct nlattr *attr)
 {
     struct addr addr = {0};
 
@@ -71,7 +76,7 @@ static struct addr get_addr(const struct nlattr *attr)
     return addr;
 }
 
-static void get_mac(const struct nlattr *attr, uint8_t ret[MAC_BYTES])
+static void get_mac_attribute(const struct nlattr *attr, uint8_t ret[MAC_BYTES])
 {
     if (attr != NULL && nla_len(attr) == MAC_BYTES) {
         nla_memcpy(ret, attr, MAC_BYTES);
@@ -97,7 +102,7 @@ static void parse_ack_reason(const struct nlmsghdr *message, size_t header_size,
     if (nlmsg_parse((struct nlmsghdr *)message, (int)header_size, attrs, LENGTH(POLICY) - 1, POLICY) < 0) {
         return;
     }
-    TEXT_COPY(ret->text, get_string(attrs[NLMSGERR_ATTR_MSG]));
+    TEXT_COPY(ret->text, get_string_attribute(attrs[NLMSGERR_ATTR_MSG]));
 }
 
 int nlparse_ack(const struct nlmsghdr *message, struct kernel_reason *ret_reason)
@@ -137,22 +142,23 @@ static bool parse_link_info(struct nlattr *info, struct parsed_link *link)
     struct nlattr *attrs[LENGTH(POLICY)];
     struct nlattr *vrf_attrs[LENGTH(VRF_POLICY)];
 
-    if (!parse_nested(info, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_nested_attributes(info, POLICY, attrs, LENGTH(attrs))) {
         return false;
     }
-    link->kind = get_string(attrs[IFLA_INFO_KIND]);
-    link->master_kind = get_string(attrs[IFLA_INFO_SLAVE_KIND]);
+    link->kind = get_string_attribute(attrs[IFLA_INFO_KIND]);
+    link->master_kind = get_string_attribute(attrs[IFLA_INFO_SLAVE_KIND]);
     if (!streq(link->kind, "vrf")) {
         return true;
     }
-    if (!parse_nested(attrs[IFLA_INFO_DATA], VRF_POLICY, vrf_attrs, LENGTH(vrf_attrs))) {
+    if (!parse_nested_attributes(attrs[IFLA_INFO_DATA], VRF_POLICY, vrf_attrs, LENGTH(vrf_attrs))) {
         return false;
     }
-    link->vrf_table = get_u32(vrf_attrs[IFLA_VRF_TABLE], 0);
+    link->vrf_table_id = get_u32_attribute(vrf_attrs[IFLA_VRF_TABLE], 0);
     return true;
 }
 
-/* The list repeats one attribute type, so it is validated as a whole and then walked. */
+/* Parses IFLA_PROP_LIST. The list repeats one attribute type, so it cannot be indexed by type: it is
+ * validated as a whole and then walked. */
 static bool parse_altnames(struct nlattr *list, struct parsed_link *link)
 {
     static const struct nla_policy POLICY[] = {[IFLA_ALT_IFNAME] = {.type = NLA_STRING}};
@@ -165,9 +171,11 @@ static bool parse_altnames(struct nlattr *list, struct parsed_link *link)
     if (nla_validate(nla_data(list), nla_len(list), LENGTH(POLICY) - 1, POLICY) < 0) {
         return false;
     }
-    nla_for_each_nested(attr, list, remaining) {
+    nla_for_each_nested(attr, list, remaining)
+    {
         if (nla_type(attr) == IFLA_ALT_IFNAME && link->n_altnames < NLPARSE_ALTNAMES_MAX) {
-            link->altnames[link->n_altnames++] = nla_get_string(attr);
+            link->altnames[link->n_altnames] = nla_get_string(attr);
+            link->n_altnames++;
         }
     }
     return true;
@@ -188,7 +196,8 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
     if (message->nlmsg_type != RTM_NEWLINK && message->nlmsg_type != RTM_DELLINK) {
         return false;
     }
-    if (!parse_message(message, &link.header, sizeof link.header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &link.header, sizeof link.header, POLICY, attrs,
+                                     LENGTH(attrs))) {
         return false;
     }
     if (!parse_link_info(attrs[IFLA_LINKINFO], &link)) {
@@ -197,10 +206,10 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
     if (!parse_altnames(attrs[IFLA_PROP_LIST], &link)) {
         return false;
     }
-    link.name = get_string(attrs[IFLA_IFNAME]);
-    link.parent_ifindex = (int)get_u32(attrs[IFLA_LINK], 0);
-    link.operstate = get_u8(attrs[IFLA_OPERSTATE], 0);
-    get_mac(attrs[IFLA_ADDRESS], link.mac);
+    link.name = get_string_attribute(attrs[IFLA_IFNAME]);
+    link.parent_ifindex = (int)get_u32_attribute(attrs[IFLA_LINK], 0);
+    link.operstate = get_u8_attribute(attrs[IFLA_OPERSTATE], 0);
+    get_mac_attribute(attrs[IFLA_ADDRESS], link.mac);
     *ret = link;
     return true;
 }
@@ -230,15 +239,16 @@ bool nlparse_address(const struct nlmsghdr *message, struct parsed_address *ret)
     if (message->nlmsg_type != RTM_NEWADDR && message->nlmsg_type != RTM_DELADDR) {
         return false;
     }
-    if (!parse_message(message, &address.header, sizeof address.header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &address.header, sizeof address.header, POLICY, attrs,
+                                     LENGTH(attrs))) {
         return false;
     }
     if (!is_ip_family(address.header.ifa_family)) {
         return false;
     }
     /* IPv6 sends IFA_LOCAL only for a point-to-point address. */
-    address.local = get_addr(attrs[IFA_LOCAL]);
-    address.peer = get_addr(attrs[IFA_ADDRESS]);
+    address.local = get_address_attribute(attrs[IFA_LOCAL]);
+    address.peer = get_address_attribute(attrs[IFA_ADDRESS]);
     if (address.local.family == 0) {
         address.local = address.peer;
     }
@@ -250,10 +260,10 @@ bool nlparse_address(const struct nlmsghdr *message, struct parsed_address *ret)
     }
     nla_memcpy(&times, attrs[IFA_CACHEINFO], sizeof times);
     address.created_cs = times.cstamp;
-    address.flags = get_u32(attrs[IFA_FLAGS], address.header.ifa_flags);
-    address.metric = get_u32(attrs[IFA_RT_PRIORITY], 0);
+    address.flags = get_u32_attribute(attrs[IFA_FLAGS], address.header.ifa_flags);
+    address.metric = get_u32_attribute(attrs[IFA_RT_PRIORITY], 0);
     address.has_protocol = attrs[NLPARSE_IFA_PROTO] != NULL;
-    address.protocol = get_u8(attrs[NLPARSE_IFA_PROTO], 0);
+    address.protocol = get_u8_attribute(attrs[NLPARSE_IFA_PROTO], 0);
     *ret = address;
     return true;
 }
@@ -273,18 +283,20 @@ static const struct nla_policy ROUTE_POLICY[] = {
     [RTA_PREF] = {.type = NLA_U8},
 };
 
-static void append_hop(struct parsed_route *route, int ifindex, uint8_t flags, struct nlattr *const *attrs)
+static void append_next_hop(struct parsed_route *route, int ifindex, uint8_t flags,
+                            struct nlattr *const *attrs)
 {
-    route->hops[route->n_hops++] = (struct parsed_hop){
+    route->hops[route->n_hops] = (struct parsed_hop){
         .ifindex = ifindex,
         .flags = flags,
         .has_gateway = attrs[RTA_GATEWAY] != NULL || attrs[RTA_VIA] != NULL,
-        .gateway = get_addr(attrs[RTA_GATEWAY]),
+        .gateway = get_address_attribute(attrs[RTA_GATEWAY]),
     };
+    route->n_hops++;
 }
 
 /* RTA_MULTIPATH holds a sequence of struct rtnexthop, each followed by its own attributes. */
-static bool parse_multipath(const struct nlattr *multipath, struct parsed_route *route)
+static bool parse_multipath_hops(const struct nlattr *multipath, struct parsed_route *route)
 {
     struct nlattr *attrs[LENGTH(ROUTE_POLICY)];
     struct rtnexthop *hop = nla_data(multipath);
@@ -301,7 +313,7 @@ static bool parse_multipath(const struct nlattr *multipath, struct parsed_route 
         if (nla_parse(attrs, LENGTH(attrs) - 1, (struct nlattr *)(hop + 1), attrs_len, ROUTE_POLICY) < 0) {
             return false;
         }
-        append_hop(route, hop->rtnh_ifindex, hop->rtnh_flags, attrs);
+        append_next_hop(route, hop->rtnh_ifindex, hop->rtnh_flags, attrs);
         remaining -= RTNH_ALIGN(hop->rtnh_len);
         hop = RTNH_NEXT(hop);
     }
@@ -316,7 +328,8 @@ bool nlparse_route(const struct nlmsghdr *message, struct parsed_route *ret)
     if (message->nlmsg_type != RTM_NEWROUTE && message->nlmsg_type != RTM_DELROUTE) {
         return false;
     }
-    if (!parse_message(message, &route.header, sizeof route.header, ROUTE_POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &route.header, sizeof route.header, ROUTE_POLICY, attrs,
+                                     LENGTH(attrs))) {
         return false;
     }
     if (!is_ip_family(route.header.rtm_family)) {
@@ -324,16 +337,18 @@ bool nlparse_route(const struct nlmsghdr *message, struct parsed_route *ret)
     }
     route.is_multipath = attrs[RTA_MULTIPATH] != NULL;
     if (!route.is_multipath) {
-        append_hop(&route, (int)get_u32(attrs[RTA_OIF], 0), (uint8_t)route.header.rtm_flags, attrs);
-    } else if (!parse_multipath(attrs[RTA_MULTIPATH], &route)) {
+        append_next_hop(&route, (int)get_u32_attribute(attrs[RTA_OIF], 0), (uint8_t)route.header.rtm_flags,
+                        attrs);
+    } else if (!parse_multipath_hops(attrs[RTA_MULTIPATH], &route)) {
         return false;
     }
-    route.destination = (struct prefix){.addr = get_addr(attrs[RTA_DST]), .len = route.header.rtm_dst_len};
-    route.preferred_source = get_addr(attrs[RTA_PREFSRC]);
-    route.table = get_u32(attrs[RTA_TABLE], route.header.rtm_table);
-    route.priority = get_u32(attrs[RTA_PRIORITY], 0);
+    route.destination =
+        (struct prefix){.addr = get_address_attribute(attrs[RTA_DST]), .len = route.header.rtm_dst_len};
+    route.preferred_source = get_address_attribute(attrs[RTA_PREFSRC]);
+    route.table = get_u32_attribute(attrs[RTA_TABLE], route.header.rtm_table);
+    route.priority = get_u32_attribute(attrs[RTA_PRIORITY], 0);
     route.has_preference = attrs[RTA_PREF] != NULL;
-    route.preference = get_u8(attrs[RTA_PREF], 0);
+    route.preference = get_u8_attribute(attrs[RTA_PREF], 0);
     route.metrics = attrs[RTA_METRICS];
     *ret = route;
     return true;
@@ -341,7 +356,7 @@ bool nlparse_route(const struct nlmsghdr *message, struct parsed_route *ret)
 
 /* ------------------------------------------------------------------ rules */
 
-static bool has_other_selectors(const struct fib_rule_hdr *header, struct nlattr *const *attrs)
+static bool has_selectors_besides_source(const struct fib_rule_hdr *header, struct nlattr *const *attrs)
 {
     static const int SELECTORS[] = {FRA_IIFNAME,   FRA_OIFNAME,     FRA_FWMARK,      FRA_IP_PROTO,
                                     FRA_UID_RANGE, FRA_SPORT_RANGE, FRA_DPORT_RANGE, FRA_TUN_ID};
@@ -369,18 +384,19 @@ bool nlparse_rule(const struct nlmsghdr *message, struct parsed_rule *ret)
     if (message->nlmsg_type != RTM_NEWRULE && message->nlmsg_type != RTM_DELRULE) {
         return false;
     }
-    if (!parse_message(message, &rule.header, sizeof rule.header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &rule.header, sizeof rule.header, POLICY, attrs,
+                                     LENGTH(attrs))) {
         return false;
     }
     if (!is_ip_family(rule.header.family)) {
         return false;
     }
-    rule.source = (struct prefix){.addr = get_addr(attrs[FRA_SRC]), .len = rule.header.src_len};
-    rule.table = get_u32(attrs[FRA_TABLE], rule.header.table);
-    rule.priority = get_u32(attrs[FRA_PRIORITY], 0);
-    rule.suppress_prefixlen = (int32_t)get_u32(attrs[FRA_SUPPRESS_PREFIXLEN], UINT32_MAX);
-    rule.protocol = get_u8(attrs[FRA_PROTOCOL], 0);
-    rule.has_other_selectors = has_other_selectors(&rule.header, attrs);
+    rule.source = (struct prefix){.addr = get_address_attribute(attrs[FRA_SRC]), .len = rule.header.src_len};
+    rule.table = get_u32_attribute(attrs[FRA_TABLE], rule.header.table);
+    rule.priority = get_u32_attribute(attrs[FRA_PRIORITY], 0);
+    rule.suppress_prefixlen = (int32_t)get_u32_attribute(attrs[FRA_SUPPRESS_PREFIXLEN], UINT32_MAX);
+    rule.protocol = get_u8_attribute(attrs[FRA_PROTOCOL], 0);
+    rule.has_other_selectors = has_selectors_besides_source(&rule.header, attrs);
     *ret = rule;
     return true;
 }
@@ -400,14 +416,15 @@ bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_neighbour *
     if (message->nlmsg_type != RTM_NEWNEIGH) {
         return false;
     }
-    if (!parse_message(message, &neighbour.header, sizeof neighbour.header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &neighbour.header, sizeof neighbour.header, POLICY, attrs,
+                                     LENGTH(attrs))) {
         return false;
     }
-    neighbour.addr = get_addr(attrs[NDA_DST]);
+    neighbour.addr = get_address_attribute(attrs[NDA_DST]);
     if (!is_ip_family(neighbour.header.ndm_family) || neighbour.addr.family == 0) {
         return false;
     }
-    get_mac(attrs[NDA_LLADDR], neighbour.mac);
+    get_mac_attribute(attrs[NDA_LLADDR], neighbour.mac);
     nla_memcpy(&times, attrs[NDA_CACHEINFO], sizeof times);
     neighbour.has_cache_info = attrs[NDA_CACHEINFO] != NULL;
     neighbour.confirmed_ticks = times.ndm_confirmed;
@@ -434,20 +451,20 @@ bool nlparse_tc(const struct nlmsghdr *message, struct parsed_tc *ret)
     if (message->nlmsg_type != RTM_NEWQDISC && message->nlmsg_type != RTM_NEWTFILTER) {
         return false;
     }
-    if (!parse_message(message, &tc.header, sizeof tc.header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &tc.header, sizeof tc.header, POLICY, attrs, LENGTH(attrs))) {
         return false;
     }
-    tc.kind = get_string(attrs[TCA_KIND]);
-    tc.chain = get_u32(attrs[TCA_CHAIN], 0);
+    tc.kind = get_string_attribute(attrs[TCA_KIND]);
+    tc.chain = get_u32_attribute(attrs[TCA_CHAIN], 0);
 
-    /* The format of TCA_OPTIONS depends on the kind. */
+    /* The format of TCA_OPTIONS depends on TCA_KIND, and only the options of a BPF filter are parsed. */
     bool is_bpf_filter = message->nlmsg_type == RTM_NEWTFILTER && streq(tc.kind, "bpf");
     struct nlattr *bpf_options = is_bpf_filter ? attrs[TCA_OPTIONS] : NULL;
-    if (!parse_nested(bpf_options, BPF_POLICY, bpf_attrs, LENGTH(bpf_attrs))) {
+    if (!parse_nested_attributes(bpf_options, BPF_POLICY, bpf_attrs, LENGTH(bpf_attrs))) {
         return false;
     }
-    tc.bpf_name = get_string(bpf_attrs[TCA_BPF_NAME]);
-    tc.bpf_id = get_u32(bpf_attrs[TCA_BPF_ID], 0);
+    tc.bpf_name = get_string_attribute(bpf_attrs[TCA_BPF_NAME]);
+    tc.bpf_id = get_u32_attribute(bpf_attrs[TCA_BPF_ID], 0);
     *ret = tc;
     return true;
 }
@@ -464,12 +481,12 @@ static bool parse_tuple_addresses(struct nlattr *nested, struct parsed_tuple *tu
     };
     struct nlattr *attrs[LENGTH(POLICY)];
 
-    if (!parse_nested(nested, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_nested_attributes(nested, POLICY, attrs, LENGTH(attrs))) {
         return false;
     }
     bool is_ipv4 = attrs[CTA_IP_V4_SRC] != NULL;
-    tuple->source.addr = get_addr(attrs[is_ipv4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC]);
-    tuple->destination.addr = get_addr(attrs[is_ipv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST]);
+    tuple->source.addr = get_address_attribute(attrs[is_ipv4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC]);
+    tuple->destination.addr = get_address_attribute(attrs[is_ipv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST]);
     return tuple->source.addr.family != 0 && tuple->destination.addr.family != 0;
 }
 
@@ -482,10 +499,11 @@ static bool parse_tuple_ports(struct nlattr *nested, struct parsed_tuple *tuple)
     };
     struct nlattr *attrs[LENGTH(POLICY)];
 
-    if (!parse_nested(nested, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_nested_attributes(nested, POLICY, attrs, LENGTH(attrs))) {
         return false;
     }
-    if (attrs[CTA_PROTO_NUM] == NULL || attrs[CTA_PROTO_SRC_PORT] == NULL || attrs[CTA_PROTO_DST_PORT] == NULL) {
+    if (attrs[CTA_PROTO_NUM] == NULL || attrs[CTA_PROTO_SRC_PORT] == NULL ||
+        attrs[CTA_PROTO_DST_PORT] == NULL) {
         return false;
     }
     tuple->protocol = nla_get_u8(attrs[CTA_PROTO_NUM]);
@@ -494,7 +512,7 @@ static bool parse_tuple_ports(struct nlattr *nested, struct parsed_tuple *tuple)
     return true;
 }
 
-static bool parse_tuple(struct nlattr *nested, struct parsed_tuple *ret)
+static bool parse_conntrack_tuple(struct nlattr *nested, struct parsed_tuple *ret)
 {
     static const struct nla_policy POLICY[] = {
         [CTA_TUPLE_IP] = {.type = NLA_NESTED},
@@ -502,10 +520,13 @@ static bool parse_tuple(struct nlattr *nested, struct parsed_tuple *ret)
     };
     struct nlattr *attrs[LENGTH(POLICY)];
 
-    if (!parse_nested(nested, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_nested_attributes(nested, POLICY, attrs, LENGTH(attrs))) {
         return false;
     }
-    return parse_tuple_addresses(attrs[CTA_TUPLE_IP], ret) && parse_tuple_ports(attrs[CTA_TUPLE_PROTO], ret);
+    if (!parse_tuple_addresses(attrs[CTA_TUPLE_IP], ret)) {
+        return false;
+    }
+    return parse_tuple_ports(attrs[CTA_TUPLE_PROTO], ret);
 }
 
 bool nlparse_conntrack(const struct nlmsghdr *message, struct parsed_tuple *ret_original,
@@ -523,10 +544,13 @@ bool nlparse_conntrack(const struct nlmsghdr *message, struct parsed_tuple *ret_
     if (NFNL_SUBSYS_ID(message->nlmsg_type) != NFNL_SUBSYS_CTNETLINK) {
         return false;
     }
-    if (!parse_message(message, &header, sizeof header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &header, sizeof header, POLICY, attrs, LENGTH(attrs))) {
         return false;
     }
-    if (!parse_tuple(attrs[CTA_TUPLE_ORIG], &original) || !parse_tuple(attrs[CTA_TUPLE_REPLY], &reply)) {
+    if (!parse_conntrack_tuple(attrs[CTA_TUPLE_ORIG], &original)) {
+        return false;
+    }
+    if (!parse_conntrack_tuple(attrs[CTA_TUPLE_REPLY], &reply)) {
         return false;
     }
     *ret_original = original;

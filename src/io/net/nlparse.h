@@ -3,9 +3,9 @@
 
 /* Parsers of the kernel's netlink messages: one for each kind of object, each with a policy of libnl.
  *
- * Every parser returns false if the message is of another kind, is too short, or violates the policy. A missing
- * attribute leaves its field zero, and a missing string is empty. The pointers in a result point into the message.
- * The parsers do no I/O, and any thread may call them. */
+ * Every parser returns false if the message is of another kind, is too short, or violates the policy. A
+ * missing attribute leaves its field zero, and a missing string is empty. The pointers in a result point into
+ * the message. The parsers do no I/O, and any thread may call them. */
 
 #include <linux/fib_rules.h>
 #include <linux/inet_diag.h>
@@ -19,10 +19,11 @@
 /* IFA_PROTO, which exists since Linux 5.18 and is missing from older headers. */
 #define NLPARSE_IFA_PROTO 11
 
-#define NLPARSE_ALTNAMES_MAX 16 /* Further alternative names of an interface are left out. */
-#define NLPARSE_HOPS_MAX 64     /* Further next hops of a route are left out. */
+#define NLPARSE_ALTNAMES_MAX 16 /* The parser ignores further alternative names of an interface. */
+#define NLPARSE_HOPS_MAX 64     /* The parser ignores further next hops of a route. */
 
-/* Parses an NLMSG_ERROR or NLMSG_DONE message. Returns 0 or the kernel's -errno, and always sets *ret_reason. */
+/* Parses an NLMSG_ERROR or NLMSG_DONE message. Returns 0 or the kernel's -errno, and always
+ * sets *ret_reason. */
 NODISCARD int nlparse_ack(const struct nlmsghdr *message, struct kernel_reason *ret_reason);
 
 struct parsed_link
@@ -31,28 +32,29 @@ struct parsed_link
     const char *name;
     const char *altnames[NLPARSE_ALTNAMES_MAX];
     int n_altnames;
-    const char *kind;        /* such as "veth" or "vrf" */
-    const char *master_kind; /* the kind of the bridge, bond or VRF that the interface belongs to */
-    uint32_t vrf_table;      /* only if `kind` is "vrf" */
+    const char *kind;        /* the link type, such as "veth" or "vrf" */
+    const char *master_kind; /* the link type of the interface's master, such as "bridge" */
+    uint32_t vrf_table_id;   /* the routing table of a VRF, or 0 for other link types */
     int parent_ifindex;      /* the lower interface of a VLAN or macvlan */
-    uint8_t operstate;       /* RFC 2863 */
-    uint8_t mac[6];          /* zero if the hardware address has another length */
+    uint8_t operstate;       /* the operational state of RFC 2863 */
+    uint8_t mac[6];          /* the MAC address, or zeros if the hardware address is not 6 bytes long */
 };
 
 /* Parses RTM_NEWLINK or RTM_DELLINK. */
 NODISCARD bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret);
 
-/* Returns whether the interface is a port of a bridge, a bond or the like. The master then receives its packets. */
+/* Returns whether the interface is a port of a bridge, a bond or the like. The master then receives its
+ * packets. */
 bool nlparse_link_is_port(const struct parsed_link *link);
 
 struct parsed_address
 {
     struct ifaddrmsg header;
     struct addr local;
-    struct addr peer; /* equal to `local`, except for a point-to-point address */
-    uint32_t flags;   /* IFA_F_* */
-    uint32_t created_cs; /* hundredths of a second since the boot */
-    uint32_t metric;     /* of the prefix route */
+    struct addr peer;    /* The peer equals `local`, except for a point-to-point address. */
+    uint32_t flags;      /* IFA_F_* flags */
+    uint32_t created_cs; /* the creation time in hundredths of a second since boot */
+    uint32_t metric;     /* the metric of the address's prefix route */
     bool has_protocol;
     uint8_t protocol;
 };
@@ -63,23 +65,23 @@ NODISCARD bool nlparse_address(const struct nlmsghdr *message, struct parsed_add
 struct parsed_hop
 {
     int ifindex;
-    uint8_t flags; /* RTNH_F_* */
+    uint8_t flags; /* RTNH_F_* flags */
     bool has_gateway;
-    struct addr gateway; /* family 0 if there is no gateway, or if the gateway is of the other family */
+    struct addr gateway; /* The address has family 0 if there is no gateway of the route's own family. */
 };
 
 struct parsed_route
 {
     struct rtmsg header;
-    struct prefix destination; /* family 0 for a default route */
+    struct prefix destination; /* The address has family 0 for a default route. */
     struct addr preferred_source;
     uint32_t table;
     uint32_t priority;
     bool has_preference;
-    uint8_t preference;           /* RFC 4191 */
-    const struct nlattr *metrics; /* RTA_METRICS, or NULL */
+    uint8_t preference;           /* the router preference of RFC 4191 */
+    const struct nlattr *metrics; /* the RTA_METRICS attribute, or NULL */
     bool is_multipath;
-    int n_hops; /* at least 1 */
+    int n_hops; /* A parsed route has at least one next hop. */
     struct parsed_hop hops[NLPARSE_HOPS_MAX];
 };
 
@@ -92,7 +94,7 @@ struct parsed_rule
     struct prefix source;
     uint32_t table;
     uint32_t priority;
-    int32_t suppress_prefixlen; /* -1 if the rule suppresses nothing */
+    int32_t suppress_prefixlen; /* The value is -1 if the rule suppresses no routes. */
     uint8_t protocol;
     bool has_other_selectors; /* The rule matches on more than the source address. */
 };
@@ -115,9 +117,9 @@ NODISCARD bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_n
 struct parsed_tc
 {
     struct tcmsg header;
-    const char *kind; /* such as "clsact" or "bpf" */
+    const char *kind; /* the type of the qdisc or filter, such as "clsact" or "bpf" */
     uint32_t chain;
-    const char *bpf_name; /* only of a filter whose `kind` is "bpf" */
+    const char *bpf_name; /* the program name of a "bpf" filter, and otherwise empty */
     uint32_t bpf_id;
 };
 

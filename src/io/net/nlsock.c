@@ -1,3 +1,5 @@
+/* Netlink sockets, requests, dumps and batches on top of libnl-3; see nlsock.h. */
+
 #include "io/net/nlsock.h"
 
 #include <netlink/netlink.h>
@@ -5,7 +7,8 @@
 
 #include "io/net/nlparse.h"
 
-/* The kernel replies before sendmsg() returns, so this timeout ends only the wait for a reply that was lost. */
+/* The kernel replies before sendmsg() returns, so this timeout ends only the wait for a reply that
+ * was lost. */
 #define REPLY_TIMEOUT_S 2
 
 #define REQUEST_BYTES 4096
@@ -15,16 +18,21 @@
 
 /* ------------------------------------------------------------------ messages */
 
-struct nl_msg *nlsock_new_sized_message(size_t capacity, int type, int flags, const void *header, size_t header_size)
+struct nl_msg *nlsock_new_sized_message(size_t capacity, int type, int flags, const void *header,
+                                        size_t header_size)
 {
     struct nl_msg *message = nlmsg_alloc_size(capacity);
 
     if (message == NULL) {
         return NULL;
     }
-    if (nlmsg_put(message, NL_AUTO_PORT, NL_AUTO_SEQ, type, 0, flags) == NULL ||
-        nlmsg_append(message, (void *)header, header_size, NLMSG_ALIGNTO) < 0) {
-        nlsock_free_message(&message);
+    if (nlmsg_put(message, NL_AUTO_PORT, NL_AUTO_SEQ, type, 0, flags) == NULL) {
+        nlmsg_free(message);
+        return NULL;
+    }
+    if (nlmsg_append(message, (void *)header, header_size, NLMSG_ALIGNTO) < 0) {
+        nlmsg_free(message);
+        return NULL;
     }
     return message;
 }
@@ -51,12 +59,15 @@ int nlsock_put_addr(struct nl_msg *message, int type, const struct addr *addr)
  *
  * nl_connect() would choose the port id itself, under a global lock without priority inheritance. A worker
  * that holds that lock could then stall the real-time loop. nl_connect() also shrinks the receive buffer. */
-static int create_socket(int protocol, int type_flags, struct nl_sock **ret)
+static int create_netlink_socket(int protocol, int type_flags, struct nl_sock **ret)
 {
     const struct sockaddr_nl any_port = {.nl_family = AF_NETLINK};
     AUTO_CLOSE int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | type_flags, protocol);
 
-    if (fd < 0 || bind(fd, (const struct sockaddr *)&any_port, sizeof any_port) < 0) {
+    if (fd < 0) {
+        return -errno;
+    }
+    if (bind(fd, (const struct sockaddr *)&any_port, sizeof any_port) < 0) {
         return -errno;
     }
     struct nl_sock *sock = nl_socket_alloc();
@@ -79,23 +90,26 @@ static int create_socket(int protocol, int type_flags, struct nl_sock **ret)
 int nlsock_open(int protocol, struct nl_sock **ret)
 {
     const struct timeval timeout = {.tv_sec = REPLY_TIMEOUT_S};
-    int err = create_socket(protocol, 0, ret);
+    int err = create_netlink_socket(protocol, 0, ret);
 
     if (err < 0) {
         return err;
     }
-    /* Every supported kernel has these options, and requests also work without them. */
+    /* Errors are ignored: every supported kernel has these socket options, and requests also work without
+     * them. */
     int fd = nl_socket_get_fd(*ret);
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     (void)!socket_set(fd, SOL_NETLINK, NETLINK_EXT_ACK, 1);
-    (void)!socket_set(fd, SOL_NETLINK, NETLINK_CAP_ACK, 1);        /* An ack does not repeat the request. */
-    (void)!socket_set(fd, SOL_NETLINK, NETLINK_GET_STRICT_CHK, 1); /* The kernel applies the filters of a dump. */
+    /* With NETLINK_CAP_ACK, an ack does not repeat the request. */
+    (void)!socket_set(fd, SOL_NETLINK, NETLINK_CAP_ACK, 1);
+    /* With NETLINK_GET_STRICT_CHK, the kernel applies the filters of a dump request. */
+    (void)!socket_set(fd, SOL_NETLINK, NETLINK_GET_STRICT_CHK, 1);
     return 0;
 }
 
 int nlsock_open_monitor(struct nl_sock **ret)
 {
-    return create_socket(NETLINK_ROUTE, SOCK_NONBLOCK, ret);
+    return create_netlink_socket(NETLINK_ROUTE, SOCK_NONBLOCK, ret);
 }
 
 void nlsock_close(struct nl_sock **sock)
@@ -105,7 +119,7 @@ void nlsock_close(struct nl_sock **sock)
 }
 
 /* Converts the failure of a libnl function that sends or receives into -errno. */
-static int errno_of_transport(int nl_err)
+static int convert_libnl_error_to_errno(int nl_err)
 {
     switch (nl_err) {
     case -NLE_AGAIN:
@@ -129,20 +143,24 @@ int nlsock_receive(struct nl_sock *sock, nlsock_handler *handler, void *ud)
     int remaining = nl_recv(sock, &sender, &datagram, NULL);
 
     if (remaining < 0) {
-        return errno_of_transport(remaining);
+        return convert_libnl_error_to_errno(remaining);
     }
     if (sender.nl_pid != 0) {
         return 0; /* The datagram comes from another process, and not from the kernel. */
     }
     struct nlmsghdr *message = (struct nlmsghdr *)datagram;
-    while (nlmsg_ok(message, remaining) && handler(ud, message)) {
+    while (nlmsg_ok(message, remaining)) {
+        if (!handler(ud, message)) {
+            break;
+        }
         message = nlmsg_next(message, &remaining);
     }
     return 0;
 }
 
 /* Receives replies until the handler sets *done. Returns 0 or -errno. */
-static int receive_until_done(struct nl_sock *sock, nlsock_handler *handler, void *ud, const bool *done)
+static int receive_replies_until_done(struct nl_sock *sock, nlsock_handler *handler, void *ud,
+                                      const bool *done)
 {
     while (!*done) {
         int err = nlsock_receive(sock, handler, ud);
@@ -159,7 +177,7 @@ struct pending_request
 {
     uint32_t sequence;
     bool is_dump;
-    nlsock_handler *handler; /* NULL if the only reply is an ack */
+    nlsock_handler *handler; /* The handler is NULL if the only reply is an ack. */
     void *ud;
 
     bool done;
@@ -168,7 +186,7 @@ struct pending_request
     struct kernel_reason reason;
 };
 
-static bool handle_reply(void *ud, const struct nlmsghdr *message)
+static bool handle_request_reply(void *ud, const struct nlmsghdr *message)
 {
     struct pending_request *pending = ud;
 
@@ -188,18 +206,19 @@ static bool handle_reply(void *ud, const struct nlmsghdr *message)
     return !pending->done;
 }
 
-static int send_and_wait(struct nl_sock *sock, struct nl_msg *request, struct pending_request *pending)
+static int send_request_and_wait(struct nl_sock *sock, struct nl_msg *request,
+                                 struct pending_request *pending)
 {
     int sent = nl_send_auto(sock, request);
 
     if (sent < 0) {
-        return errno_of_transport(sent);
+        return convert_libnl_error_to_errno(sent);
     }
     const struct nlmsghdr *header = nlmsg_hdr(request);
     pending->sequence = header->nlmsg_seq;
     pending->is_dump = (header->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP;
 
-    int err = receive_until_done(sock, handle_reply, pending, &pending->done);
+    int err = receive_replies_until_done(sock, handle_request_reply, pending, &pending->done);
     if (err < 0) {
         return err;
     }
@@ -216,10 +235,10 @@ int nlsock_request(struct nl_sock *sock, struct nl_msg *request, nlsock_handler 
     if (request == NULL) {
         return -ENOMEM;
     }
-    return send_and_wait(sock, request, &pending);
+    return send_request_and_wait(sock, request, &pending);
 }
 
-static int send_on_own_socket(int protocol, struct nl_msg *request, struct pending_request *pending)
+static int send_request_on_new_socket(int protocol, struct nl_msg *request, struct pending_request *pending)
 {
     AUTO_NLSOCK struct nl_sock *sock = NULL;
 
@@ -232,7 +251,7 @@ static int send_on_own_socket(int protocol, struct nl_msg *request, struct pendi
     }
     nlmsg_hdr(request)->nlmsg_seq = NLSOCK_OWN_SEQUENCE;
     nlmsg_hdr(request)->nlmsg_pid = NL_AUTO_PORT;
-    return send_and_wait(sock, request, pending);
+    return send_request_and_wait(sock, request, pending);
 }
 
 int nlsock_change(struct nl_msg *request, struct kernel_reason *ret_reason)
@@ -242,7 +261,7 @@ int nlsock_change(struct nl_msg *request, struct kernel_reason *ret_reason)
     if (request != NULL) {
         nlmsg_hdr(request)->nlmsg_flags |= NLM_F_ACK;
     }
-    int err = send_on_own_socket(NETLINK_ROUTE, request, &pending);
+    int err = send_request_on_new_socket(NETLINK_ROUTE, request, &pending);
     if (ret_reason != NULL) {
         *ret_reason = pending.reason;
     }
@@ -253,7 +272,7 @@ int nlsock_query(int protocol, struct nl_msg *request, nlsock_handler *handler, 
 {
     struct pending_request pending = {.handler = handler, .ud = ud};
 
-    return send_on_own_socket(protocol, request, &pending);
+    return send_request_on_new_socket(protocol, request, &pending);
 }
 
 /* ------------------------------------------------------------------ the dump of one address family */
@@ -268,7 +287,7 @@ struct family_dump
 };
 
 /* The header of every rtnetlink message begins with the address family. */
-static uint8_t family_of_message(const struct nlmsghdr *message)
+static uint8_t get_message_family(const struct nlmsghdr *message)
 {
     if (!nlmsg_valid_hdr(message, sizeof(struct rtgenmsg))) {
         return AF_UNSPEC;
@@ -277,12 +296,13 @@ static uint8_t family_of_message(const struct nlmsghdr *message)
     return header->rtgen_family;
 }
 
-/* A kernel that lacks the requested family, as with ipv6.disable=1, dumps the routes of all other families. */
+/* Passes only the messages of the requested address family to the dump's handler. A kernel that lacks the
+ * family, as with ipv6.disable=1, dumps the routes of all other families instead. */
 static bool skip_other_families(void *ud, const struct nlmsghdr *message)
 {
     struct family_dump *dump = ud;
 
-    if (family_of_message(message) == dump->family && !dump->handler(dump->ud, message)) {
+    if (get_message_family(message) == dump->family && !dump->handler(dump->ud, message)) {
         return false;
     }
     dump->n_messages++;
@@ -296,7 +316,7 @@ int nlsock_dump_family(struct nl_msg *request, unsigned max_messages, nlsock_han
     if (request == NULL) {
         return -ENOMEM;
     }
-    dump.family = family_of_message(nlmsg_hdr(request));
+    dump.family = get_message_family(nlmsg_hdr(request));
     nlmsg_hdr(request)->nlmsg_flags |= NLM_F_DUMP;
 
     int err = nlsock_query(NETLINK_ROUTE, request, skip_other_families, &dump);
@@ -335,23 +355,23 @@ static bool handle_batch_ack(void *ud, const struct nlmsghdr *message)
 }
 
 /* Numbers the requests consecutively, and sends them as one datagram. Returns 0 or -errno. */
-static int send_batch(struct nl_sock *sock, struct nl_msg *const *requests, size_t n)
+static int send_batch_datagram(struct nl_sock *sock, struct nl_msg *const *requests, size_t n)
 {
-    struct iovec parts[NLSOCK_BATCH_MAX];
+    struct iovec vectors[NLSOCK_BATCH_MAX];
 
     for (size_t i = 0; i < n; i++) {
         struct nlmsghdr *header = nlmsg_hdr(requests[i]);
         header->nlmsg_flags |= NLM_F_ACK;
         header->nlmsg_seq = nl_socket_use_seq(sock);
         nl_complete_msg(sock, requests[i]);
-        parts[i] = (struct iovec){.iov_base = header, .iov_len = NLMSG_ALIGN(header->nlmsg_len)};
+        vectors[i] = (struct iovec){.iov_base = header, .iov_len = NLMSG_ALIGN(header->nlmsg_len)};
     }
-    int sent = nl_send_iovec(sock, requests[0], parts, (unsigned)n);
-    return sent < 0 ? errno_of_transport(sent) : 0;
+    int sent = nl_send_iovec(sock, requests[0], vectors, (unsigned)n);
+    return sent < 0 ? convert_libnl_error_to_errno(sent) : 0;
 }
 
-int nlsock_request_batch(struct nl_sock *sock, struct nl_msg *const *requests, size_t n,
-                         nlsock_ack_handler *handler, void *ud)
+int nlsock_send_batch(struct nl_sock *sock, struct nl_msg *const *requests, size_t n,
+                      nlsock_ack_handler *handler, void *ud)
 {
     if (n == 0) {
         return 0;
@@ -359,7 +379,7 @@ int nlsock_request_batch(struct nl_sock *sock, struct nl_msg *const *requests, s
     if (n > NLSOCK_BATCH_MAX) {
         return -E2BIG;
     }
-    int err = send_batch(sock, requests, n);
+    int err = send_batch_datagram(sock, requests, n);
     if (err < 0) {
         return err;
     }
@@ -369,5 +389,5 @@ int nlsock_request_batch(struct nl_sock *sock, struct nl_msg *const *requests, s
         .handler = handler,
         .ud = ud,
     };
-    return receive_until_done(sock, handle_batch_ack, &batch, &batch.done);
+    return receive_replies_until_done(sock, handle_batch_ack, &batch, &batch.done);
 }

@@ -4,7 +4,7 @@
 /* Netlink sockets and requests, on top of libnl-3. All netlink messages of vipd pass through this module.
  *
  * The module adds three things to libnl: errors are the kernel's errno and not libnl's coarser NLE_* codes,
- * a refusal keeps the kernel's own text (the extended ack), and no function takes libnl's global lock.
+ * an error keeps the kernel's message (the extended ack), and no function takes libnl's global lock.
  * Callers build attributes with libnl's nla_put functions, and parse replies with nlparse.h.
  *
  * Any thread may call these functions, with sockets of its own. Most rtnetlink requests wait for the kernel's
@@ -22,10 +22,10 @@
  * notifications that the request causes, so that a monitor can recognize vipd's own changes. */
 #define NLSOCK_OWN_SEQUENCE 0x76697064
 
-/* The result of a dump during which the kernel's data changed. Entries may be missing or duplicated. */
+/* A dump returns this value if the kernel's data changed meanwhile. Entries may be missing or duplicated. */
 #define NLSOCK_INTERRUPTED 1
 
-/* The largest number of requests in one call of nlsock_request_batch(). */
+/* The largest number of requests in one call of nlsock_send_batch(). */
 #define NLSOCK_BATCH_MAX 256
 
 /* These attributes free a message and close a socket at the end of the variable's block. */
@@ -37,11 +37,14 @@ typedef bool nlsock_handler(void *ud, const struct nlmsghdr *message);
 
 /* ------------------------------------------------------------------ messages */
 
-/* Allocates a request that begins with the family's header, such as a struct rtmsg. Returns NULL without memory. */
+/* Allocates a request that begins with the family's header, such as a struct rtmsg. Returns NULL without
+ * memory. */
 struct nl_msg *nlsock_new_message(int type, int flags, const void *header, size_t header_size);
 
-/* Allocates a request with room for `capacity` bytes in place of 4 KiB, as large batches need it. */
-struct nl_msg *nlsock_new_sized_message(size_t capacity, int type, int flags, const void *header, size_t header_size);
+/* Allocates a request like nlsock_new_message(), but with `capacity` bytes instead of 4 KiB, which saves
+ * memory in large batches. Returns NULL without memory. */
+struct nl_msg *nlsock_new_sized_message(size_t capacity, int type, int flags, const void *header,
+                                        size_t header_size);
 
 /* Frees *message, which may be NULL, and sets it to NULL. */
 void nlsock_free_message(struct nl_msg **message);
@@ -54,7 +57,8 @@ NODISCARD int nlsock_put_addr(struct nl_msg *message, int type, const struct add
 /* Opens a socket for requests of a protocol such as NETLINK_ROUTE. Returns 0 or -errno. */
 NODISCARD int nlsock_open(int protocol, struct nl_sock **ret);
 
-/* Opens a non-blocking rtnetlink socket for notifications, without any membership. Returns 0 or -errno. */
+/* Opens a non-blocking rtnetlink socket for notifications. The socket has not joined any multicast group.
+ * Returns 0 or -errno. */
 NODISCARD int nlsock_open_monitor(struct nl_sock **ret);
 
 /* Closes *sock, which may be NULL, and sets it to NULL. */
@@ -78,25 +82,28 @@ typedef void nlsock_ack_handler(void *ud, size_t index, int err, const struct ke
 
 /* Sends up to NLSOCK_BATCH_MAX changes with one system call, and passes each ack to the handler.
  *
- * Returns 0 if the kernel acknowledged or refused every request, and -errno if an ack is missing. */
-NODISCARD int nlsock_request_batch(struct nl_sock *sock, struct nl_msg *const *requests, size_t n,
-                                   nlsock_ack_handler *handler, void *ud);
+ * Returns 0 if the kernel accepted or rejected every request, and -errno if an ack is missing. */
+NODISCARD int nlsock_send_batch(struct nl_sock *sock, struct nl_msg *const *requests, size_t n,
+                                nlsock_ack_handler *handler, void *ud);
 
 /* ------------------------------------------------------------------ requests with a socket of their own
  * These functions accept NULL as `request`, and return -ENOMEM for it. The caller keeps the request. */
 
 /* Sends an rtnetlink request that changes something, and waits for the ack.
  *
- * Returns 0 or -errno. If `ret_reason` is not NULL, it receives the kernel's text, which may be empty. */
+ * Returns 0 or -errno. If `ret_reason` is not NULL, it receives the kernel's error message, which may be
+ * empty. */
 NODISCARD int nlsock_change(struct nl_msg *request, struct kernel_reason *ret_reason);
 
-/* Sends a query or a dump request, and passes each reply to the handler. Returns 0, NLSOCK_INTERRUPTED or -errno. */
+/* Sends a query or a dump request, and passes each reply to the handler. Returns 0, NLSOCK_INTERRUPTED or
+ * -errno. */
 NODISCARD int nlsock_query(int protocol, struct nl_msg *request, nlsock_handler *handler, void *ud);
 
 /* Dumps the routes or rules of the address family that the request's header names.
  *
  * The function reads at most `max_messages` messages, or all if that is 0. A kernel that lacks the family has
  * an empty list. The list may be inconsistent if it changes meanwhile. Returns 0 or -errno. */
-NODISCARD int nlsock_dump_family(struct nl_msg *request, unsigned max_messages, nlsock_handler *handler, void *ud);
+NODISCARD int nlsock_dump_family(struct nl_msg *request, unsigned max_messages, nlsock_handler *handler,
+                                 void *ud);
 
 #endif

@@ -115,14 +115,14 @@ bool probe_once(const struct probe *probe, const char *dev, const struct addr *a
     struct device_address device;
     uint8_t frame[ARP_ND_FRAME_MAX];
 
-    if (device_address(probe->handles.fd, dev, &device) < 0) {
+    if (device_query_address(probe->handles.fd, dev, &device) < 0) {
         return false;
     }
     if (!device.ethernet) {
         return true;
     }
     size_t size = arp_nd_build_question(frame, device.mac, from, addr);
-    return device_send(probe->handles.fd, &device, frame, size) == 0;
+    return device_send_frame(probe->handles.fd, &device, frame, size) == 0;
 }
 
 int probe_init(struct probe **ret, uv_loop_t *loop, const struct probe_ops *ops, void *ud)

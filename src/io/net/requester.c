@@ -1,42 +1,51 @@
+/* Runs requests that need the kernel's rtnl lock on a worker thread, with a timeout; see requester.h. */
+
 #include "io/net/requester.h"
 
 #include "io/process/clock.h"
 #include "io/process/worker.h"
 
+#define NO_TIMEOUT (-1)
+
 struct requester
 {
     struct worker *worker;
-    int patience_ms;
-    void (*freed)(void *ud, uint64_t ms);
-    void *freed_ud;
+    int timeout_ms;
+    void (*on_idle)(void *ud, uint64_t duration_ms);
+    void *on_idle_ud;
 
-    bool is_late; /* the loop has not waited for the end */
-    uint64_t since_ms;
+    /* The remaining fields describe the current request. */
+    bool is_late; /* The request exceeded the timeout, and the loop no longer waits for it. */
+    uint64_t started_ms;
     int (*request)(void *arg);
-    void *arg;
+    void *arg; /* a copy of the caller's argument, which the requester owns */
     int result;
-    void (*late)(void *ud, void *arg, int result);
-    void *late_ud;
+    void (*on_late_result)(void *ud, void *arg, int result);
+    void *on_late_result_ud;
 };
 
-int requester_open(struct requester **ret, uv_loop_t *loop, void (*freed)(void *ud, uint64_t ms), void *ud)
+int requester_open(struct requester **ret, uv_loop_t *loop, void (*on_idle)(void *ud, uint64_t duration_ms),
+                   void *ud)
 {
     struct requester *requester = malloc(sizeof *requester);
-    struct worker *worker;
-    int err = requester ? worker_start(&worker, loop) : -ENOMEM;
 
-    if (err) {
+    if (requester == NULL) {
+        return -ENOMEM;
+    }
+    *requester = (struct requester){.timeout_ms = NO_TIMEOUT, .on_idle = on_idle, .on_idle_ud = ud};
+
+    int err = worker_start(&requester->worker, loop);
+    if (err < 0) {
         free(requester);
         return err;
     }
-    *requester = (struct requester){.worker = worker, .patience_ms = -1, .freed = freed, .freed_ud = ud};
     *ret = requester;
     return 0;
 }
 
 void requester_close(struct requester *requester)
 {
-    if (requester) {
+    if (requester != NULL) {
         requester_settle(requester);
         worker_stop(requester->worker);
         free(requester);
@@ -45,60 +54,67 @@ void requester_close(struct requester *requester)
 
 bool requester_is_late(const struct requester *requester)
 {
-    return requester && requester->is_late;
+    return requester != NULL && requester->is_late;
 }
 
-void requester_set_patience(struct requester *requester, int ms)
+void requester_set_patience(struct requester *requester, int timeout_ms)
 {
-    if (requester) {
-        requester->patience_ms = ms;
+    if (requester != NULL) {
+        requester->timeout_ms = timeout_ms;
     }
 }
 
 void requester_settle(struct requester *requester)
 {
-    if (requester) {
-        (void)worker_await(requester->worker, -1);
+    if (requester != NULL) {
+        (void)worker_await(requester->worker, NO_TIMEOUT); /* A wait without a timeout cannot fail. */
     }
 }
 
-static void carry_out(void *ud)
+static void run_request_on_worker(void *ud)
 {
     struct requester *requester = ud;
+
     requester->result = requester->request(requester->arg);
 }
 
-static void over(void *ud)
+static void on_request_completed(void *ud)
 {
     struct requester *requester = ud;
-    const struct requester was = *requester; /* late() may make the next request */
 
-    if (!was.is_late) {
+    /* The state is copied, because on_late_result() may submit the next request. */
+    const struct requester completed = *requester;
+
+    if (!completed.is_late) {
         return;
     }
     requester->is_late = false;
-    if (was.late) {
-        was.late(was.late_ud, was.arg, was.result);
+    if (completed.on_late_result != NULL) {
+        completed.on_late_result(completed.on_late_result_ud, completed.arg, completed.result);
     }
-    free(was.arg);
-    was.freed(was.freed_ud, clock_ms() - was.since_ms);
+    free(completed.arg);
+    completed.on_idle(completed.on_idle_ud, clock_ms() - completed.started_ms);
 }
 
 int requester_ask(struct requester *requester, int (*request)(void *arg), void *arg, size_t size)
 {
-    if (!requester || worker_has(requester->worker, carry_out)) {
-        return requester ? REQUESTER_BUSY : request(arg);
+    if (requester == NULL) {
+        return request(arg);
     }
-    if (!(requester->arg = malloc(size))) {
+    if (worker_has(requester->worker, run_request_on_worker)) {
+        return REQUESTER_BUSY;
+    }
+    requester->arg = malloc(size);
+    if (requester->arg == NULL) {
         return -ENOMEM;
     }
     memcpy(requester->arg, arg, size);
     requester->request = request;
-    requester->late = NULL;
-    requester->since_ms = clock_ms();
-    worker_run(requester->worker, carry_out, over, requester);
-    requester->is_late = !worker_await(requester->worker, requester->patience_ms);
-    if (requester->is_late) {
+    requester->on_late_result = NULL;
+    requester->started_ms = clock_ms();
+    worker_run(requester->worker, run_request_on_worker, on_request_completed, requester);
+    if (!worker_await(requester->worker, requester->timeout_ms)) {
+        requester->is_late = true;
         return REQUESTER_LATE;
     }
     memcpy(arg, requester->arg, size);
@@ -106,8 +122,9 @@ int requester_ask(struct requester *requester, int (*request)(void *arg), void *
     return requester->result;
 }
 
-void requester_follow(struct requester *requester, void (*late)(void *ud, void *arg, int result), void *ud)
+void requester_set_late_callback(struct requester *requester,
+                                 void (*on_late_result)(void *ud, void *arg, int result), void *ud)
 {
-    requester->late = late;
-    requester->late_ud = ud;
+    requester->on_late_result = on_late_result;
+    requester->on_late_result_ud = ud;
 }

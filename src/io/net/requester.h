@@ -1,42 +1,55 @@
 #ifndef VIPD_IO_REQUESTER_H
 #define VIPD_IO_REQUESTER_H
 
-/* Requests to the kernel that wait for its lock of the network configuration (rtnl). Whoever holds that may have the least priority of all, so
- * a thread makes the requests, one after the other, and the loop waits for it only for a moment. What takes longer goes on without the loop,
- * and the next requests are refused until it is over (docs/design/process.md). Called from the loop only. */
+/* The requester is a thread that makes the event loop's requests that need the kernel's rtnl lock.
+ *
+ * The holder of that lock may have the lowest priority on the host, so the loop waits for a request only up
+ * to a short timeout. A request that exceeds the timeout is "late": it continues without the loop, and
+ * further requests are rejected until it completes. Only the event loop may call these functions.
+ * See docs/design/process.md. */
 
 #include <uv.h>
 
 #include "base/base.h"
 
-/* Besides what a request itself returns: */
-#define REQUESTER_LATE (-EINPROGRESS) /* it is under way, and will be carried out */
-#define REQUESTER_BUSY (-EALREADY)    /* an earlier one is under way: nothing was asked for */
+/* The request exceeded the timeout. The requester's thread still carries it out. */
+#define REQUESTER_LATE (-EINPROGRESS)
+
+/* The request was not started, because an earlier request is still running. */
+#define REQUESTER_BUSY (-EALREADY)
 
 struct requester;
 
-/* freed(ud): a request that was late is over after so many ms, and the next ones are taken again. -errno. */
-NODISCARD int requester_open(struct requester **ret, uv_loop_t *loop, void (*freed)(void *ud, uint64_t ms), void *ud);
+/* Starts the requester's thread. The loop calls `on_idle` whenever a late request has completed, with the
+ * duration of that request. Returns 0 or -errno. */
+NODISCARD int requester_open(struct requester **ret, uv_loop_t *loop,
+                             void (*on_idle)(void *ud, uint64_t duration_ms), void *ud);
 
-/* Waits for the request under way. NULL is fine. */
+/* Waits for the running request, stops the thread and frees the requester, which may be NULL. */
 void requester_close(struct requester *requester);
 
-/* Whether a request is late. */
+/* Returns whether a request has exceeded the timeout and is still running. `requester` may be NULL. */
 bool requester_is_late(const struct requester *requester);
 
-/* For how long the loop waits for one request; -1, as at first: as long as it takes. NULL is fine. */
-void requester_set_patience(struct requester *requester, int ms);
+/* Sets how long the loop waits for one request. The default of -1 means no limit. `requester` may be NULL. */
+void requester_set_patience(struct requester *requester, int timeout_ms);
 
-/* Waits for the request under way, if any; then late() and freed() have been called. NULL is fine. */
+/* Blocks until the running request, if any, has completed and its callbacks have been called.
+ * `requester` may be NULL. */
 void requester_settle(struct requester *requester);
 
-/* request(arg) in the thread, with a copy of `arg`, which is then changed as the request changed that. Returns what it returns, REQUESTER_LATE or
- * REQUESTER_BUSY. With requester NULL the caller does it himself. */
+/* Runs request() in the requester's thread on a copy of the `size` bytes at `arg`. If the request completes
+ * in time, the modified copy is written back to `arg`. If `requester` is NULL, request(arg) runs directly.
+ *
+ * Returns the result of request(), REQUESTER_LATE, REQUESTER_BUSY or -ENOMEM. */
 NODISCARD int requester_ask(struct requester *requester, int (*request)(void *arg), void *arg, size_t size);
-/* After REQUESTER_LATE: when that request is over, late() gets the copy and the result, in the loop. */
-void requester_follow(struct requester *requester, void (*late)(void *ud, void *arg, int result), void *ud);
 
-/* Whether the result is one of these two. */
+/* Registers a callback for the request that has just returned REQUESTER_LATE. When that request completes,
+ * the loop calls `on_late_result` with the request's copy of its argument and with its result. */
+void requester_set_late_callback(struct requester *requester,
+                                 void (*on_late_result)(void *ud, void *arg, int result), void *ud);
+
+/* Returns whether a result of requester_ask() is REQUESTER_LATE or REQUESTER_BUSY. */
 static inline bool requester_is_unanswered(int result)
 {
     return result == REQUESTER_LATE || result == REQUESTER_BUSY;

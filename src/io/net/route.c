@@ -1,10 +1,16 @@
+/* Reads the kernel's routes and policy routing rules; see route.h. */
+
 #include "io/net/route.h"
 
 #include "io/net/gateway.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
-/* ------------------------------------------------------------------ a table */
+#define IPV4_MULTICAST_FIRST_OCTET 224
+#define IPV4_LOOPBACK_OCTET 127
+#define IPV6_MULTICAST_OCTET 0xff
+
+/* ------------------------------------------------------------------ reading a routing table */
 
 struct route_reader
 {
@@ -47,54 +53,76 @@ int route_each(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void 
     struct route_reader reader = {.table = table, .cb = cb, .ud = ud};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
 
-    if (request == NULL || nla_put_u32(request, RTA_TABLE, table) < 0) {
+    if (request == NULL) {
         return -ENOMEM;
     }
-    return nlsock_dump_family(request, mark != 0 ? 0 : ROUTES_READ_MAX, report_next_hops, &reader);
+    if (nla_put_u32(request, RTA_TABLE, table) < 0) {
+        return -ENOMEM;
+    }
+    return nlsock_dump_family(request, mark != 0 ? 0 : ROUTE_DUMP_MESSAGES_MAX, report_next_hops, &reader);
 }
 
-/* Of the host: what comes and goes with a VIP does not count. */
-static bool is_default(const struct route *route)
+/* Returns whether the route is a default route of the host itself, and not one that vipd added for a VIP. */
+static bool is_host_default_route(const struct route *route)
 {
     return route->subnet.len == 0 && route->protocol != GATEWAY_MARK;
 }
 
 /* ------------------------------------------------------------------ the host's subnets and next hops */
 
-static void keep_hop(struct route_list *to, const struct route *route)
+/* Returns the list's entry for the route's next hop, which is appended if it is new. Returns NULL if the list
+ * is full. */
+static struct next_hop *find_or_append_next_hop(struct route_list *list, const struct route *route)
 {
-    struct next_hop *hop = to->hops;
-
-    while (hop < to->hops + to->n_hops && (hop->ifindex != route->ifindex || !addr_equal(&hop->via, &route->via))) {
-        hop++;
+    for (int i = 0; i < list->n_hops; i++) {
+        if (list->hops[i].ifindex == route->ifindex && addr_equal(&list->hops[i].via, &route->via)) {
+            return &list->hops[i];
+        }
     }
-    if (hop < to->hops + ROUTE_HOPS_MAX) {
-        to->n_hops += hop == to->hops + to->n_hops;
-        hop->ifindex = route->ifindex;
-        hop->everywhere |= is_default(route);
-        hop->via = route->via;
+    if (list->n_hops == ROUTE_HOPS_MAX) {
+        return NULL;
     }
+    struct next_hop *hop = &list->hops[list->n_hops];
+    list->n_hops++;
+    hop->ifindex = route->ifindex;
+    hop->via = route->via;
+    return hop;
 }
 
-static bool is_ordinary(const struct addr *addr)
+/* Returns false for multicast, link-local, and IPv4 loopback or reserved addresses. */
+static bool is_routable_unicast(const struct addr *addr)
 {
     if (addr->family == 4) {
-        return addr->bytes[0] < 224 && addr->bytes[0] != 127 && (addr->bytes[0] != 169 || addr->bytes[1] != 254);
+        bool is_link_local = addr->bytes[0] == 169 && addr->bytes[1] == 254;
+        return addr->bytes[0] < IPV4_MULTICAST_FIRST_OCTET && addr->bytes[0] != IPV4_LOOPBACK_OCTET &&
+               !is_link_local;
     }
-    return addr->bytes[0] != 0xff && !addr_is_link_local(addr);
+    return addr->bytes[0] != IPV6_MULTICAST_OCTET && !addr_is_link_local(addr);
 }
 
-static bool keep(void *list, const struct route *route)
+/* Returns whether the route is an on-link route of the host to a unicast subnet. */
+static bool is_host_subnet_route(const struct route *route)
 {
-    struct route_list *to = list;
-    const struct prefix *subnet = &route->subnet;
-    bool on_link = route->direct && route->hop == 0 && route->ifindex > 0 && subnet->len > 0 && prefix_is_subnet(subnet);
+    if (!route->direct || route->hop != 0 || route->ifindex <= 0 || route->protocol == ROUTE_MARK) {
+        return false;
+    }
+    return route->subnet.len > 0 && prefix_is_subnet(&route->subnet) &&
+           is_routable_unicast(&route->subnet.addr);
+}
+
+static bool collect_subnet_or_gateway(void *ud, const struct route *route)
+{
+    struct route_list *list = ud;
 
     if (route->via.family != 0) {
-        keep_hop(to, route);
-    } else if (on_link && is_ordinary(&subnet->addr) && route->protocol != ROUTE_MARK && to->n < ROUTE_LIST_MAX) {
-        to->routes[to->n].ifindex = route->ifindex;
-        to->routes[to->n++].subnet = *subnet;
+        struct next_hop *hop = find_or_append_next_hop(list, route);
+        if (hop != NULL && is_host_default_route(route)) {
+            hop->everywhere = true;
+        }
+    } else if (is_host_subnet_route(route) && list->n < ROUTE_SUBNETS_MAX) {
+        list->routes[list->n].ifindex = route->ifindex;
+        list->routes[list->n].subnet = route->subnet;
+        list->n++;
     }
     return true;
 }
@@ -102,21 +130,29 @@ static bool keep(void *list, const struct route *route)
 int route_read_list(struct route_list *ret)
 {
     memset(ret, 0, sizeof *ret);
-    int err = route_each(4, ROUTE_TABLE_MAIN, 0, keep, ret);
-    return err < 0 ? err : route_each(6, ROUTE_TABLE_MAIN, 0, keep, ret);
+    int err = route_each(4, ROUTE_TABLE_MAIN, 0, collect_subnet_or_gateway, ret);
+    if (err < 0) {
+        return err;
+    }
+    return route_each(6, ROUTE_TABLE_MAIN, 0, collect_subnet_or_gateway, ret);
 }
 
-/* ------------------------------------------------------------------ its default gateways */
+/* ------------------------------------------------------------------ the host's default gateways */
 
-static bool take_gateway(void *ud, const struct route *route)
+static bool collect_default_gateway(void *ud, const struct route *route)
 {
     struct gateways *found = ud;
 
-    if (found->n == GATEWAYS_MAX || (found->n > 0 && route->hop <= 1)) {
-        return false; /* the next route */
+    if (found->n == GATEWAYS_MAX) {
+        return false;
     }
-    if (is_default(route) && route->via.family != 0 && (found->ifindex == 0 || found->ifindex == route->ifindex)) {
-        found->hops[found->n++] = (struct next_hop){.ifindex = route->ifindex, .via = route->via};
+    if (found->n > 0 && route->hop <= 1) {
+        return false; /* This hop begins another route, and only one default route is wanted. */
+    }
+    if (is_host_default_route(route) && route->via.family != 0 &&
+        (found->ifindex == 0 || found->ifindex == route->ifindex)) {
+        found->hops[found->n] = (struct next_hop){.ifindex = route->ifindex, .via = route->via};
+        found->n++;
     }
     return true;
 }
@@ -126,10 +162,10 @@ int route_gateways(void *gateways)
     struct gateways *found = gateways;
 
     found->n = 0;
-    return route_each(found->family, ROUTE_TABLE_MAIN, 0, take_gateway, found);
+    return route_each(found->family, ROUTE_TABLE_MAIN, 0, collect_default_gateway, found);
 }
 
-/* ------------------------------------------------------------------ one packet's way */
+/* ------------------------------------------------------------------ the route lookup for one packet */
 
 static bool store_next_hop(void *ud, const struct nlmsghdr *message)
 {
@@ -143,9 +179,12 @@ static bool store_next_hop(void *ud, const struct nlmsghdr *message)
     return false;
 }
 
-static int put_packet(struct nl_msg *request, const struct route_packet *packet)
+static int put_route_lookup_attributes(struct nl_msg *request, const struct route_packet *packet)
 {
-    if (nlsock_put_addr(request, RTA_DST, &packet->to) < 0 || nlsock_put_addr(request, RTA_SRC, &packet->from) < 0) {
+    if (nlsock_put_addr(request, RTA_DST, &packet->to) < 0) {
+        return -EMSGSIZE;
+    }
+    if (nlsock_put_addr(request, RTA_SRC, &packet->from) < 0) {
         return -EMSGSIZE;
     }
     if (packet->comes_by != 0 && nla_put_u32(request, RTA_IIF, (uint32_t)packet->comes_by) < 0) {
@@ -165,7 +204,10 @@ int route_follow(void *arg)
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
 
     packet->hop = (struct next_hop){0};
-    if (request == NULL || put_packet(request, packet) < 0) {
+    if (request == NULL) {
+        return -ENOMEM;
+    }
+    if (put_route_lookup_attributes(request, packet) < 0) {
         return -ENOMEM;
     }
     return nlsock_query(NETLINK_ROUTE, request, store_next_hop, &packet->hop);
@@ -176,16 +218,16 @@ int route_follow(void *arg)
 struct vrf_search
 {
     const char *name;
-    uint32_t table; /* 0 until the VRF is found */
+    uint32_t table; /* The table is 0 until the VRF is found. */
 };
 
-static bool find_vrf(void *ud, const struct nlmsghdr *message)
+static bool match_vrf_by_name(void *ud, const struct nlmsghdr *message)
 {
     struct vrf_search *search = ud;
     struct parsed_link link;
 
     if (nlparse_link(message, &link) && streq(link.name, search->name)) {
-        search->table = link.vrf_table;
+        search->table = link.vrf_table_id;
     }
     return search->table == 0;
 }
@@ -199,14 +241,17 @@ int vrf_table(const char *name, uint32_t *ret)
     if (request == NULL) {
         return -ENOMEM;
     }
-    /* The kernel dumps only the interfaces of this kind. */
+    /* With IFLA_INFO_KIND in the request, the kernel dumps only VRFs. */
     struct nlattr *info = nla_nest_start(request, IFLA_LINKINFO);
-    if (info == NULL || nla_put_string(request, IFLA_INFO_KIND, "vrf") < 0) {
+    if (info == NULL) {
+        return -EMSGSIZE;
+    }
+    if (nla_put_string(request, IFLA_INFO_KIND, "vrf") < 0) {
         return -EMSGSIZE;
     }
     nla_nest_end(request, info);
 
-    int err = nlsock_query(NETLINK_ROUTE, request, find_vrf, &search);
+    int err = nlsock_query(NETLINK_ROUTE, request, match_vrf_by_name, &search);
     if (err < 0) {
         return err;
     }
@@ -219,20 +264,29 @@ int vrf_table(const char *name, uint32_t *ret)
 
 /* ------------------------------------------------------------------ the host's rules */
 
-/* Of the main table's default route with several hops nobody knows by which interface an answer leaves. */
-static bool take_default(void *ifindex, const struct route *route)
+/* Stores the interface of the first default route. Multipath routes are skipped, because it is unknown by
+ * which of their interfaces a reply leaves. */
+static bool find_default_route_interface(void *ud, const struct route *route)
 {
-    *(int32_t *)ifindex = is_default(route) && route->hop == 0 ? route->ifindex : 0;
-    return *(int32_t *)ifindex == 0;
+    int32_t *ifindex = ud;
+    bool matches = is_host_default_route(route) && route->hop == 0;
+
+    *ifindex = matches ? route->ifindex : 0;
+    return *ifindex == 0;
 }
 
-static bool take_any_gateway(void *ifindex, const struct route *route)
+/* Stores the interface of the host's first route that is a default route or has a gateway. */
+static bool find_gateway_interface(void *ud, const struct route *route)
 {
-    *(int32_t *)ifindex = is_default(route) || (!route->direct && route->protocol != GATEWAY_MARK) ? route->ifindex : 0;
-    return *(int32_t *)ifindex == 0;
+    int32_t *ifindex = ud;
+    bool matches = is_host_default_route(route) || (!route->direct && route->protocol != GATEWAY_MARK);
+
+    *ifindex = matches ? route->ifindex : 0;
+    return *ifindex == 0;
 }
 
-/* Returns whether the rule is the host's own, and sends the packets from a single address to a separate table. */
+/* Returns whether the rule is the host's own, and sends the packets from a single address to a separate
+ * table. */
 static bool selects_table_by_source(const struct parsed_rule *rule)
 {
     if (rule->header.action != FR_ACT_TO_TBL || (rule->header.flags & FIB_RULE_INVERT) != 0) {
@@ -247,13 +301,14 @@ static bool selects_table_by_source(const struct parsed_rule *rule)
     return rule->table != 0 && rule->table != RT_TABLE_MAIN && rule->table != RT_TABLE_LOCAL;
 }
 
-/* Returns a free entry in the list of rules that VIPs follow, or else in the list of the others, or NULL. */
-static struct host_rule *allocate_host_rule(struct host_rules *rules, bool can_be_followed)
+/* Appends an entry to rules->of if the rule can be copied for VIPs and that array has capacity, and otherwise
+ * to rules->left. Returns the entry, or NULL if there is no capacity. */
+static struct host_rule *allocate_host_rule(struct host_rules *rules, bool can_be_copied)
 {
-    if (can_be_followed && rules->n < HOST_RULES_MAX) {
+    if (can_be_copied && rules->n < HOST_RULES_MAX) {
         return &rules->of[rules->n++];
     }
-    if (rules->n_left < HOST_RULES_LEFT_MAX) {
+    if (rules->n_left < HOST_RULES_SKIPPED_MAX) {
         return &rules->left[rules->n_left++];
     }
     return NULL;
@@ -276,10 +331,12 @@ static bool collect_host_rule(void *ud, const struct nlmsghdr *message)
     entry->rule.priority = parsed.priority;
     entry->rule.suppress = parsed.suppress_prefixlen;
 
-    /* After an error, as for a table that does not exist, the interface stays 0: the rule leads nowhere. */
+    /* Errors are ignored. After an error, as for a table that does not exist, the interface stays 0, which
+     * means that the table has no gateway. */
     uint8_t family = parsed.source.addr.family;
-    (void)!route_each(family, RT_TABLE_MAIN, 0, take_default, &rules->main[family == 6]);
-    (void)!route_each(family, parsed.table, 0, take_any_gateway, &entry->ifindex);
+    int32_t *main_ifindex = family == 6 ? &rules->main[1] : &rules->main[0];
+    (void)!route_each(family, RT_TABLE_MAIN, 0, find_default_route_interface, main_ifindex);
+    (void)!route_each(family, parsed.table, 0, find_gateway_interface, &entry->ifindex);
     return true;
 }
 
@@ -288,7 +345,7 @@ static int read_rules_of_family(uint8_t family, struct host_rules *rules)
     const struct fib_rule_hdr header = {.family = family};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETRULE, 0, &header, sizeof header);
 
-    return nlsock_dump_family(request, ROUTES_READ_MAX, collect_host_rule, rules);
+    return nlsock_dump_family(request, ROUTE_DUMP_MESSAGES_MAX, collect_host_rule, rules);
 }
 
 int host_rules_read(struct host_rules *ret)

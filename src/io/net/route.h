@@ -1,107 +1,137 @@
 #ifndef VIPD_IO_ROUTE_H
 #define VIPD_IO_ROUTE_H
 
-/* Reading the kernel's routes and rules. Each call has a socket of its own and waits for the kernel. */
+/* Reads the kernel's routes and policy routing rules. Each call opens its own netlink socket and blocks until
+ * the kernel has replied. */
 
 #include "io/net/sockaddr.h"
 #include "table/route.h"
 
-#define ROUTE_MARK 0x76        /* `proto 118` of those that VIPs brought */
-#define ROUTE_METRIC 0x76000000 /* behind every route that somebody else sets for the same subnet */
-#define ROUTES_READ_MAX 4096   /* a router with a full table has its own addresses, too */
+/* The routing protocol number of the subnet routes that vipd adds for VIPs. `ip route` shows `proto 118`. */
+#define ROUTE_MARK 0x76
+
+/* The metric of a VIP's subnet route. It is so high that the host's own routes to the same subnet win. */
+#define ROUTE_METRIC 0x76000000
+
+/* A dump stops after this many routes or rules, because a router may have a full Internet table. Such a
+ * router has addresses in its subnets, so the subnets are known without their routes. */
+#define ROUTE_DUMP_MESSAGES_MAX 4096
+
 #define ROUTE_TABLE_MAIN 254
 
-#define GATEWAYS_MAX 8
-#define ROUTE_LIST_MAX 64       /* on-link routes that give an interface a subnet */
-#define ROUTE_HOPS_MAX 32
+#define GATEWAYS_MAX 8       /* next hops of one default route */
+#define ROUTE_SUBNETS_MAX 64 /* on-link subnets in a struct route_list */
+#define ROUTE_HOPS_MAX 32    /* distinct next hops in a struct route_list */
 
 /* One next hop of a unicast route. */
 struct route
 {
-    struct prefix subnet;
+    struct prefix subnet; /* the route's destination */
     uint8_t protocol;
-    int hop; /* 0: the route has no other; else 1, 2, ... */
+    int hop; /* the position in a multipath route, counted from 1, or 0 if the route has a single next hop */
     int ifindex;
-    bool direct;     /* to neighbours, without a gateway */
-    struct addr via; /* family 0: there is none, or it is of the other family */
+    bool direct;     /* The destination is on-link, so the hop has no gateway. */
+    struct addr via; /* The address has family 0 if there is no gateway of the route's own family. */
 };
 
 struct next_hop
 {
     int ifindex;
-    struct addr via; /* family 0: it is sent to the host itself */
-    bool everywhere; /* in a route_list: a default route has it */
+    struct addr via; /* the gateway, or an address of family 0 if the destination is on-link */
+    bool everywhere; /* A default route uses this next hop. Only route_read_list() sets the field. */
 };
 
-struct route_list /* compared as bytes */
+/* The on-link subnets and the gateways of the main table. Two lists are compared with memcmp(). */
+struct route_list
 {
-    int n, n_hops;
+    int n; /* entries in `routes` */
+    int n_hops;
     struct
     {
         int ifindex;
         struct prefix subnet;
-    } routes[ROUTE_LIST_MAX];
-    struct next_hop hops[ROUTE_HOPS_MAX]; /* each once */
+    } routes[ROUTE_SUBNETS_MAX];
+    struct next_hop hops[ROUTE_HOPS_MAX]; /* next hops with a gateway, without duplicates */
 };
 
-/* False: no more are wanted. */
+/* Handles one next hop of a route. Returns false to stop the dump. */
 typedef bool route_cb(void *ud, const struct route *route);
-/* Calls cb for each hop of the table's routes with that protocol or, with 0, of its first ROUTES_READ_MAX. -errno. */
+
+/* Calls `cb` for each next hop of the unicast routes in `table` whose protocol number is `mark`. If `mark` is
+ * 0, the first ROUTE_DUMP_MESSAGES_MAX routes of any protocol are read. Returns 0 or -errno. */
 NODISCARD int route_each(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud);
-/* The host's on-link routes to subnets, not to single hosts, of link-local or multicast addresses, or to everything; and the next hops of all
- * others, as far as there is room. -errno. */
+
+/* Reads the on-link subnets and all gateways of the main table, up to the capacity of the list. Host routes,
+ * default routes, and routes to link-local or multicast addresses do not count as subnets. Returns 0 or
+ * -errno. */
 NODISCARD int route_read_list(struct route_list *ret);
 
+/* The input and output of route_gateways(). */
 struct gateways
 {
-    uint8_t family;
-    int ifindex; /* those by this interface; 0: by any */
-    int n;
+    uint8_t family; /* input: the address family, 4 or 6 */
+    int ifindex;    /* input: the interface whose gateways are wanted, or 0 for all interfaces */
+    int n;          /* output: the number of entries in `hops` */
     struct next_hop hops[GATEWAYS_MAX];
 };
 
-/* Fills a struct gateways with those of the first default route that has any. 0 or -errno. For requester_ask(). */
+/* Finds the first default route that has gateways, and stores them in `gateways`, which points to a struct
+ * gateways. Returns 0 or -errno. The function has the signature of a callback of requester_ask(). */
 NODISCARD int route_gateways(void *gateways);
 
-/* A packet that this host sends from an address of its own; or, of IPv4, one for it that comes by an interface. */
+/* The input and output of route_follow(): an outgoing packet with a local source, or an incoming
+ * IPv4 packet. */
 struct route_packet
 {
-    struct addr from, to;
-    int comes_by;
-    struct next_hop hop;
+    struct addr from;
+    struct addr to;
+    int comes_by;        /* the index of the incoming interface, or 0 for an outgoing packet */
+    struct next_hop hop; /* output: the next hop that the kernel chooses */
 };
 
-/* Fills in the next hop of a struct route_packet. 0, or -errno: there is no way. The kernel refuses one that comes (-EINVAL or -EXDEV) where the way back
- * is by another interface and rp_filter is strict. For requester_ask(). */
+/* Looks up the next hop of `packet`, which points to a struct route_packet, as `ip route get` does.
+ *
+ * Returns 0, or -errno if there is no route. The error is -EINVAL or -EXDEV for an incoming packet that a
+ * strict rp_filter would drop. The function has the signature of a callback of requester_ask(). */
 NODISCARD int route_follow(void *packet);
 
-/* The table of a VRF: 0, -ENODEV where there is no VRF of that name, or another -errno. */
+/* Looks up the routing table of the VRF `name`. Returns 0, -ENODEV if there is no such VRF, or another
+ * -errno. */
 NODISCARD int vrf_table(const char *name, uint32_t *ret);
 
-/* ------------------------------------------------------------------
- * The host's rules of policy routing for its own addresses (`ip rule add from ADDRESS table TABLE`), as on hosts with two uplinks. A VIP in
- * the subnet of such an address needs the same rule. */
+/* ------------------------------------------------------------------ the host's policy routing rules
+ *
+ * A host with two uplinks has rules for its own addresses: `ip rule add from ADDRESS table TABLE`. A VIP in
+ * the subnet of such an address needs the same rule, so vipd copies the rule for the VIP. */
 
-#define HOST_RULES_MAX 16 /* rules with an own address on one host that VIPs follow */
-#define HOST_RULES_LEFT_MAX 4
+#define HOST_RULES_MAX 16        /* rules of the host that vipd can copy for VIPs */
+#define HOST_RULES_SKIPPED_MAX 4 /* rules of the host that are recorded although vipd does not copy them */
 
+/* A rule of the host that sends the packets from one source address to a separate table. */
 struct host_rule
 {
-    struct vip_rule rule; /* from one address, to a table */
-    int32_t ifindex;      /* by which that table leads to the first gateway; 0: it has none */
+    struct vip_rule rule;
+    int32_t ifindex; /* the interface of the table's first default route or gateway, or 0 if there is none */
 };
 
-/* Two of them are compared as bytes. */
+/* The host's rules for single source addresses. Two of these structs are compared with memcmp(). */
 struct host_rules
 {
-    int32_t n;
-    int32_t main[2]; /* the interface of the main table's first default route, of IPv4 and IPv6; 0: there is none */
-    struct host_rule of[HOST_RULES_MAX];
-    int32_t n_left; /* that VIPs do not follow: they ask for more than the address, or there was no room; the first of them */
-    struct host_rule left[HOST_RULES_LEFT_MAX];
+    int32_t n; /* entries in `of` */
+
+    /* These are the interfaces of the main table's first default route for IPv4 and IPv6, or 0
+     * without one. */
+    int32_t main[2];
+
+    struct host_rule of[HOST_RULES_MAX]; /* the rules that vipd copies for VIPs */
+    int32_t n_left;                      /* entries in `left` */
+
+    /* vipd does not copy these rules, because they have further selectors or exceed HOST_RULES_MAX. */
+    struct host_rule left[HOST_RULES_SKIPPED_MAX];
 };
 
-/* As the host has them now, without those that VIPs brought; of the first ROUTES_READ_MAX. -errno. */
+/* Reads the host's rules for single source addresses, without the rules that vipd added. At most
+ * ROUTE_DUMP_MESSAGES_MAX rules of each address family are examined. Returns 0 or -errno. */
 NODISCARD int host_rules_read(struct host_rules *ret);
 
 #endif

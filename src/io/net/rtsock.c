@@ -342,7 +342,7 @@ int rtsock_submit(struct rtsock *rt, struct rtsock_request *requests, int n)
         }
     }
     if (err == 0) {
-        err = nlsock_request_batch(rt->sock, messages, (size_t)n, take_result, requests);
+        err = nlsock_send_batch(rt->sock, messages, (size_t)n, take_result, requests);
     }
     for (int i = 0; i < n; i++) {
         nlsock_free_message(&messages[i]);

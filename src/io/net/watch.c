@@ -422,7 +422,7 @@ int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n)
     watch->n_links = 0;
     for (int i = 0; i < n; i++) {
         struct device_address device;
-        if (device_address(fd, names[i], &device) == 0 && device.ethernet) {
+        if (device_query_address(fd, names[i], &device) == 0 && device.ethernet) {
             struct watched_link *link = &watch->links[watch->n_links++];
             link->ifindex = device.ifindex;
             TEXT_COPY(link->name, names[i]);
