@@ -250,7 +250,10 @@ static __always_inline void mark_as_others(struct __sk_buff *skb)
 /* Cut short, or longer than anything honest. */
 static __always_inline int unreadable(const struct work *work)
 {
-    return work->leased ? TC_ACT_UNSPEC : drop(FENCE_DROP_UNREADABLE);
+    if (work->leased) {
+        return TC_ACT_UNSPEC;
+    }
+    return drop(FENCE_DROP_UNREADABLE);
 }
 
 static __always_inline int arp(struct __sk_buff *skb, struct work *work, __u32 offset, enum direction direction)
@@ -262,14 +265,23 @@ static __always_inline int arp(struct __sk_buff *skb, struct work *work, __u32 o
     __builtin_memcpy(&sender, work->arp.sender, sizeof(sender));
     __builtin_memcpy(&target, work->arp.target, sizeof(target));
     if (direction == OUT) {
-        const __u8 *here = skb->ingress_ifindex == 0 ? vip4(work, sender) : NULL;
-        return is_mute(work, here) || is_wrong_mac(work, here) ? drop(FENCE_DROP_ARP_OUT) : TC_ACT_UNSPEC;
+        const __u8 *here = NULL;
+        if (skb->ingress_ifindex == 0) {
+            here = vip4(work, sender);
+        }
+        if (is_mute(work, here) || is_wrong_mac(work, here)) {
+            return drop(FENCE_DROP_ARP_OUT);
+        }
+        return TC_ACT_UNSPEC;
     }
     /* Sender and target alike: another host's announcement in the request form (RFC 5227, 3). */
     if (work->arp.op != bpf_htons(ARP_REQUEST) || sender == target) {
         return TC_ACT_UNSPEC;
     }
-    return vip4(work, target) && is_local(work) ? drop(FENCE_DROP_ARP_IN) : TC_ACT_UNSPEC;
+    if (vip4(work, target) && is_local(work)) {
+        return drop(FENCE_DROP_ARP_IN);
+    }
+    return TC_ACT_UNSPEC;
 }
 
 /* Fragments need no care: every one of them carries both addresses. */
@@ -283,7 +295,10 @@ static __always_inline int ipv4(struct __sk_buff *skb, struct work *work, __u32 
     }
     if (vip4(work, work->ip4)) {
         if (direction == OUT) {
-            return skb->tc_index == OTHERS_MARK ? TC_ACT_UNSPEC : drop(FENCE_DROP_IP_OUT);
+            if (skb->tc_index == OTHERS_MARK) {
+                return TC_ACT_UNSPEC;
+            }
+            return drop(FENCE_DROP_IP_OUT);
         }
         mark_as_others(skb);
     }
@@ -293,7 +308,10 @@ static __always_inline int ipv4(struct __sk_buff *skb, struct work *work, __u32 
     if (bpf_skb_load_bytes(skb, offset + offsetof(struct iphdr, daddr), &work->ip4, sizeof(work->ip4)) != 0) {
         return unreadable(work);
     }
-    return vip4(work, work->ip4) && is_local(work) ? drop(FENCE_DROP_IP_IN) : TC_ACT_UNSPEC;
+    if (vip4(work, work->ip4) && is_local(work)) {
+        return drop(FENCE_DROP_IP_IN);
+    }
+    return TC_ACT_UNSPEC;
 }
 
 static __always_inline int icmpv6(struct __sk_buff *skb, struct work *work, __u32 offset, enum direction direction)
@@ -311,9 +329,15 @@ static __always_inline int icmpv6(struct __sk_buff *skb, struct work *work, __u3
         return TC_ACT_UNSPEC;
     }
     if (direction == IN) {
-        return is_local(work) ? drop(FENCE_DROP_ND_IN) : TC_ACT_UNSPEC;
+        if (is_local(work)) {
+            return drop(FENCE_DROP_ND_IN);
+        }
+        return TC_ACT_UNSPEC;
     }
-    return skb->ingress_ifindex == 0 ? drop(FENCE_DROP_ND_OUT) : TC_ACT_UNSPEC;
+    if (skb->ingress_ifindex == 0) {
+        return drop(FENCE_DROP_ND_OUT);
+    }
+    return TC_ACT_UNSPEC;
 }
 
 /* Follows the extension headers to ICMPv6. A fragment header ends the search: neighbour discovery is never fragmented
@@ -405,7 +429,10 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
         offset += sizeof(work.tag);
         proto = work.tag.proto;
     }
-    return is_tag(proto) ? unreadable(&work) : network(skb, &work, offset, proto, direction);
+    if (is_tag(proto)) {
+        return unreadable(&work);
+    }
+    return network(skb, &work, offset, proto, direction);
 }
 
 /* Devices without a link-layer header (tun, WireGuard, IP tunnels): the packet begins with its IP version. */

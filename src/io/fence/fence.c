@@ -65,7 +65,10 @@ int fence_lock(int *ret_fd)
     socklen_t len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + sizeof(LOCK_NAME));
     AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, (const struct sockaddr *)&name, len) != 0) {
-        return errno == EADDRINUSE ? fence_fail(-errno, "another vipd runs in this network namespace") : fence_if_failed(-errno, "cannot lock the kernel fence");
+        if (errno == EADDRINUSE) {
+            return fence_fail(-errno, "another vipd runs in this network namespace");
+        }
+        return fence_if_failed(-errno, "cannot lock the kernel fence");
     }
     *ret_fd = fd_take(&fd);
     return 0;
@@ -86,7 +89,7 @@ static int map_time(const struct bpf_map *map, uint64_t **ret)
     return 0;
 }
 
-#define PROGRAMS_N 4 /* [bare][side] */
+#define PROGRAMS_N (2 * FENCE_SIDES_N) /* [bare][side] */
 
 /* Those for the tcx hook, in the order of struct fence. */
 static void list_first(const struct fence_bpf *skeleton, struct bpf_program *ret[PROGRAMS_N])
@@ -108,19 +111,29 @@ static int note_programs(struct fence *fence)
     const struct bpf_program *const filters[PROGRAMS_N] = {skeleton->progs.vipd_in, skeleton->progs.vipd_out, skeleton->progs.vipd_in_bare,
                                                                skeleton->progs.vipd_out_bare};
     struct bpf_program *first[PROGRAMS_N];
-    int r = 0;
     fence->vips_fd = bpf_map__fd(skeleton->maps.vips);
     fence->kernel_has_fd = bpf_map__fd(skeleton->maps.kernel_has);
     list_first(skeleton, first);
-    for (uint32_t i = 0; r == 0 && i < PROGRAMS_N; i++) {
-        int *fd = &fence->prog_fd[i / FENCE_SIDES_N][i % FENCE_SIDES_N];
-        r = fence_program_id(filters[i], fd, &fence->prog_id[i / FENCE_SIDES_N][i % FENCE_SIDES_N]);
-        if (r == 0 && bpf_program__fd(first[i]) >= 0) {
-            r = fence_program_id(first[i], &fence->first_fd[i / FENCE_SIDES_N][i % FENCE_SIDES_N], &fence->first_id[i / FENCE_SIDES_N][i % FENCE_SIDES_N]);
-            r = r ? r : bpf_map_update_elem(bpf_map__fd(skeleton->maps.filters), &i, fd, BPF_ANY);
+    for (uint32_t i = 0; i < PROGRAMS_N; i++) {
+        const uint32_t bare = i / FENCE_SIDES_N;
+        const uint32_t side = i % FENCE_SIDES_N;
+        int err = fence_program_id(filters[i], &fence->prog_fd[bare][side], &fence->prog_id[bare][side]);
+        if (err) {
+            return err;
+        }
+        if (bpf_program__fd(first[i]) < 0) {
+            continue;
+        }
+        err = fence_program_id(first[i], &fence->first_fd[bare][side], &fence->first_id[bare][side]);
+        if (err) {
+            return err;
+        }
+        err = bpf_map_update_elem(bpf_map__fd(skeleton->maps.filters), &i, &fence->prog_fd[bare][side], BPF_ANY);
+        if (err) {
+            return err;
         }
     }
-    return r;
+    return 0;
 }
 
 /* NULL: errno */
@@ -161,12 +174,16 @@ static int self_test(struct fence *fence)
     fence_set_lease(fence, clock_ns(CLOCK_BOOTTIME) + 60 * 1000000000ull);
     r = fence_try(fence, FENCE_IN, false, frame, sizeof(frame), 1, &while_leased, &ns);
     fence_set_lease(fence, clock_ns(CLOCK_BOOTTIME));
-    r = r ? r : fence_try(fence, FENCE_IN, false, frame, sizeof(frame), 1, &afterwards, &ns);
+    if (r == 0) {
+        r = fence_try(fence, FENCE_IN, false, frame, sizeof(frame), 1, &afterwards, &ns);
+    }
     fence_set_lease(fence, 0);
     int deleted = fence_vip_del(fence, &nobody);
-    r = r ? r : deleted;
     if (r < 0) {
         return r;
+    }
+    if (deleted < 0) {
+        return deleted;
     }
     if (while_leased || !afterwards) {
         return fence_fail(-EOPNOTSUPP,
@@ -176,6 +193,37 @@ static int self_test(struct fence *fence)
     return 0;
 }
 
+/* Takes the lock, loads the programs and tests them. After an error the caller closes the fence. */
+static int lock_and_load(struct fence *fence)
+{
+    int err = fence_lock(&fence->lock_fd);
+    if (err) {
+        return err;
+    }
+    bool tcx = has_tcx();
+    fence_libbpf_listen();
+    fence->skeleton = load(tcx);
+    for (int i = 1; !fence->skeleton && errno == EAGAIN && i < LOAD_TRIES; i++) {
+        fence->skeleton = load(tcx);
+    }
+    if (!fence->skeleton) {
+        return explain_load(-errno);
+    }
+    err = map_time(fence->skeleton->maps.lease, &fence->lease);
+    if (err) {
+        return err;
+    }
+    err = map_time(fence->skeleton->maps.lifetime, &fence->lifetime);
+    if (err) {
+        return err;
+    }
+    err = note_programs(fence);
+    if (err) {
+        return err;
+    }
+    return self_test(fence);
+}
+
 int fence_open(struct fence **ret)
 {
     struct fence *fence = calloc(1, sizeof(*fence));
@@ -183,19 +231,7 @@ int fence_open(struct fence **ret)
         return fence_fail(-ENOMEM, "cannot open the kernel fence: out of memory");
     }
     fence->lock_fd = -1;
-    int r = fence_lock(&fence->lock_fd);
-    if (r == 0) {
-        bool tcx = has_tcx();
-        fence_libbpf_listen();
-        for (int i = 0; !fence->skeleton && (i == 0 || (errno == EAGAIN && i < LOAD_TRIES)); i++) {
-            fence->skeleton = load(tcx);
-        }
-        r = fence->skeleton ? 0 : explain_load(-errno);
-    }
-    r = r ? r : map_time(fence->skeleton->maps.lease, &fence->lease);
-    r = r ? r : map_time(fence->skeleton->maps.lifetime, &fence->lifetime);
-    r = r ? r : note_programs(fence);
-    r = r ? r : self_test(fence);
+    int r = lock_and_load(fence);
     if (r < 0) {
         fence_close(fence, false);
         return r;
@@ -209,7 +245,10 @@ int fence_close(struct fence *fence, bool remove)
     if (!fence) {
         return 0;
     }
-    int r = remove ? fence_place_remove_everywhere() : 0;
+    int r = 0;
+    if (remove) {
+        r = fence_place_remove_everywhere();
+    }
     if (!remove && fence->lease && fence_is_alone()) { /* the filters are as good until the next run */
         __atomic_store_n(&fence->lease[FENCE_LEASE_YIELDS], 0, __ATOMIC_RELEASE);
     }

@@ -53,16 +53,32 @@ static int find_kind(struct place *place)
     }
 }
 
+static int find_place_and_kind(const char *dev, struct place *ret)
+{
+    int err = find_place(dev, ret);
+    if (err) {
+        return err;
+    }
+    return find_kind(ret);
+}
+
 static int tc_failed(int r, const struct place *place, const char *what)
 {
-    return r < 0 ? fence_fail(r, "%s: cannot %s: %s (%s)", place->dev, what, strerror(-r), fence_libbpf_text()) : 0;
+    if (r < 0) {
+        return fence_fail(r, "%s: cannot %s: %s (%s)", place->dev, what, strerror(-r), fence_libbpf_text());
+    }
+    return 0;
 }
 
 static int read_hooks(const struct place *place, struct fence_hook ret[FENCE_SIDES_N])
 {
-    int r = fence_hook_read(place->ifindex, FENCE_IN, &ret[FENCE_IN]);
-    r = r ? r : fence_hook_read(place->ifindex, FENCE_OUT, &ret[FENCE_OUT]);
-    return fence_if_failed(r, "%s: cannot read its tc filters", place->dev);
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        int err = fence_hook_read(place->ifindex, side, &ret[side]);
+        if (err) {
+            return fence_if_failed(err, "%s: cannot read its tc filters", place->dev);
+        }
+    }
+    return 0;
 }
 
 static bool made_by_us(const struct fence_hook hooks[FENCE_SIDES_N])
@@ -88,7 +104,9 @@ static int ensure_qdisc(const struct place *place, bool *ret_made)
             return 0;
         }
         /* somebody was quicker: look again at what he made */
-        r = r == -EEXIST ? fence_qdisc_read(place->ifindex, &qdisc) : r;
+        if (r == -EEXIST) {
+            r = fence_qdisc_read(place->ifindex, &qdisc);
+        }
     }
     if (r < 0) {
         return tc_failed(r, place, "make its clsact qdisc");
@@ -120,32 +138,52 @@ static int attach_side(const struct fence *fence, const struct place *place, enu
     struct fence_filter filter = {0};
     unsigned stale = 0; /* ours[stale..] leave */
     bool early = hook->n_ours > 0 && hook->first;
-    int r = early ? 0 : fence_filter_choose(place->dev, hook, FENCE_HANDLE_BASE | (made ? FENCE_HANDLE_MADE : 0), 1, &filter);
-    early = early || (r == 0 && hook->n_ours > 0 && !hook->beside && filter.priority >= hook->ours[0].priority);
+    if (!early) {
+        int err = fence_filter_choose(place->dev, hook, FENCE_HANDLE_BASE | (made ? FENCE_HANDLE_MADE : 0), 1, &filter);
+        if (err) {
+            return err;
+        }
+        early = hook->n_ours > 0 && !hook->beside && filter.priority >= hook->ours[0].priority;
+    }
     if (early) {
         stale = 1;
         filter = hook->ours[0];
-        if (filter.prog_id != fence->prog_id[place->bare][side]) {
-            r = add_filter(fence, place, side, &filter);
+    }
+    if (!early || filter.prog_id != fence->prog_id[place->bare][side]) {
+        int err = add_filter(fence, place, side, &filter);
+        if (err) {
+            return err;
         }
-    } else {
-        r = r ? r : add_filter(fence, place, side, &filter);
     }
-    for (unsigned i = stale; r == 0 && i < hook->n_ours; i++) {
-        r = remove_filter(place, side, &hook->ours[i]);
+    for (unsigned i = stale; i < hook->n_ours; i++) {
+        int err = remove_filter(place, side, &hook->ours[i]);
+        if (err) {
+            return err;
+        }
     }
-    return r;
+    return 0;
 }
 
 static int attach_filters(const struct fence *fence, const struct place *place)
 {
     struct fence_hook hooks[FENCE_SIDES_N];
     bool made = false;
-    int r = ensure_qdisc(place, &made);
-    r = r ? r : read_hooks(place, hooks);
-    made = r == 0 && (made || made_by_us(hooks));
-    r = r ? r : attach_side(fence, place, FENCE_IN, &hooks[FENCE_IN], made);
-    return r ? r : attach_side(fence, place, FENCE_OUT, &hooks[FENCE_OUT], made);
+    int err = ensure_qdisc(place, &made);
+    if (err) {
+        return err;
+    }
+    err = read_hooks(place, hooks);
+    if (err) {
+        return err;
+    }
+    if (made_by_us(hooks)) {
+        made = true;
+    }
+    err = attach_side(fence, place, FENCE_IN, &hooks[FENCE_IN], made);
+    if (err) {
+        return err;
+    }
+    return attach_side(fence, place, FENCE_OUT, &hooks[FENCE_OUT], made);
 }
 
 /* ---------------------------------------------------------------- before all filters */
@@ -164,7 +202,13 @@ static void put_first(const struct fence *fence, const struct place *place, bool
 /* Whether it stands first at tcx; fence: whose program it has to be; NULL = any run's. */
 static bool is_first(const struct fence *fence, const struct place *place, enum fence_side side, const struct tcx_list *list)
 {
-    return list->n > 0 && (fence ? list->ids[0] == fence->first_id[place->bare][side] : tcx_knows(list->ids[0], TCX_FENCE));
+    if (list->n == 0) {
+        return false;
+    }
+    if (!fence) {
+        return tcx_knows(list->ids[0], TCX_FENCE);
+    }
+    return list->ids[0] == fence->first_id[place->bare][side];
 }
 
 uint32_t fence_first(const struct fence *fence, int ifindex, enum fence_side side)
@@ -188,7 +232,10 @@ static int judge_filter(const struct fence *fence, const struct place *place, en
         }
         return fence_fail(FENCE_ABSENT, "%s: the kernel fence is not at its %s", place->dev, name);
     }
-    return hook->first || first ? 0 : fence_fail(FENCE_BEHIND, "%s: another program's tc filter is asked before the kernel fence (%s)", place->dev, name);
+    if (hook->first || first) {
+        return 0;
+    }
+    return fence_fail(FENCE_BEHIND, "%s: another program's tc filter is asked before the kernel fence (%s)", place->dev, name);
 }
 
 static int judge_side(const struct fence *fence, const struct place *place, enum fence_side side, const struct fence_hook *hook)
@@ -207,14 +254,20 @@ static int judge_side(const struct fence *fence, const struct place *place, enum
     if (filter || first || r == -EOPNOTSUPP) {
         return filter;
     }
-    return list.n == 0 ? FENCE_FILTER : fence_fail(FENCE_ABSENT, "%s: the kernel fence of an earlier run is at its tcx hook", place->dev);
+    if (list.n == 0) {
+        return FENCE_FILTER;
+    }
+    return fence_fail(FENCE_ABSENT, "%s: the kernel fence of an earlier run is at its tcx hook", place->dev);
 }
 
 static int judge(const struct fence *fence, const struct place *place)
 {
     struct fence_hook hooks[FENCE_SIDES_N];
-    int r = read_hooks(place, hooks);
-    int in = r ? r : judge_side(fence, place, FENCE_IN, &hooks[FENCE_IN]);
+    int err = read_hooks(place, hooks);
+    if (err) {
+        return err;
+    }
+    int in = judge_side(fence, place, FENCE_IN, &hooks[FENCE_IN]);
     if (in != 0 && in != FENCE_FILTER) {
         return in;
     }
@@ -229,8 +282,7 @@ static int attach(const struct fence *fence, const char *dev, bool lightly)
         return fence_fail(-EINVAL, "%s: set the VIPs first: an empty fence must not replace an earlier run's", dev);
     }
     fence_libbpf_listen();
-    int r = find_place(dev, &place);
-    r = r ? r : find_kind(&place);
+    int r = find_place_and_kind(dev, &place);
     if (r < 0) {
         return r;
     }
@@ -260,32 +312,39 @@ int fence_attach_lightly(struct fence *fence, const char *dev)
 int fence_check_any(const char *dev)
 {
     struct place place;
-    int r = find_place(dev, &place);
-    r = r ? r : find_kind(&place);
-    r = r ? r : judge(NULL, &place);
-    return r == FENCE_FILTER ? 0 : r;
+    int err = find_place_and_kind(dev, &place);
+    if (err) {
+        return err;
+    }
+    int result = judge(NULL, &place);
+    return result == FENCE_FILTER ? 0 : result;
 }
 
 int fence_check(const struct fence *fence, const char *dev)
 {
     struct place place;
-    int r = find_place(dev, &place);
-    r = r ? r : find_kind(&place);
-    return r ? r : judge(fence, &place);
+    int err = find_place_and_kind(dev, &place);
+    if (err) {
+        return err;
+    }
+    return judge(fence, &place);
 }
 
 static int has_others(const char *dev, unsigned ifindex, void *ud)
 {
-    bool alone = true;
-    for (enum fence_side side = 0; alone && side < FENCE_SIDES_N; side++) {
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         struct tcx_list list;
-        int r = tcx_read((int)ifindex, side, &list);
-        alone = r == -ENODEV || r == -EOPNOTSUPP || r == 0;
+        int err = tcx_read((int)ifindex, side, &list);
+        if (err && err != -ENODEV && err != -EOPNOTSUPP) {
+            return true;
+        }
         FOR_FIRST(id, list.ids, list.n) {
-            alone = alone && (tcx_knows(*id, TCX_FENCE) || tcx_knows(*id, TCX_SERVICES));
+            if (!tcx_knows(*id, TCX_FENCE) && !tcx_knows(*id, TCX_SERVICES)) {
+                return true;
+            }
         }
     }
-    return !alone;
+    return false;
 }
 
 bool fence_is_alone(void)
@@ -302,22 +361,31 @@ static int detach(const struct place *place)
         return r;
     }
     for (unsigned side = 0; side < FENCE_SIDES_N; side++) {
-        for (unsigned i = 0; r == 0 && i < hooks[side].n_ours; i++) {
+        for (unsigned i = 0; i < hooks[side].n_ours; i++) {
             r = remove_filter(place, side, &hooks[side].ours[i]);
+            if (r) {
+                return r;
+            }
         }
-        r = r ? r : tcx_take(place->ifindex, side, TCX_FENCE);
+        r = tcx_take(place->ifindex, side, TCX_FENCE);
+        if (r) {
+            return r;
+        }
     }
-    if (r == 0 && made_by_us(hooks) && hooks[FENCE_IN].n_others == 0 && hooks[FENCE_OUT].n_others == 0) {
-        r = tc_failed(fence_qdisc_remove((unsigned)place->ifindex), place, "remove its clsact qdisc");
+    if (made_by_us(hooks) && hooks[FENCE_IN].n_others == 0 && hooks[FENCE_OUT].n_others == 0) {
+        return tc_failed(fence_qdisc_remove((unsigned)place->ifindex), place, "remove its clsact qdisc");
     }
-    return r;
+    return 0;
 }
 
 int fence_detach(struct fence *fence, const char *dev)
 {
     struct place place;
-    int r = find_place(dev, &place);
-    return r ? r : detach(&place);
+    int err = find_place(dev, &place);
+    if (err) {
+        return err;
+    }
+    return detach(&place);
 }
 
 static int detach_link(const char *dev, unsigned ifindex, void *ud)

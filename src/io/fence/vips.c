@@ -89,13 +89,18 @@ static int vips_replace(struct fence *fence, struct replacement *work, const str
     for (uint32_t i = 0; i < n_surplus; i++) {
         (void)bpf_map_delete_elem(fence->kernel_has_fd, &work->surplus[i]); /* should it be a VIP again, it is not known */
     }
-    r = n_surplus ? bpf_map_delete_batch(fence->vips_fd, work->surplus, &n_surplus, NULL) : 0;
+    if (n_surplus) {
+        r = bpf_map_delete_batch(fence->vips_fd, work->surplus, &n_surplus, NULL);
+    }
     if (r == 0 && n_missing) {
         memset(work->values, 0, n_missing);
         r = bpf_map_update_batch(fence->vips_fd, work->wanted, work->values, &n_missing, NULL);
     }
     tell_change(fence);
-    return r ? vips_fail(r) : 0;
+    if (r) {
+        return vips_fail(r);
+    }
+    return 0;
 }
 
 int fence_vips_replace(struct fence *fence, const struct addr *vips, size_t n)
@@ -109,7 +114,9 @@ int fence_vips_replace(struct fence *fence, const struct addr *vips, size_t n)
     }
     int r = vips_replace(fence, work, vips, n);
     free(work);
-    fence->vips_set = fence->vips_set || r == 0;
+    if (r == 0) {
+        fence->vips_set = true;
+    }
     return r;
 }
 
@@ -123,25 +130,32 @@ int fence_vip_add(struct fence *fence, const struct addr *vip)
     }
     r = bpf_map_update_elem(fence->vips_fd, &key, &value, BPF_ANY);
     tell_change(fence);
-    return r ? vips_fail(r) : 0;
+    if (r) {
+        return vips_fail(r);
+    }
+    return 0;
 }
 
 static int set_values(int fd, const struct addr *vips, size_t n, uint8_t value)
 {
-    struct fence_key *keys = calloc(n, sizeof(*keys) + 1); /* and their values behind them */
+    AUTO_FREE struct fence_key *keys = calloc(n, sizeof(*keys) + 1); /* and their values behind them */
     if (!keys) {
         return vips_fail(-ENOMEM);
     }
     uint8_t *values = (uint8_t *)(keys + n);
     uint32_t count = (uint32_t)n;
-    int r = 0;
-    for (size_t i = 0; i < n && r == 0; i++) {
-        r = key_make(&vips[i], &keys[i]);
+    for (size_t i = 0; i < n; i++) {
+        int err = key_make(&vips[i], &keys[i]);
+        if (err) {
+            return vips_fail(err);
+        }
         values[i] = value;
     }
-    r = r ? r : bpf_map_update_batch(fd, keys, values, &count, NULL);
-    free(keys);
-    return r ? vips_fail(r) : 0;
+    int err = bpf_map_update_batch(fd, keys, values, &count, NULL);
+    if (err) {
+        return vips_fail(err);
+    }
+    return 0;
 }
 
 int fence_vips_here(struct fence *fence, const struct addr *vips, size_t n, enum fence_here here)
@@ -165,5 +179,8 @@ int fence_vip_del(struct fence *fence, const struct addr *vip)
     }
     r = bpf_map_delete_elem(fence->vips_fd, &key);
     tell_change(fence);
-    return r && r != -ENOENT ? vips_fail(r) : 0;
+    if (r && r != -ENOENT) {
+        return vips_fail(r);
+    }
+    return 0;
 }
