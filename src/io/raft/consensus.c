@@ -19,8 +19,12 @@ static void fill_options(struct consensus_options *options)
     static const size_t default_bytes[] = {8u << 20, 4u << 20, 32u << 20, 16u << 20};
 
     for (size_t i = 0; i < 4; i++) {
-        *numbers[i] = *numbers[i] == 0 ? default_numbers[i] : *numbers[i];
-        *bytes[i] = *bytes[i] == 0 ? default_bytes[i] : *bytes[i];
+        if (*numbers[i] == 0) {
+            *numbers[i] = default_numbers[i];
+        }
+        if (*bytes[i] == 0) {
+            *bytes[i] = default_bytes[i];
+        }
     }
 }
 
@@ -115,9 +119,16 @@ static int check_state(const struct consensus_state *state)
 
 static int load_log(struct consensus *c, const struct consensus_state *state)
 {
-    uint64_t first = state->n_entries > 0       ? state->entries[0].index
-                     : state->snapshot != NULL ? state->snapshot->index + 1
-                                               : 1;
+    uint64_t first = 1;
+    uint64_t last_term = 0;
+
+    if (state->n_entries > 0) {
+        first = state->entries[0].index;
+        last_term = state->entries[state->n_entries - 1].term;
+    } else if (state->snapshot != NULL) {
+        first = state->snapshot->index + 1;
+        last_term = state->snapshot->term;
+    }
     consensus_log_reset(&c->log, first);
     FOR_FIRST(entry, state->entries, state->n_entries) {
         int r = consensus_log_append(&c->log, entry->term, entry->type, entry->data, entry->len, 0);
@@ -126,9 +137,7 @@ static int load_log(struct consensus *c, const struct consensus_state *state)
         }
     }
     c->disk_index = consensus_log_last(&c->log);
-    c->disk_term = state->n_entries > 0       ? state->entries[state->n_entries - 1].term
-                   : state->snapshot != NULL ? state->snapshot->term
-                                             : 0;
+    c->disk_term = last_term;
     c->disk_news = true;
     return 0;
 }
@@ -192,9 +201,13 @@ static int begin_only_voter(struct consensus *c, const struct consensus_state *s
         return r;
     }
     FOR_FIRST(server, configuration.servers, configuration.n) {
-        bool votes = server->role == RAFT_VOTER;
-        voters += votes;
-        self = self || (votes && server->id == c->options.id);
+        if (server->role != RAFT_VOTER) {
+            continue;
+        }
+        voters++;
+        if (server->id == c->options.id) {
+            self = true;
+        }
     }
     raft_configuration_close(&configuration);
     if (!self || voters != 1) {
@@ -264,13 +277,20 @@ int consensus_start(struct consensus *c, const struct consensus_state *state, ui
     }
     c->now_ms = now_ms;
     r = load_log(c, state);
-    if (r == 0 && state->snapshot != NULL) {
+    if (r < 0) {
+        return r;
+    }
+    if (state->snapshot != NULL) {
         r = load_snapshot(c, state->snapshot, &metadata);
+        if (r < 0) {
+            return r;
+        }
     }
-    r = r ? r : begin_only_voter(c, state);
-    if (r >= 0) {
-        r = start_library(c, state, r > 0, state->snapshot != NULL ? &metadata : NULL);
+    int new_term = begin_only_voter(c, state);
+    if (new_term < 0) {
+        return new_term;
     }
+    r = start_library(c, state, new_term > 0, state->snapshot != NULL ? &metadata : NULL);
     if (r < 0) {
         return r;
     }
@@ -400,7 +420,10 @@ int consensus_transfer(struct consensus *c, uint64_t to, uint64_t now_ms)
     if (rv == RAFT_NOTFOUND || rv == RAFT_BADID) {
         return CONSENSUS_NO_SUCH_SERVER;
     }
-    return rv != 0 ? -ENOMEM : consensus_pump(c);
+    if (rv != 0) {
+        return -ENOMEM;
+    }
+    return consensus_pump(c);
 }
 
 int consensus_elect(struct consensus *c, uint64_t now_ms)
@@ -423,5 +446,8 @@ int consensus_elect(struct consensus *c, uint64_t now_ms)
     message.timeout_now = (struct raft_timeout_now){
         .term = raft_current_term(&c->raft), .last_log_index = last, .last_log_term = consensus_term_of(c, last)};
     int r = consensus_step_message(c, &message, NULL);
-    return r < 0 ? r : consensus_pump(c);
+    if (r < 0) {
+        return r;
+    }
+    return consensus_pump(c);
 }

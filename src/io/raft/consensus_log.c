@@ -14,7 +14,11 @@ struct consensus_blob *consensus_blob_ref(struct consensus_blob *blob)
 
 void consensus_blob_unref(struct consensus_blob *blob)
 {
-    if (blob != NULL && --blob->refs == 0) {
+    if (blob == NULL) {
+        return;
+    }
+    blob->refs--;
+    if (blob->refs == 0) {
         free(blob);
     }
 }

@@ -184,6 +184,23 @@ static void apply_configuration(struct consensus *c, uint64_t index, uint64_t te
     raft_configuration_close(&configuration);
 }
 
+/* Passes a committed entry to the callback for its type. An entry of an unknown type is skipped like a barrier. */
+static void dispatch_entry(struct consensus *c, enum consensus_entry_type type, uint64_t index, uint64_t term,
+                           const struct consensus_blob *blob)
+{
+    switch (type) {
+    case CONSENSUS_CHANGE:
+        apply_configuration(c, index, term, blob);
+        return;
+    case CONSENSUS_COMMAND:
+        c->ops->apply(c->ud, index, term, blob->data, blob->len);
+        return;
+    case CONSENSUS_BARRIER:
+        break;
+    }
+    c->ops->skip(c->ud, index, term);
+}
+
 static bool apply_one(struct consensus *c)
 {
     uint64_t index = c->applied + 1;
@@ -202,13 +219,7 @@ static bool apply_one(struct consensus *c)
     enum consensus_entry_type type = slot->type;
 
     c->applied = index;
-    if (type == CONSENSUS_CHANGE) {
-        apply_configuration(c, index, term, blob);
-    } else if (type == CONSENSUS_COMMAND) {
-        c->ops->apply(c->ud, index, term, blob->data, blob->len);
-    } else {
-        c->ops->skip(c->ud, index, term);
-    }
+    dispatch_entry(c, type, index, term, blob);
     consensus_blob_unref(blob);
     consensus_read_applied(c);
     return true;
@@ -250,7 +261,11 @@ int consensus_pump(struct consensus *c)
     c->pumping = true;
     /* After each duty that had something to do, begin again: what comes first may have got something new. */
     for (size_t i = 0; i < LENGTH(duties) && !c->dead;) {
-        i = duties[i](c) ? 0 : i + 1;
+        if (duties[i](c)) {
+            i = 0;
+        } else {
+            i++;
+        }
     }
     c->pumping = false;
     return c->dead ? -EIO : 0;

@@ -84,10 +84,20 @@ int consensus_step_message(struct consensus *c, struct raft_message *message, co
     struct raft_event event = {.type = RAFT_RECEIVE};
     int r = 0;
 
-    if (message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries > 0) {
-        r = own_entries(&message->append_entries);
-    } else if (message->type == RAFT_INSTALL_SNAPSHOT) {
+    switch (message->type) {
+    case RAFT_APPEND_ENTRIES:
+        if (message->append_entries.n_entries > 0) {
+            r = own_entries(&message->append_entries);
+        }
+        break;
+    case RAFT_INSTALL_SNAPSHOT:
         r = own_snapshot(&message->install_snapshot, configuration);
+        break;
+    case RAFT_APPEND_ENTRIES_RESULT:
+    case RAFT_REQUEST_VOTE:
+    case RAFT_REQUEST_VOTE_RESULT:
+    case RAFT_TIMEOUT_NOW:
+        break;
     }
     if (r < 0) {
         return r;
@@ -123,7 +133,10 @@ void consensus_heard(struct consensus *c, uint64_t id, uint64_t leader, uint64_t
     if (!consensus_begin(c, now_ms) || leader == 0 || leader != consensus_leader(c)) {
         return;
     }
-    struct consensus_follower *follower = leader == c->raft.id && consensus_server(c, id) != NULL ? consensus_follower(c, id) : NULL;
+    struct consensus_follower *follower = NULL;
+    if (leader == c->raft.id && consensus_server(c, id) != NULL) {
+        follower = consensus_follower(c, id);
+    }
     if (follower != NULL) {
         follower->heard_ms = c->now_ms;
     } else if (leader == id && c->raft.state == RAFT_FOLLOWER && c->now_ms - c->led_ms < RARE_MS) { /* else the connection is dead */
@@ -240,8 +253,15 @@ int consensus_receive(struct consensus *c, uint64_t from, const void *frame, siz
     if (message.type == RAFT_APPEND_ENTRIES_RESULT) {
         consensus_answered(c, from, &message.append_entries_result);
     }
-    r = message.type == RAFT_REQUEST_VOTE ? step_vote(c, &message) : consensus_step_message(c, &message, &configuration);
-    return r < 0 ? r : consensus_pump(c);
+    if (message.type == RAFT_REQUEST_VOTE) {
+        r = step_vote(c, &message);
+    } else {
+        r = consensus_step_message(c, &message, &configuration);
+    }
+    if (r < 0) {
+        return r;
+    }
+    return consensus_pump(c);
 }
 
 void consensus_disconnected(struct consensus *c, uint64_t id)

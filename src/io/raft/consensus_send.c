@@ -63,6 +63,15 @@ void consensus_post_bytes(struct consensus *c, uint64_t to, const void *bytes, s
     }
 }
 
+/* Returns the follower record of a server of the configuration, or NULL for any other id. */
+static struct consensus_follower *find_configured_follower(struct consensus *c, uint64_t id)
+{
+    if (consensus_server(c, id) == NULL) {
+        return NULL;
+    }
+    return consensus_follower(c, id);
+}
+
 bool consensus_deliver(struct consensus *c)
 {
     struct consensus_letter *letter = c->letters;
@@ -74,9 +83,9 @@ bool consensus_deliver(struct consensus *c)
     c->letters_bytes -= letter->len;
     c->stats.sent++;
     bool reached = c->ops->send(c->ud, letter->to, letter->frame, letter->len);
-    struct consensus_follower *follower = consensus_server(c, letter->to) != NULL ? consensus_follower(c, letter->to) : NULL;
-    if (follower != NULL) {
-        follower->away = follower->away || !reached;
+    struct consensus_follower *follower = find_configured_follower(c, letter->to);
+    if (follower != NULL && !reached) {
+        follower->away = true;
     }
     free(letter);
     return true;
@@ -157,7 +166,7 @@ static bool spare(const struct consensus *c, const struct consensus_follower *fo
 
 void consensus_answered(struct consensus *c, uint64_t id, const struct raft_append_entries_result *result)
 {
-    struct consensus_follower *follower = consensus_server(c, id) != NULL ? consensus_follower(c, id) : NULL;
+    struct consensus_follower *follower = find_configured_follower(c, id);
 
     if (follower != NULL) {
         follower->waits_ms = 0;
@@ -169,8 +178,7 @@ void consensus_answered(struct consensus *c, uint64_t id, const struct raft_appe
 
 bool consensus_answers(struct consensus *c, uint64_t id)
 {
-    const struct raft_server *server = consensus_server(c, id);
-    const struct consensus_follower *follower = server != NULL ? consensus_follower(c, id) : NULL;
+    const struct consensus_follower *follower = find_configured_follower(c, id);
 
     return follower != NULL && follower->sound && follower->answer.term == raft_current_term(&c->raft) &&
            c->now_ms - follower->answered_ms < seldom_ms(c, follower) + c->options.heartbeat_ms / 2;
@@ -222,7 +230,10 @@ static void post_append(struct consensus *c, const struct raft_message *message)
 
     if (follower != NULL) {
         withhold(c, follower, append);
-        append->n_entries = follower->away ? 0 : append->n_entries; /* the library sends what is new with each heartbeat, to those that never ran, too */
+        if (follower->away) {
+            /* The library sends new entries with each heartbeat, even to servers that have never run. */
+            append->n_entries = 0;
+        }
     }
     unsigned left = append->n_entries;
     uint64_t reach = append->prev_log_index + append->n_entries;
@@ -234,11 +245,16 @@ static void post_append(struct consensus *c, const struct raft_message *message)
     if (follower != NULL) {
         follower->told = MAX(tells, follower->told);
         follower->asked_ms = c->now_ms;
-        follower->waits_ms = follower->waits_ms == 0 ? c->now_ms : follower->waits_ms;
+        if (follower->waits_ms == 0) {
+            follower->waits_ms = c->now_ms;
+        }
     }
     do {
         append->entries = c->scratch;
-        append->n_entries = left > 0 ? fill_frame(c, append->prev_log_index + 1, left) : 0;
+        append->n_entries = 0;
+        if (left > 0) {
+            append->n_entries = fill_frame(c, append->prev_log_index + 1, left);
+        }
         post_frame(c, &part, NULL);
         left -= append->n_entries;
         if (append->n_entries > 0) {
@@ -349,8 +365,6 @@ void consensus_post(struct consensus *c, const struct raft_message *message)
     case RAFT_REQUEST_VOTE:
         post_vote_request(c, message);
         return;
-    default:
-        post_frame(c, message, NULL);
     }
 }
 
@@ -384,8 +398,11 @@ static void post_commit(struct consensus *c, const struct raft_server *server)
     if (!late && MIN(match, commit) <= follower->told) {
         return;
     }
-    uint64_t behind = late ? consensus_log_last(&c->log) - match : 0;
-    follower->withheld = follower->withheld && !late;
+    uint64_t behind = 0;
+    if (late) {
+        behind = consensus_log_last(&c->log) - match;
+        follower->withheld = false;
+    }
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES, .server_id = server->id};
     message.append_entries = (struct raft_append_entries){
         .term = raft_current_term(&c->raft),

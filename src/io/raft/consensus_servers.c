@@ -17,7 +17,10 @@ int consensus_decode(const void *data, size_t len, struct raft_configuration *re
     if (r < 0) {
         return r;
     }
-    return raft_configuration_decode(&buffer, ret) == 0 ? 0 : -ENOMEM;
+    if (raft_configuration_decode(&buffer, ret) != 0) {
+        return -ENOMEM;
+    }
+    return 0;
 }
 
 const struct raft_server *consensus_server(const struct consensus *c, uint64_t id)
@@ -117,24 +120,25 @@ static int add(struct raft_configuration *configuration, const struct consensus_
     return 0;
 }
 
-/* Encodes and closes the configuration. *ret is from malloc(). */
-static int encode(struct raft_configuration *configuration, int r, void **ret_data, size_t *ret_len)
+/* Encodes and closes the configuration. The caller frees *ret_data. */
+static int encode(struct raft_configuration *configuration, void **ret_data, size_t *ret_len)
 {
     struct raft_buffer buffer = {0};
     bool voters = false;
 
     FOR_FIRST(server, configuration->servers, configuration->n) {
-        voters = voters || server->role == RAFT_VOTER;
+        if (server->role == RAFT_VOTER) {
+            voters = true;
+        }
     }
-    if (r == 0 && !voters) {
-        r = -EINVAL;
+    if (!voters) {
+        raft_configuration_close(configuration);
+        return -EINVAL;
     }
-    if (r == 0 && raft_configuration_encode(configuration, &buffer) != 0) {
-        r = -ENOMEM;
-    }
+    int rv = raft_configuration_encode(configuration, &buffer);
     raft_configuration_close(configuration);
-    if (r < 0) {
-        return r;
+    if (rv != 0) {
+        return -ENOMEM;
     }
     void *copy = malloc(buffer.len);
     if (copy != NULL) {
@@ -157,7 +161,6 @@ int consensus_founding(const struct consensus_server *servers, unsigned n, void 
 {
     struct consensus_server sorted[CONSENSUS_SERVERS_MAX];
     struct raft_configuration configuration;
-    int r = 0;
 
     if (n == 0 || n > CONSENSUS_SERVERS_MAX) {
         return -EINVAL;
@@ -165,10 +168,14 @@ int consensus_founding(const struct consensus_server *servers, unsigned n, void 
     memcpy(sorted, servers, n * sizeof *servers);
     qsort(sorted, n, sizeof *sorted, compare_servers);
     raft_configuration_init(&configuration);
-    for (unsigned i = 0; i < n && r == 0; i++) {
-        r = add(&configuration, &sorted[i]);
+    for (unsigned i = 0; i < n; i++) {
+        int err = add(&configuration, &sorted[i]);
+        if (err < 0) {
+            raft_configuration_close(&configuration);
+            return err;
+        }
     }
-    return encode(&configuration, r, ret_data, ret_len);
+    return encode(&configuration, ret_data, ret_len);
 }
 
 static const struct consensus_server *find(const struct consensus_server *servers, unsigned n, uint64_t id)
@@ -186,27 +193,31 @@ static const struct consensus_server *find(const struct consensus_server *server
 static int next_configuration(const struct consensus *c, const struct consensus_server *servers, unsigned n,
                               struct raft_configuration *ret, unsigned *ret_changes)
 {
-    int r = 0;
-
     *ret_changes = 0;
     raft_configuration_init(ret);
-    for (unsigned i = 0; i < c->raft.configuration.n && r == 0; i++) {
+    for (unsigned i = 0; i < c->raft.configuration.n; i++) {
         const struct raft_server *old = &c->raft.configuration.servers[i];
         const struct consensus_server *new = find(servers, n, old->id);
         if (new != NULL) {
-            r = add(ret, new);
+            int err = add(ret, new);
+            if (err < 0) {
+                return err;
+            }
         }
-        if (r == 0 && (new == NULL || new->role != old->role || !streq(new->address, old->address))) {
+        if (new == NULL || new->role != old->role || !streq(new->address, old->address)) {
             ++*ret_changes;
         }
     }
-    for (unsigned i = 0; i < n && r == 0; i++) {
+    for (unsigned i = 0; i < n; i++) {
         if (consensus_server(c, servers[i].id) == NULL) {
-            r = add(ret, &servers[i]);
+            int err = add(ret, &servers[i]);
+            if (err < 0) {
+                return err;
+            }
             ++*ret_changes;
         }
     }
-    return r;
+    return 0;
 }
 
 /* A voter without the log would only be missed at the next majority. */
@@ -262,18 +273,25 @@ int consensus_configure(struct consensus *c, const struct consensus_server *serv
     }
     int r = next_configuration(c, servers, n, &configuration, &changes);
     bool one = changes == 1 || (!RULE(L5_ONE) && changes > 0);
-    if (r == 0 && (!one || !voters_caught_up(c, &configuration) || !majority_answers(c, &configuration))) {
+    if (r < 0) {
+        raft_configuration_close(&configuration);
+        return r;
+    }
+    if (!one || !voters_caught_up(c, &configuration) || !majority_answers(c, &configuration)) {
         raft_configuration_close(&configuration);
         return !one ? CONSENSUS_NO_SUCH_SERVER : CONSENSUS_BEHIND;
     }
-    r = encode(&configuration, r, &data, &len);
+    r = encode(&configuration, &data, &len);
     if (r < 0) {
         return r;
     }
     int rv = consensus_append(c, RAFT_CHANGE, data, len);
     free(data);
+    if (rv == RAFT_NOMEM) {
+        return -ENOMEM;
+    }
     if (rv != 0) {
-        return rv == RAFT_NOMEM ? -ENOMEM : rv == RAFT_NOTLEADER ? CONSENSUS_NOT_LEADER : CONSENSUS_BUSY;
+        return rv == RAFT_NOTLEADER ? CONSENSUS_NOT_LEADER : CONSENSUS_BUSY;
     }
     *ret_index = consensus_log_last(&c->log);
     return consensus_pump(c);

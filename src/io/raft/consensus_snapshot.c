@@ -186,12 +186,12 @@ static int take(struct consensus *c, void **ret_data, struct consensus_snapshot 
     size_t len = 0;
     int r = c->ops->snapshot(c->ud, &data, &len);
 
-    if (r == 0 && len > CONSENSUS_SNAPSHOT_MAX) {
-        free(data);
-        r = -EMSGSIZE;
-    }
     if (r != 0) {
         return r;
+    }
+    if (len > CONSENSUS_SNAPSHOT_MAX) {
+        free(data);
+        return -EMSGSIZE;
     }
     *ret = (struct consensus_snapshot){
         .index = c->applied,
