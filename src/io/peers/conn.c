@@ -237,7 +237,11 @@ static void take_first_hello(struct conn *conn, const struct hello *hello)
         return;
     }
     set_state(conn, CONN_GREETED, conn_patience(conn));
-    was_written(conn, conn->dialled ? conn_ping(conn, 0) : conn_greet(conn, NULL, NULL));
+    if (conn->dialled) {
+        was_written(conn, conn_ping(conn, 0));
+    } else {
+        was_written(conn, conn_greet(conn, NULL, NULL));
+    }
 }
 
 static void take_hello(struct conn *conn, const struct frame *frame)
@@ -314,14 +318,25 @@ static void stream_frame(void *ud, const struct frame *frame)
         if (guest_asks(conn, frame) < 0) {
             give_up_malformed(conn);
         }
-    } else if (frame->channel == CHANNEL_HELLO) {
-        take_hello(conn, frame);
-    } else if (conn->state == CONN_GREETED) {
+        return;
+    }
+    if (conn->state == CONN_GREETED && frame->channel != CHANNEL_HELLO) {
         take_word(conn, frame);
-    } else if (frame->channel == CHANNEL_PING) {
+        return;
+    }
+    switch (frame->channel) {
+    case CHANNEL_HELLO:
+        take_hello(conn, frame);
+        break;
+    case CHANNEL_PING:
         answer_ping(conn);
-    } else {
+        break;
+    case CHANNEL_RAFT:
+    case CHANNEL_FORWARD:
+    case CHANNEL_FORWARD_REPLY:
+    case CHANNEL_REPORT:
         peers->ops.message(peers->ud, conn->id, frame->channel, frame->data, frame->len);
+        break;
     }
 }
 
@@ -333,8 +348,10 @@ static void stream_broken(void *ud, int error)
         give_up_unproven(conn, stream_failure(&conn->stream));
     } else if (error == -EPROTO || error == -EPROTONOSUPPORT || error == -EMSGSIZE) {
         give_up_malformed(conn);
+    } else if (error == UV_EOF) {
+        give_up(conn, "it closed the connection", false);
     } else {
-        give_up(conn, error == UV_EOF ? "it closed the connection" : uv_strerror(error), false);
+        give_up(conn, uv_strerror(error), false);
     }
 }
 

@@ -54,7 +54,10 @@ uint64_t peers_silent_ms(const struct peers *peers, uint64_t id)
 {
     const struct peer *peer = peers_find(peers, id);
 
-    return peer == NULL ? 0 : peers_now(peers) - peer->heard_ms;
+    if (peer == NULL) {
+        return 0;
+    }
+    return peers_now(peers) - peer->heard_ms;
 }
 
 int peers_info(const struct peers *peers, uint64_t id, struct peer_info *ret)

@@ -53,7 +53,9 @@ static void evict_stranger(struct peers *peers, const struct conn *newest)
         }
         n++;
         oldest = conn;
-        oldest_foreign = peers_at(peers, &conn->remote.addr) != NULL ? oldest_foreign : conn;
+        if (peers_at(peers, &conn->remote.addr) == NULL) {
+            oldest_foreign = conn;
+        }
         if (addr_equal(&other, &source)) {
             n_here++;
             oldest_here = conn;
@@ -75,7 +77,9 @@ static struct source *find_source(struct peers *peers, const struct addr *addr)
         if (addr_equal(&source->addr, addr)) {
             return source;
         }
-        idle = source->accepts.since_ms < idle->accepts.since_ms ? source : idle;
+        if (source->accepts.since_ms < idle->accepts.since_ms) {
+            idle = source;
+        }
     }
     *idle = (struct source){.addr = *addr};
     return idle;
@@ -149,15 +153,27 @@ void peers_accept_waiting(struct peers *peers)
 int peers_listen(struct peers *peers)
 {
     AUTO_CLOSE int fd = sockaddr_bound(&peers->config.listen, SOCK_STREAM);
-    int r = fd < 0 ? fd : listen(fd, BACKLOG) < 0 ? -errno : sockaddr_own(fd, &peers->listening);
 
-    r = r ? r : uv_tcp_init(peers->handles.loop, &peers->listener);
-    if (r < 0) {
-        return r;
+    if (fd < 0) {
+        return fd;
+    }
+    if (listen(fd, BACKLOG) < 0) {
+        return -errno;
+    }
+    int err = sockaddr_own(fd, &peers->listening);
+    if (err < 0) {
+        return err;
+    }
+    err = uv_tcp_init(peers->handles.loop, &peers->listener);
+    if (err < 0) {
+        return err;
     }
     handles_add(peers, &peers->listener);
     handles_timer(peers, &peers->timer);
-    r = uv_tcp_open(&peers->listener, fd);
-    fd = r ? fd : -1; /* libuv's */
-    return r ? r : uv_listen((uv_stream_t *)&peers->listener, BACKLOG, connection_waits);
+    err = uv_tcp_open(&peers->listener, fd);
+    if (err < 0) {
+        return err;
+    }
+    fd = -1; /* libuv owns the socket now. */
+    return uv_listen((uv_stream_t *)&peers->listener, BACKLOG, connection_waits);
 }

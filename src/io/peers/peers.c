@@ -51,14 +51,20 @@ static uint32_t patience_ms(const struct peers *peers, const struct peer *peer)
 {
     uint64_t since = MAX(peer->heard_ms, peer->first_dial_ms);
     uint64_t patience = (peers_now(peers) - since) / SELDOM;
-    return patience < peers->config.retry_max_ms ? peers->config.retry_max_ms : patience > SELDOM_MS ? SELDOM_MS : (uint32_t)patience;
+    if (patience < peers->config.retry_max_ms) {
+        return peers->config.retry_max_ms;
+    }
+    return (uint32_t)MIN(patience, SELDOM_MS);
 }
 
 void peers_dial_failed(struct peers *peers, struct peer *peer, bool refused)
 {
     const struct peers_config *config = &peers->config;
-    uint32_t max = refused ? config->refused_max_ms : patience_ms(peers, peer);
+    uint32_t max = config->refused_max_ms;
 
+    if (!refused) {
+        max = patience_ms(peers, peer);
+    }
     peers->counters.dials_failed++;
     peer->refused = refused;
     peer->retry_ms = peer->retry_ms == 0 ? config->retry_min_ms : peer->retry_ms * 2;
@@ -82,10 +88,15 @@ static void dial(struct peers *peers, struct peer *peer)
     }
     peers->counters.dialled++;
     peer->dial_ms = now;
-    peer->first_dial_ms = peer->first_dial_ms == 0 ? now : peer->first_dial_ms;
+    if (peer->first_dial_ms == 0) {
+        peer->first_dial_ms = now;
+    }
     peer->blind = peer->heard_ms == 0 || now - peer->heard_ms > SILENCE_MS;
     struct conn *conn = conn_new(peers, true, peer->id);
-    int r = conn == NULL ? -ENOMEM : conn_dial(conn, &peer->at);
+    int r = -ENOMEM;
+    if (conn != NULL) {
+        r = conn_dial(conn, &peer->at);
+    }
     if (r < 0) {
         peers_dial_failed(peers, peer, false);
         peers_plan(peers, peer);
@@ -118,7 +129,9 @@ static void on_due(uv_timer_t *timer)
         due = MIN(due, peer->due_ms);
     }
     FOR_CONNS(conn, peers) {
-        due = conn->state != CONN_CLOSED ? MIN(due, conn->due_ms) : due;
+        if (conn->state != CONN_CLOSED) {
+            due = MIN(due, conn->due_ms);
+        }
     }
     peers_wake(peers, due);
 }
@@ -149,7 +162,7 @@ int peers_welcome(struct peers *peers, uint64_t id)
     if (i == NODES_MAX) {
         return -ENOSPC;
     }
-    peers->end = i < peers->end ? peers->end : i + 1;
+    peers->end = MAX(peers->end, i + 1);
     peers->peers[i] = (struct peer){.id = id, .due_ms = PEERS_NEVER};
     return 0;
 }
@@ -371,6 +384,13 @@ void peers_by_key(const struct peers *peers, unsigned *ret_used, unsigned *ret_o
     tls_keys(peers->tls, ids);
     *ret_used = *ret_other = 0;
     FOR_CONNS(conn, peers) {
-        *(stream_key(&conn->stream) == ids[0] ? ret_used : ret_other) += conn->state == CONN_ACTIVE;
+        if (conn->state != CONN_ACTIVE) {
+            continue;
+        }
+        if (stream_key(&conn->stream) == ids[0]) {
+            (*ret_used)++;
+        } else {
+            (*ret_other)++;
+        }
     }
 }

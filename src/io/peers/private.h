@@ -25,7 +25,7 @@ enum conn_state
     CONN_REFUSING, /* the last word is on its way; the other's end is awaited */
     CONN_CLOSED,
 };
-#define CONN_STATES_N 9
+#define CONN_STATES_N (CONN_CLOSED + 1)
 
 /* What connections are refused for; each kind is told by itself. */
 enum refusal
@@ -37,7 +37,7 @@ enum refusal
     REFUSAL_LATE,      /* it says nothing, or too slowly */
     REFUSAL_CROWD,     /* too many at a time, or too fast */
 };
-#define REFUSALS_N 6
+#define REFUSALS_N (REFUSAL_CROWD + 1)
 
 /* Datagrams both ways, with keys of one connection. */
 struct session

@@ -11,7 +11,10 @@ static struct peer *peer_of(const struct conn *conn)
 {
     struct peer *peer = peers_find(conn->peers, conn->id);
 
-    return peer != NULL ? peer : peers_at(conn->peers, &conn->remote.addr);
+    if (peer != NULL) {
+        return peer;
+    }
+    return peers_at(conn->peers, &conn->remote.addr);
 }
 
 static bool note_reason(char last[2][HELLO_REASON_SIZE], enum refusal refusal, const char *reason)

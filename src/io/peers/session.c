@@ -66,8 +66,12 @@ size_t peers_sessions(const struct peers *peers, uint64_t ret[PEERS_SESSIONS_MAX
 
 static void wipe(struct peer *peer, struct session *session)
 {
-    peer->sealing = peer->sealing == session ? NULL : peer->sealing;
-    peer->heard_by = peer->heard_by == session ? NULL : peer->heard_by;
+    if (peer->sealing == session) {
+        peer->sealing = NULL;
+    }
+    if (peer->heard_by == session) {
+        peer->heard_by = NULL;
+    }
     seal_end(&session->in);
     seal_end(&session->out);
     explicit_bzero(session, sizeof *session);
@@ -101,7 +105,9 @@ int session_add(struct conn *conn)
         return -ENOENT;
     }
     int r = stream_export(&conn->stream, LABEL_DIALLED, by_dialler, sizeof by_dialler);
-    r = r ? r : stream_export(&conn->stream, LABEL_ACCEPTED, by_other, sizeof by_other);
+    if (r == 0) {
+        r = stream_export(&conn->stream, LABEL_ACCEPTED, by_other, sizeof by_other);
+    }
     if (r == 0) {
         struct session *session = room(peer);
         seal_init(&session->out, conn->dialled ? by_dialler : by_other);
@@ -122,7 +128,9 @@ void session_use(struct conn *conn)
     struct peer *peer = peers_find(conn->peers, conn->id);
 
     FOR_SESSIONS(session, peer) {
-        peer->sealing = session->number == conn->session ? session : peer->sealing;
+        if (session->number == conn->session) {
+            peer->sealing = session;
+        }
     }
     FOR_SESSIONS(session, peer) {
         if (session->run != conn->hello.run && session != peer->sealing) { /* a run that is over says nothing more */

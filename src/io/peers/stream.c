@@ -132,7 +132,9 @@ static bool take_record(struct stream *stream)
     int r = tls_session_read(stream->session, plain, TLS_RECORD_MAX, &len);
     int flushed = flush(stream);
 
-    r = r ? r : flushed;
+    if (r == 0) {
+        r = flushed;
+    }
     if (r != 0) {
         fail(stream, r == TLS_ENDED ? UV_EOF : r);
         return false;
@@ -149,16 +151,24 @@ static int open_session(struct stream *stream, bool dialled)
 {
     int r = tls_session_init(&stream->session, stream->tls, dialled);
 
-    return r < 0 ? r : flush(stream);
+    if (r < 0) {
+        return r;
+    }
+    return flush(stream);
 }
 
 static void take(struct stream *stream, const uint8_t *bytes, size_t len)
 {
-    int r = stream->session == NULL ? open_session(stream, false) : 0;
-
-    r = r ? r : tls_session_feed(stream->session, bytes, len);
-    if (r < 0) {
-        fail(stream, r);
+    if (stream->session == NULL) {
+        int err = open_session(stream, false);
+        if (err < 0) {
+            fail(stream, err);
+            return;
+        }
+    }
+    int err = tls_session_feed(stream->session, bytes, len);
+    if (err < 0) {
+        fail(stream, err);
         return;
     }
     while (!stream->broken && !stream->closing && take_record(stream)) {
@@ -186,8 +196,14 @@ static int set_options(struct stream *stream, uint32_t user_timeout_ms)
     (void)!socket_set(fd, IPPROTO_TCP, TCP_RTO_MIN_US, REPEAT_US);
     (void)!socket_set(fd, IPPROTO_TCP, TCP_DELACK_MAX_US, ACK_US);
     (void)!socket_set(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, 1);
-    r = r ? r : uv_tcp_nodelay(&stream->tcp, 1);
-    return r ? r : socket_set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)user_timeout_ms);
+    if (r) {
+        return r;
+    }
+    r = uv_tcp_nodelay(&stream->tcp, 1);
+    if (r) {
+        return r;
+    }
+    return socket_set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)user_timeout_ms);
 }
 
 static int start(struct stream *stream)
@@ -204,13 +220,21 @@ static void connect_done(uv_connect_t *request, int status)
     if (stream->closing) {
         return;
     }
-    int r = status < 0 ? status : start(stream);
-    r = r ? r : open_session(stream, true);
-    if (r < 0) {
-        fail(stream, r);
-    } else {
-        stream->ops->connected(stream->ud);
+    if (status < 0) {
+        fail(stream, status);
+        return;
     }
+    int err = start(stream);
+    if (err < 0) {
+        fail(stream, err);
+        return;
+    }
+    err = open_session(stream, true);
+    if (err < 0) {
+        fail(stream, err);
+        return;
+    }
+    stream->ops->connected(stream->ud);
 }
 
 void stream_init(struct stream *stream, uv_loop_t *loop, struct tls *tls, uint8_t *scratch,
@@ -229,12 +253,15 @@ static int open_from(struct stream *stream, const struct endpoint *from)
 {
     struct endpoint any_port = {.addr = from->addr};
     int fd = sockaddr_bound(&any_port, SOCK_STREAM);
-    int r = fd < 0 ? fd : uv_tcp_open(&stream->tcp, fd);
 
-    if (r < 0 && fd >= 0) {
+    if (fd < 0) {
+        return fd;
+    }
+    int err = uv_tcp_open(&stream->tcp, fd);
+    if (err < 0) {
         close(fd);
     }
-    return r;
+    return err;
 }
 
 int stream_dial(struct stream *stream, const struct endpoint *from, const struct endpoint *to, uint32_t user_timeout_ms)
@@ -245,7 +272,10 @@ int stream_dial(struct stream *stream, const struct endpoint *from, const struct
         return -EAFNOSUPPORT;
     }
     int r = open_from(stream, from);
-    r = r ? r : set_options(stream, user_timeout_ms);
+    if (r < 0) {
+        return r;
+    }
+    r = set_options(stream, user_timeout_ms);
     if (r < 0) {
         return r;
     }
@@ -257,14 +287,23 @@ int stream_accept(struct stream *stream, uv_stream_t *server, uint32_t user_time
 {
     struct sockaddr_storage address;
     int len = sizeof address;
-    int r = uv_accept(server, (uv_stream_t *)&stream->tcp);
 
-    r = r ? r : set_options(stream, user_timeout_ms);
-    r = r ? r : uv_tcp_getpeername(&stream->tcp, (struct sockaddr *)&address, &len);
-    if (r == 0 && !sockaddr_to(&address, ret_from)) {
-        r = -EAFNOSUPPORT;
+    int err = uv_accept(server, (uv_stream_t *)&stream->tcp);
+    if (err < 0) {
+        return err;
     }
-    return r < 0 ? r : start(stream);
+    err = set_options(stream, user_timeout_ms);
+    if (err < 0) {
+        return err;
+    }
+    err = uv_tcp_getpeername(&stream->tcp, (struct sockaddr *)&address, &len);
+    if (err < 0) {
+        return err;
+    }
+    if (!sockaddr_to(&address, ret_from)) {
+        return -EAFNOSUPPORT;
+    }
+    return start(stream);
 }
 
 /* The next record: the first takes the frame's header along. */
@@ -337,7 +376,10 @@ int stream_send(struct stream *stream, enum channel channel, const void *data, s
 
 enum tls_failure stream_failure(const struct stream *stream)
 {
-    return stream->session == NULL ? TLS_FAILURE_NONE : tls_session_failure(stream->session);
+    if (stream->session == NULL) {
+        return TLS_FAILURE_NONE;
+    }
+    return tls_session_failure(stream->session);
 }
 
 int stream_export(struct stream *stream, const char *label, void *ret, size_t len)
@@ -347,12 +389,18 @@ int stream_export(struct stream *stream, const char *label, void *ret, size_t le
 
 uint64_t stream_invited(const struct stream *stream)
 {
-    return stream->session == NULL ? 0 : tls_session_invited(stream->session);
+    if (stream->session == NULL) {
+        return 0;
+    }
+    return tls_session_invited(stream->session);
 }
 
 uint64_t stream_key(const struct stream *stream)
 {
-    return stream->session == NULL ? 0 : tls_session_key(stream->session);
+    if (stream->session == NULL) {
+        return 0;
+    }
+    return tls_session_key(stream->session);
 }
 
 size_t stream_queued(const struct stream *stream)

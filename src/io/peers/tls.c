@@ -225,16 +225,21 @@ bool tls_accepts(const struct tls *tls, uint64_t key)
 
 const char *tls_failure_text(enum tls_failure failure)
 {
-    static const char *const TEXTS[TLS_FAILURES_N] = {
-        [TLS_FAILURE_NONE] = "nothing is wrong with it",
-        [TLS_FAILURE_MALFORMED] = "it does not speak as a node does",
-        [TLS_FAILURE_KEY] = "it has another key: compare the key-file of both nodes",
-        [TLS_FAILURE_CLUSTER] = "it has this cluster's key, but another name for the cluster",
-        [TLS_FAILURE_PROOF] = "it could not prove that it has this cluster's key",
-        [TLS_FAILURE_REFUSED] = "it does not accept this node's key, the first one in its key-file: compare that and cluster of both nodes",
-    };
-
-    return failure < TLS_FAILURES_N ? TEXTS[failure] : "?";
+    switch (failure) {
+    case TLS_FAILURE_NONE:
+        return "nothing is wrong with it";
+    case TLS_FAILURE_MALFORMED:
+        return "it does not speak as a node does";
+    case TLS_FAILURE_KEY:
+        return "it has another key: compare the key-file of both nodes";
+    case TLS_FAILURE_CLUSTER:
+        return "it has this cluster's key, but another name for the cluster";
+    case TLS_FAILURE_PROOF:
+        return "it could not prove that it has this cluster's key";
+    case TLS_FAILURE_REFUSED:
+        return "it does not accept this node's key, the first one in its key-file: compare that and cluster of both nodes";
+    }
+    return "?";
 }
 
 static void give_memory(struct tls_session *session)
@@ -353,7 +358,9 @@ int tls_session_feed(struct tls_session *session, const void *bytes, size_t len)
     if (session->failure != TLS_FAILURE_NONE) {
         return -EKEYREJECTED;
     }
-    session->fed += session->secured ? 0 : len;
+    if (!session->secured) {
+        session->fed += len;
+    }
     if (!session->secured && session->fed > TLS_HANDSHAKE_MAX) {
         return fail(session, session->offer != TLS_FAILURE_NONE ? session->offer : TLS_FAILURE_MALFORMED);
     }
@@ -422,7 +429,10 @@ size_t tls_session_take(struct tls_session *session, void *buf, size_t size)
 {
     size_t len = 0;
 
-    return size > 0 && BIO_read_ex(session->out, buf, size, &len) == 1 ? len : 0;
+    if (size == 0 || BIO_read_ex(session->out, buf, size, &len) != 1) {
+        return 0;
+    }
+    return len;
 }
 
 enum tls_failure tls_session_failure(const struct tls_session *session)

@@ -54,7 +54,6 @@ enum tls_failure
     TLS_FAILURE_PROOF,     /* it could not prove that it has the key */
     TLS_FAILURE_REFUSED,   /* it would not go on: it does not accept our key, or our cluster's name */
 };
-#define TLS_FAILURES_N 6
 const char *tls_failure_text(enum tls_failure failure); /* a clause about the other end, with the remedy */
 
 enum tls_outcome
