@@ -20,7 +20,10 @@ static int sync_parent(const char *path)
 {
     AUTO_CLOSE int fd = open(dirname(PHRASE("%s", path)), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    return fd < 0 || fsync(fd) < 0 ? -errno : 0;
+    if (fd < 0 || fsync(fd) < 0) {
+        return -errno;
+    }
+    return 0;
 }
 
 static int make_directory(const char *path, char text[STORE_TEXT_SIZE])
@@ -29,7 +32,12 @@ static int make_directory(const char *path, char text[STORE_TEXT_SIZE])
         snprintf(text, STORE_TEXT_SIZE, "the path of the data directory is too long");
         return -ENAMETOOLONG;
     }
-    int r = mkdir(path, 0700) < 0 ? -errno : sync_parent(path);
+    int r;
+    if (mkdir(path, 0700) < 0) {
+        r = -errno;
+    } else {
+        r = sync_parent(path);
+    }
     if (r < 0 && r != -EEXIST) {
         snprintf(text, STORE_TEXT_SIZE, "the data directory %.400s cannot be made: %s", path, strerror(-r));
         return r;
@@ -97,7 +105,10 @@ int store_dir_lock(const char *path, int *ret_fd, char text[STORE_TEXT_SIZE])
     char owner[16];
 
     int r = make_directory(path, text);
-    r = r < 0 ? r : close_to_others(path, text);
+    if (r < 0) {
+        return r;
+    }
+    r = close_to_others(path, text);
     if (r < 0) {
         return r;
     }
@@ -177,8 +188,16 @@ static int read_header(struct wal *wal)
     wal->big_endian = (magic & 1) != 0;
     memcpy(wal->salts, header + 16, sizeof wal->salts);
     add_to_sum(wal, header, 24);
-    if ((magic | 1) != 0x377f0683 || wal->page < 512 || wal->page > PAGE_MAX || (wal->page & (wal->page - 1)) != 0 ||
-        !sum_is(wal, header + 24)) {
+    if ((magic | 1) != 0x377f0683) {
+        return -EBADMSG;
+    }
+    if (wal->page < 512 || wal->page > PAGE_MAX) {
+        return -EBADMSG;
+    }
+    if ((wal->page & (wal->page - 1)) != 0) {
+        return -EBADMSG;
+    }
+    if (!sum_is(wal, header + 24)) {
         return -EBADMSG;
     }
     wal->frames = malloc(FRAMES_AT_ONCE * (FRAME_HEADER + wal->page));
@@ -229,7 +248,9 @@ static int check_frames(struct wal *wal)
     bool broken = false, ended = false;
 
     for (off_t i = 0; read_frame(wal, i, &current, &commit, &sound); i++) {
-        broken = broken || !sound;
+        if (!sound) {
+            broken = true;
+        }
         if (!broken || !current) {
             continue; /* in the chain, or left over from an earlier generation */
         }
@@ -267,25 +288,25 @@ int store_dir_extend_wal(const char *path, size_t size)
 {
     static const uint8_t zeros[65536];
     struct stat st;
-    int r = 0;
 
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    AUTO_CLOSE int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) {
         return -errno;
     }
     if (fstat(fd, &st) < 0) {
-        r = -errno;
+        return -errno;
     }
-    for (off_t at = st.st_size; r == 0 && at < (off_t)size;) {
+    for (off_t at = st.st_size; at < (off_t)size;) {
         ssize_t n = pwrite(fd, zeros, sizeof zeros, at);
-        r = n < 0 ? -errno : 0;
+        if (n < 0) {
+            return -errno;
+        }
         at += n;
     }
-    if (r == 0 && fsync(fd) < 0) {
-        r = -errno;
+    if (fsync(fd) < 0) {
+        return -errno;
     }
-    close(fd);
-    return r;
+    return 0;
 }
 
 bool store_dir_has_room(const char *path, size_t size)
@@ -327,5 +348,8 @@ int64_t store_dir_touched_ms(const char *path)
     char file[PATH_MAX];
     struct stat stat_of;
 
-    return stat(trace(path, file), &stat_of) < 0 ? 0 : (int64_t)stat_of.st_mtim.tv_sec * 1000 + stat_of.st_mtim.tv_nsec / 1000000;
+    if (stat(trace(path, file), &stat_of) < 0) {
+        return 0;
+    }
+    return (int64_t)stat_of.st_mtim.tv_sec * 1000 + stat_of.st_mtim.tv_nsec / 1000000;
 }

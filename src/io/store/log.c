@@ -105,27 +105,51 @@ static int compact(struct store *store, uint64_t below, struct state *state)
 
 static int write_job(struct store *store, const struct consensus_job *job, struct state *state)
 {
-    int r = 0;
-
     if (job->set_vote) {
         state->term = job->term;
         state->vote = job->vote;
     }
     if (job->truncate_from != 0) {
-        r = cut(store, job->truncate_from, state);
+        int err = cut(store, job->truncate_from, state);
+        if (err) {
+            return err;
+        }
     }
-    r = r ? r : write_entries(store, job, state);
-    if (r == 0 && job->snapshot != NULL) {
-        r = write_snapshot(store, job->snapshot);
+    int err = write_entries(store, job, state);
+    if (err) {
+        return err;
+    }
+    if (job->snapshot != NULL) {
+        err = write_snapshot(store, job->snapshot);
+        if (err) {
+            return err;
+        }
         if (state->last < job->snapshot->index) { /* installed: the log begins anew behind it */
             state->first = job->snapshot->index + 1;
             state->last = job->snapshot->index;
         }
     }
-    if (r == 0 && job->compact_below != 0) {
-        r = compact(store, job->compact_below, state);
+    if (job->compact_below != 0) {
+        return compact(store, job->compact_below, state);
     }
-    return r;
+    return 0;
+}
+
+/* Writes the deferred values, the jobs and the resulting state within an open transaction. */
+static int write_values_and_jobs(struct store *store, struct consensus_job *const *jobs, size_t n, struct state *state,
+                                 uint64_t *ret_n_values_written)
+{
+    int err = store_defer_write(store, ret_n_values_written);
+    if (err) {
+        return err;
+    }
+    for (size_t i = 0; i < n; i++) {
+        err = write_job(store, jobs[i], state);
+        if (err) {
+            return err;
+        }
+    }
+    return store_write_state(store, state);
 }
 
 int store_write(struct store *store, struct consensus_job *const *jobs, size_t n)
@@ -136,11 +160,7 @@ int store_write(struct store *store, struct consensus_job *const *jobs, size_t n
     }
     struct state state = store->state;
     uint64_t n_values_written = 0;
-    r = store_defer_write(store, &n_values_written);
-    for (size_t i = 0; i < n && r == 0; i++) {
-        r = write_job(store, jobs[i], &state);
-    }
-    r = r ? r : store_write_state(store, &state);
+    r = write_values_and_jobs(store, jobs, n, &state, &n_values_written);
     r = store_end(store, r);
     if (r == 0) {
         store->state = state;
@@ -208,15 +228,20 @@ static int load_snapshot(struct store *store, char text[STORE_TEXT_SIZE])
     struct consensus_snapshot *snapshot = &store->loaded.snapshot;
 
     int r = sql_row(&store->sql, statement);
-    if (r <= 0) {
-        return r == 0 ? 0 : store_refuse(store, r, text);
+    if (r < 0) {
+        return store_refuse(store, r, text);
+    }
+    if (r == 0) {
+        return 0;
     }
     snapshot->index = sql_column_u64(statement, 0);
     snapshot->term = sql_column_u64(statement, 1);
     snapshot->configuration_index = sql_column_u64(statement, 2);
     uint64_t crc = sql_column_u64(statement, 5);
     r = copy_blob(statement, 3, &store->loaded.configuration, &snapshot->configuration_len);
-    r = r ? r : copy_blob(statement, 4, &store->loaded.snapshot_data, &snapshot->len);
+    if (r == 0) {
+        r = copy_blob(statement, 4, &store->loaded.snapshot_data, &snapshot->len);
+    }
     sql_reset(statement);
     if (r < 0) {
         return store_refuse(store, r, text);
@@ -254,7 +279,10 @@ static int allocate_entries(struct store *store, char text[STORE_TEXT_SIZE])
     }
     store->loaded.entries = calloc(n + 1, sizeof *store->loaded.entries);
     store->loaded.data = malloc(bytes + 8 * n + 8);
-    return store->loaded.entries == NULL || store->loaded.data == NULL ? store_refuse(store, -ENOMEM, text) : 0;
+    if (store->loaded.entries == NULL || store->loaded.data == NULL) {
+        return store_refuse(store, -ENOMEM, text);
+    }
+    return 0;
 }
 
 static int load_entry(struct store *store, size_t i, uint8_t **at, char text[STORE_TEXT_SIZE])
@@ -305,13 +333,27 @@ static int load_entries(struct store *store, char text[STORE_TEXT_SIZE])
     return 0;
 }
 
+static int load_snapshot_and_log(struct store *store, char text[STORE_TEXT_SIZE])
+{
+    int err = store_load_state(store, text);
+    if (err) {
+        return err;
+    }
+    err = load_snapshot(store, text);
+    if (err) {
+        return err;
+    }
+    err = allocate_entries(store, text);
+    if (err) {
+        return err;
+    }
+    return load_entries(store, text);
+}
+
 int store_load(struct store *store, const struct consensus_state **ret, char text[STORE_TEXT_SIZE])
 {
     store_unload(store);
-    int r = store_load_state(store, text);
-    r = r ? r : load_snapshot(store, text);
-    r = r ? r : allocate_entries(store, text);
-    r = r ? r : load_entries(store, text);
+    int r = load_snapshot_and_log(store, text);
     if (r < 0) {
         store_unload(store);
         return r;

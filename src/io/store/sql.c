@@ -37,11 +37,20 @@ static int map_error(int rc)
 /* Of an I/O error SQLite's own code says no more than that; the kernel's says whether the disk is full. */
 static int fail(struct sql *sql, int rc)
 {
-    int error = sql->db != NULL && (rc & 0xff) == SQLITE_IOERR ? sqlite3_system_errno(sql->db) : 0;
-
-    TEXT_PRINT(sql->error, "%.180s%s%.60s%s", sql->db != NULL ? sqlite3_errmsg(sql->db) : sqlite3_errstr(rc), error != 0 ? " (" : "",
-             error != 0 ? strerror(error) : "", error != 0 ? ")" : "");
-    return error != 0 ? -error : map_error(rc);
+    if (sql->db == NULL) {
+        TEXT_PRINT(sql->error, "%.180s", sqlite3_errstr(rc));
+        return map_error(rc);
+    }
+    int error = 0;
+    if ((rc & 0xff) == SQLITE_IOERR) {
+        error = sqlite3_system_errno(sql->db);
+    }
+    if (error == 0) {
+        TEXT_PRINT(sql->error, "%.180s", sqlite3_errmsg(sql->db));
+        return map_error(rc);
+    }
+    TEXT_PRINT(sql->error, "%.180s (%.60s)", sqlite3_errmsg(sql->db), strerror(error));
+    return -error;
 }
 
 static int count_frames(void *ud, sqlite3 *db, const char *name, int frames)
@@ -69,9 +78,11 @@ int sql_open(struct sql *sql, const char *file, const char *pragmas)
 
 void sql_close(struct sql *sql)
 {
-    sqlite3_stmt *statement;
-
-    while (sql->db != NULL && (statement = sqlite3_next_stmt(sql->db, NULL)) != NULL) {
+    while (sql->db != NULL) {
+        sqlite3_stmt *statement = sqlite3_next_stmt(sql->db, NULL);
+        if (statement == NULL) {
+            break;
+        }
         sqlite3_finalize(statement);
     }
     sqlite3_close(sql->db);
@@ -81,7 +92,10 @@ int sql_execute(struct sql *sql, const char *text)
 {
     int rc = sqlite3_exec(sql->db, text, NULL, NULL, NULL);
 
-    return rc == SQLITE_OK ? 0 : fail(sql, rc);
+    if (rc != SQLITE_OK) {
+        return fail(sql, rc);
+    }
+    return 0;
 }
 
 int sql_query(struct sql *sql, const char *text, int64_t *ret, char *ret_text, size_t size)
@@ -99,7 +113,10 @@ int sql_query(struct sql *sql, const char *text, int64_t *ret, char *ret_text, s
         const unsigned char *column = sqlite3_column_text(statement, 0);
         snprintf(ret_text, size, "%s", column == NULL ? "" : (const char *)column);
     }
-    int r = rc == SQLITE_ROW ? 0 : fail(sql, rc);
+    int r = 0;
+    if (rc != SQLITE_ROW) {
+        r = fail(sql, rc);
+    }
     sqlite3_finalize(statement);
     return r;
 }
@@ -110,14 +127,20 @@ static NODISCARD int sql_checkpoint(struct sql *sql)
     int rc = sqlite3_wal_checkpoint_v2(sql->db, NULL, SQLITE_CHECKPOINT_PASSIVE, NULL, NULL);
 
     sql->frames = 0;
-    return rc == SQLITE_OK || rc == SQLITE_BUSY ? 0 : fail(sql, rc);
+    if (rc != SQLITE_OK && rc != SQLITE_BUSY) {
+        return fail(sql, rc);
+    }
+    return 0;
 }
 
 int sql_prepare(struct sql *sql, const char *text, struct sqlite3_stmt **ret)
 {
     int rc = sqlite3_prepare_v3(sql->db, text, -1, SQLITE_PREPARE_PERSISTENT, ret, NULL);
 
-    return rc == SQLITE_OK ? 0 : fail(sql, rc);
+    if (rc != SQLITE_OK) {
+        return fail(sql, rc);
+    }
+    return 0;
 }
 
 void sql_bind_u64(struct sqlite3_stmt *statement, int at, uint64_t value)
@@ -138,8 +161,11 @@ void sql_bind_blob(struct sqlite3_stmt *statement, int at, const void *data, siz
 int sql_run(struct sql *sql, struct sqlite3_stmt *statement)
 {
     int rc = sqlite3_step(statement);
-    int r = rc == SQLITE_DONE ? 0 : fail(sql, rc);
+    int r = 0;
 
+    if (rc != SQLITE_DONE) {
+        r = fail(sql, rc);
+    }
     sqlite3_reset(statement);
     sqlite3_clear_bindings(statement);
     return r;
@@ -152,7 +178,10 @@ int sql_row(struct sql *sql, struct sqlite3_stmt *statement)
     if (rc == SQLITE_ROW) {
         return 1;
     }
-    int r = rc == SQLITE_DONE ? 0 : fail(sql, rc);
+    int r = 0;
+    if (rc != SQLITE_DONE) {
+        r = fail(sql, rc);
+    }
     sqlite3_reset(statement);
     return r;
 }
@@ -165,7 +194,10 @@ uint64_t sql_column_u64(struct sqlite3_stmt *statement, int at)
 size_t sql_column_blob(struct sqlite3_stmt *statement, int at, const void **ret)
 {
     *ret = sqlite3_column_blob(statement, at);
-    return *ret == NULL ? 0 : (size_t)sqlite3_column_bytes(statement, at);
+    if (*ret == NULL) {
+        return 0;
+    }
+    return (size_t)sqlite3_column_bytes(statement, at);
 }
 
 void sql_reset(struct sqlite3_stmt *statement)
@@ -194,7 +226,9 @@ int store_end(struct store *store, int r)
 {
     char error[sizeof store->sql.error];
 
-    r = r ? r : sql_run(&store->sql, store->statements[SQL_COMMIT]);
+    if (r == 0) {
+        r = sql_run(&store->sql, store->statements[SQL_COMMIT]);
+    }
     if (r == 0 && store->sql.frames >= FORCE_FRAMES) {
         r = sql_checkpoint(&store->sql);
     }

@@ -59,39 +59,79 @@ static int draw_identity(uint64_t *ret)
 
 static int prepare(struct store *store)
 {
-    int r = 0;
-
-    for (int i = 0; i < SQL_N && r == 0; i++) {
-        r = sql_prepare(&store->sql, texts[i], &store->statements[i]);
+    for (int i = 0; i < SQL_N; i++) {
+        int err = sql_prepare(&store->sql, texts[i], &store->statements[i]);
+        if (err) {
+            return err;
+        }
     }
-    return r;
+    return 0;
+}
+
+static int create_tables(struct store *store)
+{
+    char set_version[64];
+
+    int err = sql_execute(&store->sql, schema);
+    if (err) {
+        return err;
+    }
+    TEXT_PRINT(set_version, "PRAGMA user_version=%d", VERSION);
+    err = sql_execute(&store->sql, set_version);
+    if (err) {
+        return err;
+    }
+    return prepare(store);
+}
+
+/* Writes the values that tie the data directory to one cluster and one node. */
+static int write_names_and_identity(struct store *store, const struct store_options *options)
+{
+    char identity[24];
+
+    int err = store_write_value(store, "cluster", options->cluster, strlen(options->cluster));
+    if (err) {
+        return err;
+    }
+    err = store_write_value(store, "node", options->node, strlen(options->node));
+    if (err) {
+        return err;
+    }
+    int len = TEXT_PRINT(identity, "%ju", store->identity);
+    return store_write_value(store, "identity", identity, (size_t)len);
 }
 
 /* In one transaction: a directory is either made, or still empty. */
 static int create(struct store *store, const struct store_options *options)
 {
     struct state empty = {.first = 1};
-    char sql[64], identity[24];
 
-    int r = draw_identity(&store->identity);
-    if (r < 0) {
-        return r;
+    int err = draw_identity(&store->identity);
+    if (err < 0) {
+        return err;
     }
-    int len = TEXT_PRINT(identity, "%ju", store->identity);
-    TEXT_PRINT(sql, "PRAGMA user_version=%d", VERSION);
-    r = sql_execute(&store->sql, "BEGIN IMMEDIATE");
-    r = r ? r : sql_execute(&store->sql, schema);
-    r = r ? r : sql_execute(&store->sql, sql);
-    r = r ? r : prepare(store);
-    r = r ? r : store_write_state(store, &empty);
-    r = r ? r : store_write_value(store, "cluster", options->cluster, strlen(options->cluster));
-    r = r ? r : store_write_value(store, "node", options->node, strlen(options->node));
-    r = r ? r : store_write_value(store, "identity", identity, (size_t)len);
-    r = r ? r : sql_execute(&store->sql, "COMMIT");
-    if (r == 0) {
-        store->state = empty;
+    err = sql_execute(&store->sql, "BEGIN IMMEDIATE");
+    if (err) {
+        return err;
     }
-    return r;
+    err = create_tables(store);
+    if (err) {
+        return err;
+    }
+    err = store_write_state(store, &empty);
+    if (err) {
+        return err;
+    }
+    err = write_names_and_identity(store, options);
+    if (err) {
+        return err;
+    }
+    err = sql_execute(&store->sql, "COMMIT");
+    if (err) {
+        return err;
+    }
+    store->state = empty;
+    return 0;
 }
 
 static int check_name(struct store *store, const char *key, const char *wanted, const char *what,
@@ -102,9 +142,11 @@ static int check_name(struct store *store, const char *key, const char *wanted, 
     size_t len;
 
     int r = store_get(store, key, name, sizeof name - 1, &len);
+    if (r == STORE_ABSENT) {
+        return store_damaged(store, text, "the name of the %s is missing", what);
+    }
     if (r != 0) {
-        return r == STORE_ABSENT ? store_damaged(store, text, "the name of the %s is missing", what)
-                                 : store_refuse(store, r, text);
+        return store_refuse(store, r, text);
     }
     name[len] = '\0';
     if (!streq(name, wanted)) {
@@ -142,8 +184,14 @@ static int check_made(struct store *store, const struct store_options *options, 
         return store_damaged(store, text, "%s", store->sql.error); /* a table is missing */
     }
     r = check_name(store, "cluster", options->cluster, "cluster", text);
-    r = r ? r : check_name(store, "node", options->node, "node", text);
-    r = r ? r : store_load_state(store, text);
+    if (r < 0) {
+        return r;
+    }
+    r = check_name(store, "node", options->node, "node", text);
+    if (r < 0) {
+        return r;
+    }
+    r = store_load_state(store, text);
     if (r < 0) {
         return r;
     }
@@ -151,7 +199,10 @@ static int check_made(struct store *store, const struct store_options *options, 
     if (r == STORE_ABSENT) {
         return store_damaged(store, text, "the identity is missing");
     }
-    return r < 0 ? store_refuse(store, r, text) : 0;
+    if (r < 0) {
+        return store_refuse(store, r, text);
+    }
+    return 0;
 }
 
 static int open_database(struct store *store, char text[STORE_TEXT_SIZE])
@@ -163,16 +214,24 @@ static int open_database(struct store *store, char text[STORE_TEXT_SIZE])
         return store_refuse(store, -ENAMETOOLONG, text);
     }
     int r = store_dir_check_wal(wal);
+    if (r == -EBADMSG) {
+        return store_damaged(store, text, "the write-ahead log is broken before its end");
+    }
     if (r < 0) {
-        return r == -EBADMSG ? store_damaged(store, text, "the write-ahead log is broken before its end")
-                             : store_refuse(store, r, text);
+        return store_refuse(store, r, text);
     }
     if (access(wal, F_OK) == 0 && access(file, F_OK) != 0) {
         return store_damaged(store, text, "vipd.db is missing, and its write-ahead log is there");
     }
     r = sql_open(&store->sql, file, pragmas);
-    r = r ? r : store_dir_extend_wal(wal, LOG_SIZE);
-    return r < 0 ? store_refuse(store, r, text) : 0;
+    if (r < 0) {
+        return store_refuse(store, r, text);
+    }
+    r = store_dir_extend_wal(wal, LOG_SIZE);
+    if (r < 0) {
+        return store_refuse(store, r, text);
+    }
+    return 0;
 }
 
 static int open_locked(struct store *store, const struct store_options *options, char text[STORE_TEXT_SIZE])
@@ -184,13 +243,19 @@ static int open_locked(struct store *store, const struct store_options *options,
         return r;
     }
     r = sql_query(&store->sql, "PRAGMA user_version", &version, NULL, 0);
-    r = r ? r : sql_query(&store->sql, "SELECT count(*) FROM sqlite_schema", &tables, NULL, 0);
+    if (r < 0) {
+        return store_refuse(store, r, text);
+    }
+    r = sql_query(&store->sql, "SELECT count(*) FROM sqlite_schema", &tables, NULL, 0);
     if (r < 0) {
         return store_refuse(store, r, text);
     }
     if (version == 0 && tables == 0) {
         r = create(store, options);
-        return r < 0 ? store_refuse(store, r, text) : 0;
+        if (r < 0) {
+            return store_refuse(store, r, text);
+        }
+        return 0;
     }
     if (version != VERSION) {
         snprintf(text, STORE_TEXT_SIZE, "the data directory %.300s has format %jd, and this vipd knows format %d",
@@ -198,6 +263,19 @@ static int open_locked(struct store *store, const struct store_options *options,
         return -EPROTONOSUPPORT;
     }
     return check_made(store, options, text);
+}
+
+static int lock_and_open(struct store *store, const struct store_options *options, char text[STORE_TEXT_SIZE])
+{
+    store->path = strdup(options->path);
+    if (store->path == NULL) {
+        return -ENOMEM;
+    }
+    int err = store_dir_lock(store->path, &store->lock_fd, text);
+    if (err) {
+        return err;
+    }
+    return open_locked(store, options, text);
 }
 
 int store_open(const struct store_options *options, struct store **ret, char text[STORE_TEXT_SIZE])
@@ -211,9 +289,7 @@ int store_open(const struct store_options *options, struct store **ret, char tex
     store->lock_fd = -1;
     (void)lock_init(&store->mutex);
     (void)lock_init(&store->deferred.mutex);
-    store->path = strdup(options->path);
-    int r = store->path == NULL ? -ENOMEM : store_dir_lock(store->path, &store->lock_fd, text);
-    r = r ? r : open_locked(store, options, text);
+    int r = lock_and_open(store, options, text);
     if (r < 0) {
         store_close(store);
         return r;

@@ -26,7 +26,11 @@ int store_set(struct store *store, const char *key, const void *value, size_t le
         return store_defer_set(store, key, value, len);
     }
     int r = store_begin(store);
-    return r < 0 ? r : store_end(store, store_write_value(store, key, value, len));
+    if (r < 0) {
+        return r;
+    }
+    r = store_write_value(store, key, value, len);
+    return store_end(store, r);
 }
 
 static int get_locked(struct store *store, const char *key, void *ret_value, size_t size, size_t *ret_len)
