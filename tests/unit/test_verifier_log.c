@@ -1,4 +1,4 @@
-/* io/fence/verifier_log.c: the reason in a verifier's log. */
+/* Tests that io/fence/verifier_log.c finds the reason for a rejection in the eBPF verifier's log. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,19 +9,20 @@
 
 #include "io/fence/verifier_log.h"
 
-#define BEGIN "libbpf: prog 'vipd_in': -- BEGIN PROG LOAD LOG --\n"
-#define END "-- END PROG LOAD LOG --\n"
+#define LOG_BEGIN "libbpf: prog 'vipd_in': -- BEGIN PROG LOAD LOG --\n"
+#define LOG_END "-- END PROG LOAD LOG --\n"
 #define REASON_SIZE 80
 
 static void test_reason_is_the_last_line_before_the_statistics(void **state)
 {
     char reason[REASON_SIZE];
 
-    assert_true(verifier_log_find_reason(BEGIN "0: R1=ctx() R10=fp0\n41: (69) r1 = *(u16 *)(r10 -20)\n"
-                                               "invalid read from stack off -20+0 size 2\n"
-                                               "verification time 310 usec\nstack depth 40\n"
-                                               "processed 39 insns (limit 1000000) max_states_per_insn 0\n\n" END,
-                                         reason, sizeof reason));
+    assert_true(verifier_log_find_reason(
+        LOG_BEGIN "0: R1=ctx() R10=fp0\n41: (69) r1 = *(u16 *)(r10 -20)\n"
+                  "invalid read from stack off -20+0 size 2\n"
+                  "verification time 310 usec\nstack depth 40\n"
+                  "processed 39 insns (limit 1000000) max_states_per_insn 0\n\n" LOG_END,
+        reason, sizeof reason));
     assert_string_equal(reason, "prog 'vipd_in': invalid read from stack off -20+0 size 2");
 }
 
@@ -29,8 +30,10 @@ static void test_other_warnings_and_empty_logs_have_no_reason(void **state)
 {
     char reason[REASON_SIZE] = "as before";
 
-    assert_false(verifier_log_find_reason("libbpf: failed to load object 'fence_bpf'\n", reason, sizeof reason));
-    assert_false(verifier_log_find_reason(BEGIN "processed 0 insns (limit 1000000)\n" END, reason, sizeof reason));
+    assert_false(
+        verifier_log_find_reason("libbpf: failed to load object 'fence_bpf'\n", reason, sizeof reason));
+    assert_false(verifier_log_find_reason(LOG_BEGIN "processed 0 insns (limit 1000000)\n" LOG_END, reason,
+                                          sizeof reason));
     assert_string_equal(reason, "as before");
 }
 

@@ -1,7 +1,8 @@
-/* The tables by which a program knows VIPs and the lease's end: the fence's, and those of services, into which the loader puts the same. Behind
- * map.h. */
+/* The BPF maps with the set of VIPs and the end of the lease. The packet fence and the load balancer both
+ * declare them, and the loader makes them share one instance. Include this file after io/fence/map.h. */
 
-/* Value: whether the daemon has put it on this host, enum fence_here. */
+/* The set of all VIPs. The value, an enum fence_here, says whether the daemon has put the VIP on this host.
+ */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -10,8 +11,8 @@ struct
     __type(value, __u8);
 } vips SEC(".maps");
 
-/* FENCE_LEASE_END: CLOCK_BOOTTIME in nanoseconds. FENCE_LEASE_CHANGES: another number after each change of the set of VIPs. The daemon stores them
- * through a mapping of this memory. */
+/* The lease, indexed by enum fence_lease. FENCE_LEASE_END is CLOCK_BOOTTIME in nanoseconds, and
+ * FENCE_LEASE_CHANGES changes whenever the set of VIPs does. The daemon writes the values through mmap(). */
 struct
 {
     __uint(type, BPF_MAP_TYPE_ARRAY);

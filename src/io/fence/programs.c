@@ -1,11 +1,12 @@
+/* Helpers around libbpf for the packet fence and the load balancer: error messages, map keys, counters and tc
+ * filters. */
+
 #include "io/fence/programs.h"
 
 #include "io/fence/verifier_log.h"
 
-/* ---------------------------------------------------------------- what went wrong last, in words: the own ones, and those of libbpf */
-
 static _Thread_local char error_text[512];
-static _Thread_local char libbpf_text[256]; /* the first warning since it was emptied, or the verifier's reason */
+static _Thread_local char libbpf_text[256]; /* libbpf's first warning, or the verifier's reason */
 static _Thread_local bool is_from_verifier;
 
 const char *fence_error(void)
@@ -13,31 +14,32 @@ const char *fence_error(void)
     return error_text;
 }
 
-int fence_fail(int r, const char *format, ...)
+int fence_fail(int err, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
     (void)vsnprintf(error_text, sizeof error_text, format, args);
     va_end(args);
-    return r;
+    return err;
 }
 
-int fence_if_failed(int r, const char *format, ...)
+int fence_if_failed(int err, const char *format, ...)
 {
     char what[sizeof error_text];
     va_list args;
 
-    if (r >= 0) {
-        return r;
+    if (err >= 0) {
+        return err;
     }
     va_start(args, format);
     (void)vsnprintf(what, sizeof what, format, args);
     va_end(args);
-    return fence_fail(r, "%s: %s", what, strerror(-r));
+    return fence_fail(err, "%s: %s", what, strerror(-err));
 }
 
-/* Keeps the first warning, unless a later one has the verifier's reason. */
-PRINTF(2, 0) static int on_libbpf_print(enum libbpf_print_level level, const char *format, va_list args)
+/* Keeps libbpf's first warning, unless a later one contains the verifier's reason for a rejection. */
+PRINTF(2, 0)
+static int capture_libbpf_warning(enum libbpf_print_level level, const char *format, va_list args)
 {
     char *warning = NULL;
 
@@ -68,10 +70,8 @@ void fence_libbpf_listen(void)
 {
     libbpf_text[0] = '\0';
     is_from_verifier = false;
-    (void)libbpf_set_print(on_libbpf_print);
+    (void)libbpf_set_print(capture_libbpf_warning);
 }
-
-/* ---------------------------------------------------------------- programs and maps */
 
 struct fence_key fence_key_of(const struct addr *addr)
 {
@@ -93,58 +93,74 @@ int fence_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *r
     uint32_t len = sizeof info;
 
     *ret_fd = bpf_program__fd(program);
-    int r = bpf_obj_get_info_by_fd(*ret_fd, &info, &len);
+    int err = bpf_obj_get_info_by_fd(*ret_fd, &info, &len);
     *ret_id = info.id;
-    return fence_if_failed(r, "cannot read the id of the program %s", bpf_program__name(program));
+    return fence_if_failed(err, "cannot read the id of the program %s", bpf_program__name(program));
 }
 
 int fence_sum(int fd, const void *key, uint64_t *sums, size_t n)
 {
-    const size_t all = n * (size_t)MAX(libbpf_num_possible_cpus(), 0);
-    AUTO_FREE uint64_t *each = all ? HEAP_NEW(uint64_t, all) : NULL;
-    int r = each ? bpf_map_lookup_elem(fd, key, each) : -ENOMEM;
+    const size_t n_values = n * (size_t)MAX(libbpf_num_possible_cpus(), 0);
+    AUTO_FREE uint64_t *per_cpu = NULL;
 
-    for (size_t i = 0; r == 0 && i < all; i++) {
-        sums[i % n] += each[i];
+    if (n_values > 0) {
+        per_cpu = HEAP_NEW(uint64_t, n_values);
     }
-    return r == -ENOENT ? 0 : fence_if_failed(r, "cannot read the kernel's counters");
+    if (!per_cpu) {
+        return fence_if_failed(-ENOMEM, "cannot read the kernel's counters");
+    }
+    int err = bpf_map_lookup_elem(fd, key, per_cpu);
+    if (err == -ENOENT) {
+        return 0;
+    }
+    if (err) {
+        return fence_if_failed(err, "cannot read the kernel's counters");
+    }
+    for (size_t i = 0; i < n_values; i++) {
+        sums[i % n] += per_cpu[i];
+    }
+    return 0;
 }
-
-/* ---------------------------------------------------------------- interfaces */
 
 int fence_each_link(int (*each)(const char *dev, unsigned ifindex, void *ud), void *ud)
 {
     struct if_nameindex *links = if_nameindex();
-    int first = 0;
+    int first_err = 0;
 
     if (!links) {
         return fence_if_failed(-errno, "cannot list the interfaces");
     }
     for (const struct if_nameindex *link = links; link->if_index != 0; link++) {
-        int r = each(link->if_name, link->if_index, ud);
-        first = first ? first : r;
+        int err = each(link->if_name, link->if_index, ud);
+        if (!first_err) {
+            first_err = err;
+        }
     }
     if_freenameindex(links);
-    return first;
+    return first_err;
 }
 
-#define TC_HOOK(index, sides) (&(struct bpf_tc_hook){.sz = sizeof(struct bpf_tc_hook), .ifindex = (int)(index), .attach_point = (sides)})
+#define TC_HOOK(index, sides)                                                                                \
+    (&(struct bpf_tc_hook){                                                                                  \
+        .sz = sizeof(struct bpf_tc_hook), .ifindex = (int)(index), .attach_point = (sides)})
 #define TC_SIDE(side) ((side) == FENCE_IN ? BPF_TC_INGRESS : BPF_TC_EGRESS)
 
 int fence_filter_add(unsigned ifindex, enum fence_side side, const struct fence_filter *filter, int prog_fd)
 {
-    LIBBPF_OPTS(bpf_tc_opts, opts, .prog_fd = prog_fd, .flags = filter->prog_id ? BPF_TC_F_REPLACE : 0, .handle = filter->handle, .priority = filter->priority);
+    LIBBPF_OPTS(bpf_tc_opts, opts, .prog_fd = prog_fd, .flags = filter->prog_id ? BPF_TC_F_REPLACE : 0,
+                .handle = filter->handle, .priority = filter->priority);
     return bpf_tc_attach(TC_HOOK(ifindex, TC_SIDE(side)), &opts);
 }
 
 int fence_filter_remove(unsigned ifindex, enum fence_side side, const struct fence_filter *filter)
 {
     LIBBPF_OPTS(bpf_tc_opts, opts, .handle = filter->handle, .priority = filter->priority);
-    int r = bpf_tc_detach(TC_HOOK(ifindex, TC_SIDE(side)), &opts);
-    return r == -ENOENT ? 0 : r;
+    int err = bpf_tc_detach(TC_HOOK(ifindex, TC_SIDE(side)), &opts);
+    return err == -ENOENT ? 0 : err;
 }
 
-int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle, unsigned priority, struct fence_filter *ret)
+int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle, unsigned priority,
+                        struct fence_filter *ret)
 {
     unsigned number = 0;
 
@@ -155,7 +171,8 @@ int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t
         priority++;
     }
     if (number == FENCE_HANDLES_MAX || priority > FENCE_PRIORITIES_MAX) {
-        return fence_fail(-ENOSPC, "%s: others' tc filters take the first %d priorities", dev, FENCE_PRIORITIES_MAX);
+        return fence_fail(-ENOSPC, "%s: others' tc filters take the first %d priorities", dev,
+                          FENCE_PRIORITIES_MAX);
     }
     *ret = (struct fence_filter){.handle = handle | number << 1, .priority = (uint16_t)priority};
     return 0;
@@ -168,6 +185,6 @@ int fence_qdisc_make(unsigned ifindex)
 
 int fence_qdisc_remove(unsigned ifindex)
 {
-    int r = bpf_tc_hook_destroy(TC_HOOK(ifindex, BPF_TC_INGRESS | BPF_TC_EGRESS));
-    return r == -ENOENT ? 0 : r;
+    int err = bpf_tc_hook_destroy(TC_HOOK(ifindex, BPF_TC_INGRESS | BPF_TC_EGRESS));
+    return err == -ENOENT ? 0 : err;
 }

@@ -1,7 +1,8 @@
 #ifndef VIPD_IO_FENCE_PROGRAMS_H
 #define VIPD_IO_FENCE_PROGRAMS_H
 
-/* What the fence and the programs of services both need of libbpf. Errors are told by fence_error(). */
+/* Helpers around libbpf that the packet fence and the load balancer share. After an error, fence_error()
+ * describes it. */
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
@@ -11,37 +12,62 @@
 #include "io/fence/fence.h"
 #include "io/fence/tcx.h"
 
-#define LO_IFINDEX 1  /* in every network namespace */
-#define LOAD_TRIES 50 /* the kernel gives up when the thread is interrupted meanwhile: by a freezer, a debugger, or because the host is suspended */
+#define LO_IFINDEX 1 /* the index of `lo` in every network namespace */
 
-/* The descriptor of a map of a struct fence or a struct balance. */
+/* The kernel aborts the loading of a program if the thread is interrupted by the freezer, a debugger or a
+ * suspend. */
+#define LOAD_TRIES 50
+
+/* The descriptor of the BPF map `name` of a struct fence or a struct balance. */
 #define MAP_FD(owner, name) bpf_map__fd((owner)->skeleton->maps.name)
 
-/* Sets fence_error() and returns r. */
-PRINTF(2, 3) int fence_fail(int r, const char *format, ...);
-/* Likewise if r is negative, with the words for that error behind the text. */
-PRINTF(2, 3) int fence_if_failed(int r, const char *format, ...);
+/* Sets the message of fence_error() for the calling thread. Returns `err`. */
+PRINTF(2, 3) int fence_fail(int err, const char *format, ...);
 
-/* libbpf's first warning since fence_libbpf_listen(), or "". */
-const char *fence_libbpf_text(void);
-/* Returns whether that text is the reason for which the verifier has rejected a program. */
-bool fence_verifier_has_rejected(void);
+/* If `err` is negative, sets the message of fence_error(), followed by strerror(-err). Returns `err`. */
+PRINTF(2, 3) int fence_if_failed(int err, const char *format, ...);
+
+/* Starts to capture libbpf's warnings on the calling thread, and forgets those captured before. */
 void fence_libbpf_listen(void);
 
+/* Returns the verifier's reason for a rejection, else libbpf's first warning since fence_libbpf_listen(),
+ * else "". */
+const char *fence_libbpf_text(void);
+
+/* Returns whether fence_libbpf_text() is the reason for which the verifier has rejected a program. */
+bool fence_verifier_has_rejected(void);
+
+/* Converts an address to a key of the BPF maps. */
 struct fence_key fence_key_of(const struct addr *addr);
+
+/* Converts a key of the BPF maps to an address. */
 struct addr fence_key_addr(const struct fence_key *key);
 
+/* Gets the descriptor and the kernel's id of a loaded program. Returns 0 or a negative errno. The program
+ * still owns the descriptor. */
 NODISCARD int fence_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id);
-/* Adds up over all processors what a map has for a key, which is n counters. Nothing where it has no such key. */
+
+/* Adds the `n` counters that a per-CPU map has for `key`, of all CPUs, to `sums`. A missing key adds nothing.
+ * Returns 0 or a negative errno. */
 NODISCARD int fence_sum(int fd, const void *key, uint64_t *sums, size_t n);
 
-/* A tc filter comes, in place of the one with that handle if `filter` has a program; or goes, if it is there. */
-NODISCARD int fence_filter_add(unsigned ifindex, enum fence_side side, const struct fence_filter *filter, int prog_fd);
+/* Attaches a program as a tc filter. If filter->prog_id is set, it replaces the existing filter with that
+ * handle. Returns 0 or a negative errno. */
+NODISCARD int fence_filter_add(unsigned ifindex, enum fence_side side, const struct fence_filter *filter,
+                               int prog_fd);
+
+/* Removes a tc filter. Returns 0, even if the filter does not exist, or a negative errno. */
 NODISCARD int fence_filter_remove(unsigned ifindex, enum fence_side side, const struct fence_filter *filter);
-/* The first handle that is free, at the first priority from `priority` on where nothing stands or only filters like ours. */
-NODISCARD int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle, unsigned priority, struct fence_filter *ret);
-/* The clsact qdisc of an interface: -EEXIST; it need not be there. */
+
+/* Chooses the first free handle from `handle` on, and the first priority from `priority` on that is empty or
+ * has only filters of the same type as vipd's. Returns 0 or -ENOSPC. */
+NODISCARD int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle,
+                                  unsigned priority, struct fence_filter *ret);
+
+/* Creates the clsact qdisc of an interface. Returns 0, -EEXIST or another negative errno. */
 NODISCARD int fence_qdisc_make(unsigned ifindex);
+
+/* Removes the clsact qdisc of an interface. Returns 0, even if there is none, or a negative errno. */
 NODISCARD int fence_qdisc_remove(unsigned ifindex);
 
 #endif

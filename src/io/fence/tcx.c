@@ -1,48 +1,51 @@
+/* Attaches and detaches programs at the tcx hook, and keeps the registry of vipd's programs. See tcx.h. */
+
 #include "io/fence/programs.h"
 
 #include <fcntl.h>
 #include <sys/syscall.h>
 
-/* Of Linux 6.6, younger than the headers that this is built with: enum bpf_attach_type, flags, and what BPF_PROG_ATTACH takes. */
+/* These constants and the arguments of BPF_PROG_ATTACH are from Linux 6.6, which is newer than the headers
+ * that vipd is built with. */
 #define TCX_INGRESS 46
 #define TCX_EGRESS 47
-#define FLAG_REPLACE (1u << 2)
-#define FLAG_BEFORE (1u << 3)
-#define FLAG_AFTER (1u << 4)
-#define FLAG_ID (1u << 5)
+#define TCX_FLAG_REPLACE (1u << 2)
+#define TCX_FLAG_BEFORE (1u << 3)
+#define TCX_FLAG_AFTER (1u << 4)
+#define TCX_FLAG_ID (1u << 5)
 
-struct attachment
+struct tcx_attach_args
 {
     uint32_t ifindex, fd, type, flags, replaced_fd, relative;
     uint64_t revision;
 };
 
-#define KNOWN_MAX 64
-#define TRIES_MAX 8 /* others may be at work there, too */
+#define REGISTRY_SIZE 64
+#define ATTACH_TRIES_MAX 8 /* Other processes may change the hook concurrently. */
 #define PREFIX_SERVICES "vipd_balance"
 
-struct program
+struct registered_program
 {
     int fd;
     uint32_t id;
     enum tcx_kind kind;
-    bool own; /* of this run */
+    bool own; /* whether this run of the daemon has attached it */
 };
 
-/* The oldest first. */
-static struct program known[KNOWN_MAX];
-static unsigned n_known;
+/* The registry of vipd's programs, the oldest first. When it is full, the oldest is dropped. */
+static struct registered_program registry[REGISTRY_SIZE];
+static unsigned n_registered;
 
-static enum bpf_attach_type type_of(enum fence_side side)
+static enum bpf_attach_type get_attach_type(enum fence_side side)
 {
     return (enum bpf_attach_type)(side == FENCE_IN ? TCX_INGRESS : TCX_EGRESS);
 }
 
-static const struct program *find_known(uint32_t id, enum tcx_kind kind)
+static const struct registered_program *find_registered_program(uint32_t id, enum tcx_kind kind)
 {
-    for (unsigned i = 0; i < n_known; i++) {
-        if (known[i].id == id && known[i].kind == kind) {
-            return &known[i];
+    for (unsigned i = 0; i < n_registered; i++) {
+        if (registry[i].id == id && registry[i].kind == kind) {
+            return &registry[i];
         }
     }
     return NULL;
@@ -50,48 +53,56 @@ static const struct program *find_known(uint32_t id, enum tcx_kind kind)
 
 bool tcx_knows(uint32_t id, enum tcx_kind kind)
 {
-    return find_known(id, kind) != NULL;
+    return find_registered_program(id, kind) != NULL;
 }
 
-static int know(int fd, bool is_own, struct program *ret)
+/* Adds a program to the registry, unless it is there already, and copies its entry to `ret`. Returns 0,
+ * -EINVAL if the program is not vipd's, or another negative errno. */
+static int register_program(int fd, bool is_own, struct registered_program *ret)
 {
     struct bpf_prog_info info = {0};
     uint32_t len = sizeof info;
-    int r = bpf_obj_get_info_by_fd(fd, &info, &len);
-    if (r < 0 || strncmp(info.name, FENCE_PROGRAM_PREFIX, strlen(FENCE_PROGRAM_PREFIX)) != 0) {
-        return r < 0 ? r : -EINVAL;
+    int err = bpf_obj_get_info_by_fd(fd, &info, &len);
+    if (err < 0) {
+        return err;
     }
-    *ret = (struct program){.id = info.id, .own = is_own,
-                            .kind = strncmp(info.name, PREFIX_SERVICES, strlen(PREFIX_SERVICES)) == 0 ? TCX_SERVICES : TCX_FENCE};
-    const struct program *there = find_known(info.id, ret->kind);
-    if (there) {
-        *ret = *there;
+    if (strncmp(info.name, FENCE_PROGRAM_PREFIX, strlen(FENCE_PROGRAM_PREFIX)) != 0) {
+        return -EINVAL;
+    }
+    *ret = (struct registered_program){
+        .id = info.id,
+        .own = is_own,
+        .kind = strncmp(info.name, PREFIX_SERVICES, strlen(PREFIX_SERVICES)) == 0 ? TCX_SERVICES : TCX_FENCE};
+    const struct registered_program *existing = find_registered_program(info.id, ret->kind);
+    if (existing) {
+        *ret = *existing;
         return 0;
     }
     ret->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (ret->fd < 0) {
         return -errno;
     }
-    if (n_known == KNOWN_MAX) {
-        (void)close(known[0].fd);
-        memmove(known, known + 1, --n_known * sizeof *known);
+    if (n_registered == REGISTRY_SIZE) {
+        (void)close(registry[0].fd);
+        n_registered--;
+        memmove(registry, registry + 1, n_registered * sizeof *registry);
     }
-    known[n_known++] = *ret;
+    registry[n_registered++] = *ret;
     return 0;
 }
 
 void tcx_know(int fd)
 {
-    struct program program;
-    (void)!know(fd, false, &program);
+    struct registered_program program;
+    (void)!register_program(fd, false, &program); /* A foreign or unreadable program is ignored. */
 }
 
 unsigned tcx_own(int *ret_fds, unsigned max)
 {
     unsigned n = 0;
-    for (unsigned i = n_known; i > 0 && n < max; i--) {
-        if (known[i - 1].own) {
-            ret_fds[n++] = known[i - 1].fd;
+    for (unsigned i = n_registered; i > 0 && n < max; i--) {
+        if (registry[i - 1].own) {
+            ret_fds[n++] = registry[i - 1].fd;
         }
     }
     return n;
@@ -100,12 +111,15 @@ unsigned tcx_own(int *ret_fds, unsigned max)
 int tcx_read(int ifindex, enum fence_side side, struct tcx_list *ret)
 {
     uint32_t n = TCX_MAX;
-    int r = bpf_prog_query(ifindex, type_of(side), 0, NULL, ret->ids, &n);
-    ret->n = r == 0 ? n : 0;
-    return r == -ENOENT ? 0 : r == -EINVAL ? -EOPNOTSUPP : r;
+    int err = bpf_prog_query(ifindex, get_attach_type(side), 0, NULL, ret->ids, &n);
+    ret->n = err == 0 ? n : 0;
+    if (err == -ENOENT) {
+        return 0;
+    }
+    return err == -EINVAL ? -EOPNOTSUPP : err;
 }
 
-static int find(const struct tcx_list *list, uint32_t id)
+static int find_program_position(const struct tcx_list *list, uint32_t id)
 {
     for (unsigned i = 0; i < list->n; i++) {
         if (list->ids[i] == id) {
@@ -115,67 +129,118 @@ static int find(const struct tcx_list *list, uint32_t id)
     return -1;
 }
 
-static int attach(int ifindex, enum fence_side side, int fd, uint32_t after, const struct program *replaced)
+static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_t after,
+                              const struct registered_program *replaced)
 {
-    struct attachment attachment = {.ifindex = (uint32_t)ifindex, .fd = (uint32_t)fd, .type = type_of(side), .flags = FLAG_BEFORE};
+    struct tcx_attach_args attachment = {.ifindex = (uint32_t)ifindex,
+                                         .fd = (uint32_t)fd,
+                                         .type = get_attach_type(side),
+                                         .flags = TCX_FLAG_BEFORE};
     if (replaced) {
-        attachment.flags = FLAG_REPLACE;
+        attachment.flags = TCX_FLAG_REPLACE;
         attachment.replaced_fd = (uint32_t)replaced->fd;
     } else if (after) {
-        attachment.flags = FLAG_AFTER | FLAG_ID;
+        attachment.flags = TCX_FLAG_AFTER | TCX_FLAG_ID;
         attachment.relative = after;
     }
-    return syscall(SYS_bpf, BPF_PROG_ATTACH, &attachment, sizeof attachment) < 0 ? -errno : 0;
+    if (syscall(SYS_bpf, BPF_PROG_ATTACH, &attachment, sizeof attachment) < 0) {
+        return -errno;
+    }
+    return 0;
 }
 
-static int take_all(int ifindex, enum fence_side side, const struct tcx_list *list, enum tcx_kind kind, uint32_t but)
+/* Detaches the registered programs of a kind, except `kept_id`. Continues after an error, and returns the
+ * first one. */
+static int detach_programs_of_kind(int ifindex, enum fence_side side, const struct tcx_list *list,
+                                   enum tcx_kind kind, uint32_t kept_id)
 {
-    int first = 0;
+    int first_err = 0;
+
     for (unsigned i = 0; i < list->n; i++) {
-        const struct program *program = list->ids[i] == but ? NULL : find_known(list->ids[i], kind);
-        int r = program ? bpf_prog_detach2(program->fd, ifindex, type_of(side)) : 0;
-        first = first || r == -ENOENT ? first : r;
+        const struct registered_program *program = find_registered_program(list->ids[i], kind);
+        if (!program || list->ids[i] == kept_id) {
+            continue;
+        }
+        int err = bpf_prog_detach2(program->fd, ifindex, get_attach_type(side));
+        if (!first_err && err != -ENOENT) {
+            first_err = err;
+        }
     }
-    return first;
+    return first_err;
 }
 
 int tcx_put(int ifindex, enum fence_side side, int fd, uint32_t after)
 {
-    struct program own;
-    int r = know(fd, true, &own);
-    for (unsigned i = 0; r == 0 && i < TRIES_MAX; i++) {
-        struct tcx_list list;
-        r = tcx_read(ifindex, side, &list);
-        int place = after ? find(&list, after) + 1 : 0, at = find(&list, own.id);
-        if (r < 0 || (after && place == 0)) {
-            return r < 0 ? r : -ENOENT;
-        }
-        if (at == place) {
-            return take_all(ifindex, side, &list, own.kind, own.id);
-        }
-        if (at >= 0) { /* a program cannot be there twice */
-            r = bpf_prog_detach2(own.fd, ifindex, type_of(side));
-        } else {
-            r = attach(ifindex, side, own.fd, after, (unsigned)place < list.n ? find_known(list.ids[place], own.kind) : NULL);
-        }
-        r = r == -ENOENT || r == -EEXIST ? 0 : r; /* somebody was faster */
+    struct registered_program own;
+
+    int err = register_program(fd, true, &own);
+    if (err) {
+        return err;
     }
-    return r ? r : -EAGAIN;
+    /* Each round reads the hook and makes one change, until the program is in its position. */
+    for (unsigned i = 0; i < ATTACH_TRIES_MAX; i++) {
+        struct tcx_list list;
+        err = tcx_read(ifindex, side, &list);
+        if (err < 0) {
+            return err;
+        }
+        int desired_position = 0;
+        if (after) {
+            int after_position = find_program_position(&list, after);
+            if (after_position < 0) {
+                return -ENOENT;
+            }
+            desired_position = after_position + 1;
+        }
+
+        int position = find_program_position(&list, own.id);
+        if (position == desired_position) {
+            return detach_programs_of_kind(ifindex, side, &list, own.kind, own.id);
+        }
+        if (position >= 0) {
+            /* A program cannot be attached twice, so it has to leave the wrong position first. */
+            err = bpf_prog_detach2(own.fd, ifindex, get_attach_type(side));
+        } else {
+            const struct registered_program *replaced = NULL;
+            if ((unsigned)desired_position < list.n) {
+                replaced = find_registered_program(list.ids[desired_position], own.kind);
+            }
+            err = attach_tcx_program(ifindex, side, own.fd, after, replaced);
+        }
+        /* ENOENT and EEXIST mean that another process has changed the hook since it was read. */
+        if (err && err != -ENOENT && err != -EEXIST) {
+            return err;
+        }
+    }
+    return -EAGAIN;
 }
 
 int tcx_take(int ifindex, enum fence_side side, enum tcx_kind kind)
 {
     struct tcx_list list;
-    int r = tcx_read(ifindex, side, &list);
-    return r == -EOPNOTSUPP ? 0 : r ? r : take_all(ifindex, side, &list, kind, 0);
+
+    int err = tcx_read(ifindex, side, &list);
+    if (err == -EOPNOTSUPP) {
+        return 0;
+    }
+    if (err) {
+        return err;
+    }
+    return detach_programs_of_kind(ifindex, side, &list, kind, 0);
 }
 
-static int inherit_link(const char *dev, unsigned ifindex, void *ud)
+static int register_programs_of_link(const char *dev, unsigned ifindex, void *ud)
 {
-    struct tcx_list list;
-    for (enum fence_side side = 0; side < FENCE_SIDES_N && tcx_read((int)ifindex, side, &list) == 0; side++) {
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        struct tcx_list list;
+        if (tcx_read((int)ifindex, side, &list) != 0) {
+            return 0;
+        }
         FOR_FIRST(id, list.ids, list.n) {
-            AUTO_CLOSE int fd = tcx_knows(*id, TCX_FENCE) || tcx_knows(*id, TCX_SERVICES) ? -1 : bpf_prog_get_fd_by_id(*id);
+            if (tcx_knows(*id, TCX_FENCE) || tcx_knows(*id, TCX_SERVICES)) {
+                continue;
+            }
+            AUTO_CLOSE int fd = bpf_prog_get_fd_by_id(*id);
             if (fd >= 0) {
                 tcx_know(fd);
             }
@@ -186,5 +251,5 @@ static int inherit_link(const char *dev, unsigned ifindex, void *ud)
 
 void tcx_inherit(void)
 {
-    (void)fence_each_link(inherit_link, NULL);
+    (void)fence_each_link(register_programs_of_link, NULL); /* After an error there is nothing to inherit. */
 }

@@ -1,17 +1,22 @@
 #ifndef VIPD_IO_FENCE_TCX_H
 #define VIPD_IO_FENCE_TCX_H
 
-/* The tcx hook of an interface (Linux 6.6). Its programs run before all tc filters, one after the other, until one of them decides: one that accepts a
- * packet spares it the others and every filter. A program that is put there without a link stays when its process ends. Only who has a descriptor of
- * it can take it away, so those of earlier runs have to be known.
+/* Attaches programs to the tcx hook of an interface (Linux 6.6). The programs at this hook run in order,
+ * before all tc filters, until one returns a verdict; the remaining programs and all filters are then
+ * skipped.
  *
- * Everything acts on the network namespace of the calling thread, and is for one thread at a time. */
+ * A program that is attached without a BPF link stays when its process ends. Detaching it needs its
+ * descriptor, so this module keeps a registry of vipd's programs, including those of previous runs of the
+ * daemon.
+ *
+ * All functions act on the network namespace of the calling thread. Only one thread may use them at a time.
+ */
 
 #include "io/fence/hook.h"
 
-#define TCX_MAX 64 /* programs at one side of an interface: the kernel's limit */
+#define TCX_MAX 64 /* the kernel's limit of programs on one side of an interface */
 
-/* Programs of this product, by their names. */
+/* The kinds of vipd's programs. The kind follows from a program's name. */
 enum tcx_kind
 {
     TCX_FENCE = 0,
@@ -20,26 +25,36 @@ enum tcx_kind
 
 struct tcx_list
 {
-    uint32_t ids[TCX_MAX]; /* in the order in which they run */
+    uint32_t ids[TCX_MAX]; /* program ids in the order of execution */
     unsigned n;
 };
 
-/* 0; -EOPNOTSUPP: the kernel has no such hook; -errno. */
+/* Lists the programs on one side of an interface. Returns 0, -EOPNOTSUPP if the kernel has no tcx hook, or
+ * another negative errno. */
 NODISCARD int tcx_read(int ifindex, enum fence_side side, struct tcx_list *ret);
 
-/* Puts a program right behind the one with the id `after`, or first (0). One of the same kind of an earlier run that stands there is replaced in one step
- * for every packet; others of that kind leave. -ENOENT: `after` is not there; -ERANGE: the hook is full; -errno. */
+/* Attaches the program `fd` directly after the program with the id `after`, or first if `after` is 0. A
+ * registered program of the same kind in that position is replaced atomically, and others of that kind are
+ * detached. Returns 0, -ENOENT if `after` is not attached, -ERANGE if the hook is full, or another negative
+ * errno. */
 NODISCARD int tcx_put(int ifindex, enum fence_side side, int fd, uint32_t after);
 
-/* Takes away all of a kind that are known. 0 also when there are none; -errno. */
+/* Detaches all registered programs of a kind. Returns 0, even if there are none, or a negative errno. */
 NODISCARD int tcx_take(int ifindex, enum fence_side side, enum tcx_kind kind);
 
-/* A program of an earlier run; who gives it keeps the descriptor. What is none of this product is ignored. */
+/* Registers a program of a previous run of the daemon. A program that is not vipd's is ignored. The caller
+ * still owns `fd`. */
 void tcx_know(int fd);
-/* Finds all of them at the hooks of this network namespace, for which it takes CAP_SYS_ADMIN: who has not got it finds none. */
+
+/* Registers all of vipd's programs at the tcx hooks of this network namespace. Without CAP_SYS_ADMIN it finds
+ * none. */
 void tcx_inherit(void);
-/* Those that this run has put somewhere, for who keeps them for the next one; the newest ones, and how many they are. */
+
+/* Gets the descriptors of at most `max` programs that this daemon has attached, the newest first, so that
+ * they can be kept for its next run. Returns their number. The registry still owns the descriptors. */
 unsigned tcx_own(int *ret_fds, unsigned max);
+
+/* Returns whether a program with this id and kind is registered. */
 bool tcx_knows(uint32_t id, enum tcx_kind kind);
 
 #endif

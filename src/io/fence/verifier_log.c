@@ -1,3 +1,5 @@
+/* Extracts the reason for a rejection from the eBPF verifier's log, as libbpf prints it. */
+
 #include "io/fence/verifier_log.h"
 
 #include <stdio.h>
@@ -7,10 +9,12 @@
 #define LOG_BEGIN "-- BEGIN PROG LOAD LOG --\n"
 #define LINE_SHOWN_MAX 1024
 
-/* The verifier stops at the first error, and prints only these statistics after it. libbpf adds the last line. */
-static bool is_trailer(const char *line)
+/* Returns whether a line belongs to the statistics that the verifier prints after its first error, or is
+ * libbpf's end marker. */
+static bool is_log_trailer_line(const char *line)
 {
-    static const char *const TRAILERS[] = {"processed ", "verification time ", "stack depth ", "-- END PROG LOAD LOG --"};
+    static const char *const TRAILERS[] = {"processed ", "verification time ", "stack depth ",
+                                           "-- END PROG LOAD LOG --"};
 
     for (size_t i = 0; i < sizeof TRAILERS / sizeof TRAILERS[0]; i++) {
         if (strncmp(line, TRAILERS[i], strlen(TRAILERS[i])) == 0) {
@@ -20,7 +24,7 @@ static bool is_trailer(const char *line)
     return false;
 }
 
-static int shown_length(size_t length)
+static int clamp_line_length(size_t length)
 {
     return length < LINE_SHOWN_MAX ? (int)length : LINE_SHOWN_MAX;
 }
@@ -39,7 +43,7 @@ bool verifier_log_find_reason(const char *warning, char *ret, size_t size)
     const char *line = begin + strlen(LOG_BEGIN);
     while (*line != '\0') {
         size_t length = strcspn(line, "\n");
-        if (length > 0 && !is_trailer(line)) {
+        if (length > 0 && !is_log_trailer_line(line)) {
             reason = line;
         }
         line += length;
@@ -48,7 +52,7 @@ bool verifier_log_find_reason(const char *warning, char *ret, size_t size)
     if (reason == NULL) {
         return false;
     }
-    (void)snprintf(ret, size, "%.*s%.*s", shown_length((size_t)(begin - warning)), warning,
-                   shown_length(strcspn(reason, "\n")), reason);
+    (void)snprintf(ret, size, "%.*s%.*s", clamp_line_length((size_t)(begin - warning)), warning,
+                   clamp_line_length(strcspn(reason, "\n")), reason);
     return true;
 }
