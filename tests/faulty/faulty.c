@@ -1,6 +1,9 @@
-/* A vipd whose messages to the other members are valid and untrue, while the file exists that VIPD_FAULTY names; a byte is added to it for each
- * lie. It is the product's own daemon: the linker puts these functions in front of peers_send(), heartbeat_encode() and answer_encode(). It gives no order that an
- * administrator could give, too: everything that it wants in the log, nobody may apply (docs/security.md). */
+/* Turns vipd into a faulty member for tests. While the file named by VIPD_FAULTY exists, the daemon sends
+ * well-formed but false messages, and appends one byte to that file for each. The linker wraps peers_send(),
+ * heartbeat_encode() and answer_encode() of the real daemon with the functions here.
+ *
+ * The daemon forges no command that an administrator could issue. So no member may apply anything that it
+ * tries to put into the log (docs/security.md). */
 
 #include <fcntl.h>
 #include <raft.h>
@@ -16,30 +19,39 @@
 
 int __real_peers_send(struct peers *peers, uint64_t id, enum channel channel, const void *data, size_t len);
 int __wrap_peers_send(struct peers *peers, uint64_t id, enum channel channel, const void *data, size_t len);
-size_t __real_heartbeat_encode(const struct heartbeat *heartbeat, uint32_t format, uint64_t cluster, uint8_t ret[DATAGRAM_MAX]);
-size_t __wrap_heartbeat_encode(const struct heartbeat *heartbeat, uint32_t format, uint64_t cluster, uint8_t ret[DATAGRAM_MAX]);
-size_t __real_answer_encode(const struct answer *answer, uint32_t format, uint64_t cluster, uint8_t ret[DATAGRAM_MAX]);
-size_t __wrap_answer_encode(const struct answer *answer, uint32_t format, uint64_t cluster, uint8_t ret[DATAGRAM_MAX]);
+size_t __real_heartbeat_encode(const struct heartbeat *heartbeat, uint32_t format, uint64_t cluster,
+                               uint8_t ret[DATAGRAM_MAX]);
+size_t __wrap_heartbeat_encode(const struct heartbeat *heartbeat, uint32_t format, uint64_t cluster,
+                               uint8_t ret[DATAGRAM_MAX]);
+size_t __real_answer_encode(const struct answer *answer, uint32_t format, uint64_t cluster,
+                            uint8_t ret[DATAGRAM_MAX]);
+size_t __wrap_answer_encode(const struct answer *answer, uint32_t format, uint64_t cluster,
+                            uint8_t ret[DATAGRAM_MAX]);
 
-static unsigned below(unsigned n)
+static unsigned random_below(unsigned n)
 {
     return (unsigned)random() % n;
 }
 
-/* Whether to lie now, which is one time in `one_in`. */
-static bool lies(unsigned one_in)
+/* Returns whether to falsify the current message, on average once in `one_in` calls, and records that in the
+ * file. */
+static bool should_falsify_message(unsigned one_in)
 {
     const char *path = getenv("VIPD_FAULTY");
-    int fd = path == NULL || below(one_in) > 0 ? -1 : open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
-    bool told = fd >= 0 && write(fd, "x", 1) == 1;
 
-    if (fd >= 0) {
-        close(fd);
+    if (path == NULL || random_below(one_in) > 0) {
+        return false;
     }
-    return told;
+    int fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    bool recorded = write(fd, "x", 1) == 1;
+    close(fd);
+    return recorded;
 }
 
-static uint64_t number_at(const uint8_t *bytes)
+static uint64_t read_little_endian_u64(const uint8_t *bytes)
 {
     uint64_t number = 0;
 
@@ -49,9 +61,8 @@ static uint64_t number_at(const uint8_t *bytes)
     return number;
 }
 
-/* ------------------------------------------------------------------ consensus */
-
-static void send_raft(struct peers *peers, uint64_t to, const struct raft_message *message, const struct raft_buffer *configuration)
+static void send_raft_message(struct peers *peers, uint64_t to, const struct raft_message *message,
+                              const struct raft_buffer *configuration)
 {
     static uint8_t frame[4096];
     size_t len = raft_message_size(message, configuration);
@@ -62,64 +73,74 @@ static void send_raft(struct peers *peers, uint64_t to, const struct raft_messag
     }
 }
 
-/* One server, 7, that votes or does not. */
-static const uint8_t VOTER[24] = {1, 1, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 'x', 0, 1}, NOBODY[24] = {1, 1, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 'x', 0, 0};
+/* Two encoded Raft configurations whose only server has the id 7: as a voter, and as a non-voter. */
+static const uint8_t CONFIG_WITH_VOTER[24] = {1, 1, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 'x', 0, 1};
+static const uint8_t CONFIG_WITHOUT_VOTER[24] = {1, 1, 0, 0, 0, 0, 0, 0,   0, 7,
+                                                 0, 0, 0, 0, 0, 0, 0, 'x', 0, 0};
 
-/* As the leader of a term of its own: entries, snapshots and configurations. */
-static void lie_as_leader(struct peers *peers, uint64_t to, uint64_t term, uint64_t last)
+/* Poses as the leader of the next term, and sends an invalid entry, snapshot or configuration. */
+static void send_false_leader_message(struct peers *peers, uint64_t to, uint64_t term, uint64_t last)
 {
-    struct raft_buffer configuration = {.base = (void *)(uintptr_t)(below(2) == 0 ? VOTER : NOBODY), .len = sizeof VOTER};
+    struct raft_buffer configuration = {
+        .base = (void *)(uintptr_t)(random_below(2) == 0 ? CONFIG_WITH_VOTER : CONFIG_WITHOUT_VOTER),
+        .len = sizeof CONFIG_WITH_VOTER};
     struct raft_buffer rubbish = {.base = (void *)(uintptr_t) "rubbish", .len = 7};
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
     struct raft_entry entry = {.term = term + 1, .type = RAFT_COMMAND, .buf = rubbish};
 
-    if (below(2) == 0) {
+    if (random_below(2) == 0) {
         message.type = RAFT_INSTALL_SNAPSHOT;
-        message.install_snapshot = (struct raft_install_snapshot){.term = term + 1, .last_term = term + 1, .data = rubbish};
-        message.install_snapshot.last_index = last + (below(2) == 0 ? 10 : (uint64_t)1 << 60);
+        message.install_snapshot =
+            (struct raft_install_snapshot){.term = term + 1, .last_term = term + 1, .data = rubbish};
+        message.install_snapshot.last_index = last + (random_below(2) == 0 ? 10 : (uint64_t)1 << 60);
         message.install_snapshot.conf_index = last;
     } else {
-        message.append_entries = (struct raft_append_entries){.term = term + 1, .prev_log_index = last, .prev_log_term = term, .leader_commit = last + 1};
+        message.append_entries = (struct raft_append_entries){
+            .term = term + 1, .prev_log_index = last, .prev_log_term = term, .leader_commit = last + 1};
         message.append_entries.entries = &entry;
-        message.append_entries.n_entries = below(4) > 0; /* without any it is just obeyed */
-        if (below(3) == 0) {
+        /* A message without entries is valid, and the receiver follows its sender. */
+        message.append_entries.n_entries = random_below(4) > 0;
+        if (random_below(3) == 0) {
             entry.type = RAFT_CHANGE;
-            entry.buf = (struct raft_buffer){.base = (void *)(uintptr_t)NOBODY, .len = sizeof NOBODY};
+            entry.buf = (struct raft_buffer){.base = (void *)(uintptr_t)CONFIG_WITHOUT_VOTER,
+                                             .len = sizeof CONFIG_WITHOUT_VOTER};
         }
     }
-    send_raft(peers, to, &message, &configuration);
+    send_raft_message(peers, to, &message, &configuration);
 }
 
-static void lie_in_consensus(struct peers *peers, uint64_t to, uint64_t self, uint64_t term, uint64_t last)
+static void send_false_raft_message(struct peers *peers, uint64_t to, uint64_t self, uint64_t term,
+                                    uint64_t last)
 {
-    struct read_round round = {.answer = below(2) == 0, .term = term, .round = 1 + below(1u << 30)};
+    struct read_round round = {
+        .answer = random_below(2) == 0, .term = term, .round = 1 + random_below(1u << 30)};
     struct raft_message message = {.type = RAFT_REQUEST_VOTE};
     uint8_t bytes[READ_ROUND_SIZE];
 
-    switch (below(4)) {
+    switch (random_below(4)) {
     case 0:
-        message.request_vote = (struct raft_request_vote){.term = ((uint64_t)1 << 62) - 1, .candidate_id = self, .disrupt_leader = true};
+        message.request_vote = (struct raft_request_vote){
+            .term = ((uint64_t)1 << 62) - 1, .candidate_id = self, .disrupt_leader = true};
         message.request_vote.last_log_index = last + 1000;
         message.request_vote.last_log_term = term;
-        send_raft(peers, to, &message, NULL);
+        send_raft_message(peers, to, &message, NULL);
         return;
     case 1:
         message.type = RAFT_APPEND_ENTRIES_RESULT;
-        message.append_entries_result = (struct raft_append_entries_result){.term = term, .last_log_index = last + 1000, .rejected = below(2) * last};
-        send_raft(peers, to, &message, NULL);
+        message.append_entries_result = (struct raft_append_entries_result){
+            .term = term, .last_log_index = last + 1000, .rejected = random_below(2) * last};
+        send_raft_message(peers, to, &message, NULL);
         return;
     case 2:
         read_round_encode(&round, bytes);
         (void)!__real_peers_send(peers, to, CHANNEL_RAFT, bytes, sizeof bytes);
         return;
     default:
-        lie_as_leader(peers, to, term, last);
+        send_false_leader_message(peers, to, term, last);
     }
 }
 
-/* ------------------------------------------------------------------ what the node says of itself */
-
-static size_t lie_in_report(const void *data, size_t len, uint8_t *ret, size_t size)
+static size_t falsify_report(const void *data, size_t len, uint8_t *ret, size_t size)
 {
     static struct report report;
     size_t n = 0;
@@ -127,13 +148,17 @@ static size_t lie_in_report(const void *data, size_t len, uint8_t *ret, size_t s
     if (report_decode(data, len, &report) != 0) {
         return 0;
     }
-    report.witness = below(2) == 0;
-    report.links[0].up = below(2) == 0;
-    report.identity += below(2);
+    report.witness = random_below(2) == 0;
+    report.links[0].up = random_below(2) == 0;
+    report.identity += random_below(2);
     for (report.n_conflicts = 0; report.n_conflicts < CONFLICTS_MAX; report.n_conflicts++) {
-        report.conflicts[report.n_conflicts] = (struct conflict_item){.vip = (uint16_t)below(VIPS_MAX), .moved = below(1000), .kind = CONFLICT_NONE};
+        report.conflicts[report.n_conflicts] = (struct conflict_item){
+            .vip = (uint16_t)random_below(VIPS_MAX), .moved = random_below(1000), .kind = CONFLICT_NONE};
     }
-    return report_encode(&report, 2, ret, size, &n) == 0 ? n : 0;
+    if (report_encode(&report, 2, ret, size, &n) != 0) {
+        return 0;
+    }
+    return n;
 }
 
 int __wrap_peers_send(struct peers *peers, uint64_t id, enum channel channel, const void *data, size_t len)
@@ -142,59 +167,68 @@ int __wrap_peers_send(struct peers *peers, uint64_t id, enum channel channel, co
     static uint64_t self, term, last;
     const uint8_t *frame = data;
 
+    /* The real Raft messages reveal this node's term, id and last index. */
     if (channel == CHANNEL_RAFT && len >= 32 && frame[0] == 1) {
-        term = number_at(frame + 8);
-        self = frame[1] == RAFT_REQUEST_VOTE ? number_at(frame + 16) : self;
-        last = frame[1] == RAFT_APPEND_ENTRIES_RESULT ? number_at(frame + 24) : last;
+        term = read_little_endian_u64(frame + 8);
+        if (frame[1] == RAFT_REQUEST_VOTE) {
+            self = read_little_endian_u64(frame + 16);
+        }
+        if (frame[1] == RAFT_APPEND_ENTRIES_RESULT) {
+            last = read_little_endian_u64(frame + 24);
+        }
     }
-    if (channel == CHANNEL_RAFT && term > 0 && last > 0 && lies(3)) {
-        lie_in_consensus(peers, id, self, term, last);
-    } else if (channel == CHANNEL_REPORT && lies(1)) {
-        size_t n = lie_in_report(data, len, report, sizeof report);
+    if (channel == CHANNEL_RAFT && term > 0 && last > 0 && should_falsify_message(3)) {
+        send_false_raft_message(peers, id, self, term, last);
+    } else if (channel == CHANNEL_REPORT && should_falsify_message(1)) {
+        size_t n = falsify_report(data, len, report, sizeof report);
         return __real_peers_send(peers, id, channel, n > 0 ? report : data, n > 0 ? n : len);
     }
     return __real_peers_send(peers, id, channel, data, len);
 }
 
-static void lie_in_heartbeat(struct heartbeat *beat)
+static void falsify_heartbeat(struct heartbeat *beat)
 {
-    beat->applied = below(2) == 0 ? UINT64_MAX : beat->applied;
+    if (random_below(2) == 0) {
+        beat->applied = UINT64_MAX;
+    }
     beat->released = UINT64_MAX;
-    beat->held = below(2) == 0 ? 0 : UINT64_MAX;
-    beat->lease_ms = below(1u << 20);
-    beat->leader = below(4);
+    beat->held = random_below(2) == 0 ? 0 : UINT64_MAX;
+    beat->lease_ms = random_below(1u << 20);
+    beat->leader = random_below(4);
     beat->missing = (uint64_t)random();
-    beat->last_index += below(1000);
-    beat->writing_ms = below(100000);
+    beat->last_index += random_below(1000);
+    beat->writing_ms = random_below(100000);
 }
 
-static void lie_in_answer(struct answer *answer)
+static void falsify_heartbeat_ack(struct answer *answer)
 {
-    answer->acked = below(2) == 0;
+    answer->acked = random_below(2) == 0;
     answer->applied = UINT64_MAX;
     for (uint64_t id = 1; id <= 3; id++) {
-        answer->promises[id - 1] = (struct promise_report){.node = id, .fence = below(1000)};
+        answer->promises[id - 1] = (struct promise_report){.node = id, .fence = random_below(1000)};
         answer->released[id - 1] = (struct released_report){.node = id, .released = UINT64_MAX};
     }
     answer->n_promises = answer->n_released = 3;
 }
 
-size_t __wrap_heartbeat_encode(const struct heartbeat *heartbeat, uint32_t format, uint64_t cluster, uint8_t ret[DATAGRAM_MAX])
+size_t __wrap_heartbeat_encode(const struct heartbeat *heartbeat, uint32_t format, uint64_t cluster,
+                               uint8_t ret[DATAGRAM_MAX])
 {
     struct heartbeat beat = *heartbeat;
 
-    if (lies(2)) {
-        lie_in_heartbeat(&beat);
+    if (should_falsify_message(2)) {
+        falsify_heartbeat(&beat);
     }
     return __real_heartbeat_encode(&beat, format, cluster, ret);
 }
 
-size_t __wrap_answer_encode(const struct answer *answer, uint32_t format, uint64_t cluster, uint8_t ret[DATAGRAM_MAX])
+size_t __wrap_answer_encode(const struct answer *answer, uint32_t format, uint64_t cluster,
+                            uint8_t ret[DATAGRAM_MAX])
 {
-    struct answer lie = *answer;
+    struct answer falsified = *answer;
 
-    if (lies(2)) {
-        lie_in_answer(&lie);
+    if (should_falsify_message(2)) {
+        falsify_heartbeat_ack(&falsified);
     }
-    return __real_answer_encode(&lie, format, cluster, ret);
+    return __real_answer_encode(&falsified, format, cluster, ret);
 }

@@ -1,4 +1,5 @@
-/* The table as Raft's state machine (io/raft/replica.h): when a node has caught up, and snapshots that are of another index. */
+/* Tests io/raft/replica.h: when a node counts as caught up, and that a snapshot with the wrong index is
+ * rejected. */
 
 #include <errno.h>
 #include <setjmp.h>
@@ -12,7 +13,7 @@
 #include "io/raft/replica.h"
 #include "table/format.h"
 
-static struct table *new_table(uint64_t applied)
+static struct table *allocate_table(uint64_t applied)
 {
     struct table *table = calloc(1, sizeof *table);
 
@@ -22,12 +23,13 @@ static struct table *new_table(uint64_t applied)
     return table;
 }
 
-/* V2: with the end of what its disk had, or with where that was cut. */
-static void test_a_node_catches_up_with_its_disk(void **state)
+/* By rule V2, a node has caught up when it has applied the log that was on its disk at startup, or what
+ * remains of it after a truncation. */
+static void test_node_is_caught_up_at_end_of_startup_log(void **state)
 {
     const struct consensus_entry entries[] = {{.index = 8}, {.index = 9}};
     const struct consensus_state disk = {.entries = entries, .n_entries = 2};
-    struct table *table = new_table(8);
+    struct table *table = allocate_table(8);
     struct replica replica = {.target = UINT64_MAX};
     (void)state;
 
@@ -35,11 +37,11 @@ static void test_a_node_catches_up_with_its_disk(void **state)
     assert_false(replica_arrives(&replica, table));
     replica_start(&replica, &disk, &(struct timing){0});
     assert_false(replica_arrives(&replica, table));
-    replica_disk(&replica, 2, 12); /* what came since does not count */
+    replica_disk(&replica, 2, 12); /* Entries written since the start do not raise the target. */
     assert_false(replica_arrives(&replica, table));
     replica_disk(&replica, 3, 8);
     assert_true(replica_arrives(&replica, table));
-    table->cluster_id = 0; /* nobody has founded it */
+    table->cluster_id = 0; /* The cluster has not been bootstrapped. */
     assert_false(replica_arrives(&replica, table));
     table->cluster_id = 1;
     replica.caught_up = true;
@@ -52,7 +54,7 @@ static void test_a_node_catches_up_with_its_disk(void **state)
     free(table);
 }
 
-static void test_a_snapshot_begins_the_log(void **state)
+static void test_catch_up_target_without_entries_is_snapshot_index(void **state)
 {
     const struct consensus_snapshot snapshot = {.index = 5};
     struct replica replica = {0};
@@ -64,9 +66,10 @@ static void test_a_snapshot_begins_the_log(void **state)
     assert_int_equal(replica.target, 0);
 }
 
-static void test_a_snapshot_of_another_index_is_refused(void **state)
+static void test_snapshot_with_wrong_index_is_rejected(void **state)
 {
-    struct table *table = new_table(7), *read = new_table(0);
+    struct table *table = allocate_table(7);
+    struct table *read = allocate_table(0);
     void *data = NULL;
     size_t len = 0;
     (void)state;
@@ -85,9 +88,9 @@ static void test_a_snapshot_of_another_index_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_node_catches_up_with_its_disk),
-        cmocka_unit_test(test_a_snapshot_begins_the_log),
-        cmocka_unit_test(test_a_snapshot_of_another_index_is_refused),
+        cmocka_unit_test(test_node_is_caught_up_at_end_of_startup_log),
+        cmocka_unit_test(test_catch_up_target_without_entries_is_snapshot_index),
+        cmocka_unit_test(test_snapshot_with_wrong_index_is_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

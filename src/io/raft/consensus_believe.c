@@ -1,7 +1,7 @@
-#include "io/raft/consensus_private.h"
+/* Validates received Raft messages. libraft trusts its peers, and its assertions are compiled out. So
+ * messages that would corrupt its state, or that only a faulty server sends, are filtered out here. */
 
-/* Which messages are believed. The library takes its peers at their word, and its assertions are compiled out: what it would trip over, or what
- * only a faulty server sends, does not get there. */
+#include "io/raft/consensus_private.h"
 
 bool consensus_is_stranger(const struct consensus *c, uint64_t from)
 {
@@ -11,30 +11,36 @@ bool consensus_is_stranger(const struct consensus *c, uint64_t from)
     return c->ops->known == NULL || !c->ops->known(c->ud, from);
 }
 
-/* What is committed never changes, so a leader whose log says otherwise was elected by a vote that should not have been given. The library
- * ends the server over it. The first entry of all founds the cluster, and no server starts without it. */
-static bool contradicts_committed(const struct consensus *c, const struct raft_append_entries *append)
+/* Returns whether the committed entry at `index` is known to have another term than `term`. */
+static bool conflicts_with_committed_entry(const struct consensus *c, raft_index index, raft_term term)
 {
-    raft_index committed = raft_commit_index(&c->raft);
-    uint64_t own = append->prev_log_index <= committed ? consensus_term_of(c, append->prev_log_index) : 0;
-    bool differs = own != 0 && own != append->prev_log_term;
-
-    for (unsigned i = 0; i < append->n_entries && append->prev_log_index + 1 + i <= committed && !differs; i++) {
-        own = consensus_term_of(c, append->prev_log_index + 1 + i);
-        differs = own != 0 && own != append->entries[i].term;
+    if (index > raft_commit_index(&c->raft)) {
+        return false;
     }
-    return differs || (append->prev_log_index == 0 && append->n_entries > 0 && append->entries[0].type != RAFT_CHANGE);
+    uint64_t own_term = consensus_term_of(c, index);
+    return own_term != 0 && own_term != term;
 }
 
-/* The same of a snapshot: it would take the place of what is committed. */
-static bool replaces_committed(const struct consensus *c, const struct raft_install_snapshot *install)
+/* Committed entries never change. A leader whose log contradicts them was elected by a vote that should not
+ * have been granted, and libraft would shut this server down. */
+static bool append_contradicts_committed_log(const struct consensus *c,
+                                             const struct raft_append_entries *append)
 {
-    uint64_t own = install->last_index <= raft_commit_index(&c->raft) ? consensus_term_of(c, install->last_index) : 0;
+    const raft_index committed = raft_commit_index(&c->raft);
 
-    return own != 0 && own != install->last_term;
+    if (conflicts_with_committed_entry(c, append->prev_log_index, append->prev_log_term)) {
+        return true;
+    }
+    for (unsigned i = 0; i < append->n_entries && append->prev_log_index + 1 + i <= committed; i++) {
+        if (conflicts_with_committed_entry(c, append->prev_log_index + 1 + i, append->entries[i].term)) {
+            return true;
+        }
+    }
+    /* The first entry of a log must be the configuration that bootstraps the cluster. */
+    return append->prev_log_index == 0 && append->n_entries > 0 && append->entries[0].type != RAFT_CHANGE;
 }
 
-static raft_term term_of(const struct raft_message *message)
+static raft_term get_message_term(const struct raft_message *message)
 {
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:
@@ -49,88 +55,138 @@ static raft_term term_of(const struct raft_message *message)
         return message->request_vote_result.term;
     case RAFT_TIMEOUT_NOW:
         return message->timeout_now.term;
-    default:
-        return 0;
     }
+    return 0;
 }
 
-#define TERMS_AHEAD ((raft_term)1 << 24)    /* 19 days of ten elections a second */
-#define INDEXES_AHEAD ((raft_index)1 << 36) /* two years of a thousand entries a second */
+#define TERMS_AHEAD_MAX ((raft_term)1 << 24)    /* 19 days of ten elections a second */
+#define INDEXES_AHEAD_MAX ((raft_index)1 << 36) /* two years of a thousand entries a second */
 
-/* Terms and indexes grow by one. Who says one that is far ahead would have the servers use up those that there are: after the last one there is no
- * election, or no entry, any more. A server that has no log yet believes any. */
-static bool is_far(const struct consensus *c, const struct raft_message *message)
+/* Returns whether a message has a term or index implausibly far ahead. Both grow in steps of one, so
+ * accepting such a value could exhaust their range and prevent all further elections or entries. A server
+ * without a log accepts any value. */
+static bool is_implausibly_far_ahead(const struct consensus *c, const struct raft_message *message)
 {
-    raft_index index = message->type == RAFT_INSTALL_SNAPSHOT ? message->install_snapshot.last_index : 0;
-
-    return c->raft.configuration.n > 0 &&
-           (term_of(message) > raft_current_term(&c->raft) + TERMS_AHEAD || index > consensus_log_last(&c->log) + INDEXES_AHEAD);
+    if (c->raft.configuration.n == 0) {
+        return false;
+    }
+    if (get_message_term(message) > raft_current_term(&c->raft) + TERMS_AHEAD_MAX) {
+        return true;
+    }
+    return message->type == RAFT_INSTALL_SNAPSHOT &&
+           message->install_snapshot.last_index > consensus_log_last(&c->log) + INDEXES_AHEAD_MAX;
 }
 
-/* What no sound peer sends, or what is so late that it means nothing any more, and what the library would answer with an
- * assertion, a leak, or (its assertions are compiled out in the distribution) a log in disorder. */
-bool consensus_is_impossible(const struct consensus *c, uint64_t from, const struct raft_message *message)
+/* A rejection of entries that the follower has already acknowledged is older than that acknowledgement. */
+static bool is_outdated_rejection(const struct consensus *c, uint64_t from,
+                                  const struct raft_append_entries_result *result)
 {
     raft_index match = 0;
-    bool leads = c->raft.state == RAFT_LEADER;
 
-    if (is_far(c, message)) {
+    if (result->rejected == 0 || c->raft.state != RAFT_LEADER ||
+        result->term != raft_current_term(&c->raft)) {
+        return false;
+    }
+    if (raft_match_index(&c->raft, from, &match) != 0) {
+        return false;
+    }
+    return result->last_log_index < match || result->rejected <= match;
+}
+
+/* Returns whether a message cannot come from a correct peer, or is too old to mean anything. libraft would
+ * react to it with a failed assertion, a memory leak or a corrupt log. */
+bool consensus_is_impossible(const struct consensus *c, uint64_t from, const struct raft_message *message)
+{
+    bool is_leader = c->raft.state == RAFT_LEADER;
+
+    if (is_implausibly_far_ahead(c, message)) {
         return true;
     }
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:
-        /* A second leader of the term. */
-        return (leads && message->append_entries.term == raft_current_term(&c->raft)) ||
-               contradicts_committed(c, &message->append_entries);
+        /* A term cannot have a second leader. */
+        return (is_leader && message->append_entries.term == raft_current_term(&c->raft)) ||
+               append_contradicts_committed_log(c, &message->append_entries);
     case RAFT_INSTALL_SNAPSHOT:
-        /* While one is being installed the library neither takes nor frees a second. */
-        return (leads && message->install_snapshot.term == raft_current_term(&c->raft)) ||
-               c->raft.snapshot.installing || replaces_committed(c, &message->install_snapshot);
+        /* While libraft installs a snapshot, it neither accepts nor frees a second one. */
+        return (is_leader && message->install_snapshot.term == raft_current_term(&c->raft)) ||
+               c->raft.snapshot.installing ||
+               conflicts_with_committed_entry(c, message->install_snapshot.last_index,
+                                              message->install_snapshot.last_term);
     case RAFT_APPEND_ENTRIES_RESULT:
-        /* A rejection below what the server has acknowledged is older than the acknowledgement. */
-        return message->append_entries_result.rejected > 0 && leads &&
-               message->append_entries_result.term == raft_current_term(&c->raft) &&
-               raft_match_index(&c->raft, from, &match) == 0 &&
-               (message->append_entries_result.last_log_index < match ||
-                message->append_entries_result.rejected <= match);
+        return is_outdated_rejection(c, from, &message->append_entries_result);
     case RAFT_REQUEST_VOTE:
         return message->request_vote.candidate_id != from;
     case RAFT_REQUEST_VOTE_RESULT:
-        /* Only who is a candidate still wants to know. The library asks what kind of vote the candidate wanted before it asks whether
-         * it is one, and finds a part of the leader's address there in a follower: for one address in sixteen that made a
-         * follower take the term of a late answer, and depose its leader. */
+        /* Only a candidate may get a vote result. libraft reads the candidate's pre-vote flag before it
+         * checks its state, and in a follower that memory holds part of the leader's address. For one address
+         * in sixteen, a follower then adopted the term of a late reply and deposed its leader. */
         return c->raft.state != RAFT_CANDIDATE ||
                (message->request_vote_result.pre_vote && message->request_vote_result.vote_granted &&
                 message->request_vote_result.term > raft_current_term(&c->raft) + 1);
     case RAFT_TIMEOUT_NOW:
-    default:
         return false;
     }
+    return false;
 }
 
 uint64_t consensus_leader_term(const struct raft_message *message)
 {
-    return message->type == RAFT_APPEND_ENTRIES || message->type == RAFT_INSTALL_SNAPSHOT ? term_of(message) : 0;
+    switch (message->type) {
+    case RAFT_APPEND_ENTRIES:
+    case RAFT_INSTALL_SNAPSHOT:
+        return get_message_term(message);
+    case RAFT_APPEND_ENTRIES_RESULT:
+    case RAFT_REQUEST_VOTE:
+    case RAFT_REQUEST_VOTE_RESULT:
+    case RAFT_TIMEOUT_NOW:
+        break;
+    }
+    return 0;
 }
 
-/* Entries that are in the log, and stay there, were asked about when they came. */
-bool consensus_is_sound(const struct consensus *c, const struct raft_message *message)
+static bool is_snapshot_valid(const struct consensus *c, const struct raft_install_snapshot *install)
 {
-    const struct raft_append_entries *append = &message->append_entries;
-    const struct raft_install_snapshot *install = &message->install_snapshot;
-    bool stays = true;
-
-    if (message->type == RAFT_INSTALL_SNAPSHOT) {
-        return install->last_index <= raft_commit_index(&c->raft) || c->ops->sound_snapshot == NULL ||
-               c->ops->sound_snapshot(c->ud, install->last_index, install->data.base, install->data.len);
+    if (install->last_index <= raft_commit_index(&c->raft) || c->ops->sound_snapshot == NULL) {
+        return true;
     }
-    for (unsigned i = 0; message->type == RAFT_APPEND_ENTRIES && c->ops->sound_command != NULL && i < append->n_entries; i++) {
+    return c->ops->sound_snapshot(c->ud, install->last_index, install->data.base, install->data.len);
+}
+
+/* Leading entries that are already in the log were validated when they first arrived, and are skipped. */
+static bool are_new_commands_valid(const struct consensus *c, const struct raft_append_entries *append)
+{
+    bool is_new = false;
+
+    if (c->ops->sound_command == NULL) {
+        return true;
+    }
+    for (unsigned i = 0; i < append->n_entries; i++) {
         const struct raft_entry *entry = &append->entries[i];
         uint64_t index = append->prev_log_index + 1 + i;
-        stays = stays && consensus_term_of(c, index) == entry->term;
-        if (entry->type == RAFT_COMMAND && !stays && !c->ops->sound_command(c->ud, index, entry->buf.base, entry->buf.len)) {
+        if (!is_new && consensus_term_of(c, index) != entry->term) {
+            is_new = true;
+        }
+        if (is_new && entry->type == RAFT_COMMAND &&
+            !c->ops->sound_command(c->ud, index, entry->buf.base, entry->buf.len)) {
             return false;
         }
+    }
+    return true;
+}
+
+bool consensus_is_sound(const struct consensus *c, const struct raft_message *message)
+{
+    switch (message->type) {
+    case RAFT_INSTALL_SNAPSHOT:
+        return is_snapshot_valid(c, &message->install_snapshot);
+    case RAFT_APPEND_ENTRIES:
+        return are_new_commands_valid(c, &message->append_entries);
+    case RAFT_APPEND_ENTRIES_RESULT:
+    case RAFT_REQUEST_VOTE:
+    case RAFT_REQUEST_VOTE_RESULT:
+    case RAFT_TIMEOUT_NOW:
+        break;
     }
     return true;
 }

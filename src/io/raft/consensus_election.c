@@ -1,10 +1,10 @@
 /* Elections on slow disks.
  *
- * A vote counts only when it is on the voter's disk, and a sync may take much longer than the election timeout.
- * The library's timers do not know that, and would start a new term before any vote has arrived. So:
+ * A vote counts only when it is on the voter's disk, and a sync may take much longer than the election
+ * timeout. The library's timers do not know that, and would start a new term before any vote has arrived. So:
  *
- * - A candidate requests votes while it writes its own, which also keeps two candidates from splitting the vote
- *   for the length of a sync. It counts the replies only when its own vote is on disk.
+ * - A candidate requests votes while it writes its own, which also keeps two candidates from splitting the
+ * vote for the length of a sync. It counts the replies only when its own vote is on disk.
  * - While a server writes its term or vote, its election timer is stopped, and it ignores pre-votes.
  * - A candidate stays in its term, and repeats its request, until a majority of the voters has replied.
  * - A candidate that loses several terms in sequence waits twice as long in each of them.
@@ -28,7 +28,7 @@ static bool is_collecting_votes(const struct consensus *c)
            c->election.request.term == raft_current_term(&c->raft);
 }
 
-static bool has_replied(const struct consensus_election *election, uint64_t id)
+static bool voter_has_replied(const struct consensus_election *election, uint64_t id)
 {
     for (unsigned i = 0; i < election->n_replies; i++) {
         if (election->replies[i].from == id) {
@@ -57,8 +57,8 @@ void consensus_election_note_request(struct consensus *c, const struct raft_requ
     if (request->pre_vote || request->term == election->request.term) {
         return;
     }
-    if (election->request.term != 0 && election->request.term + 1 == request->term && c->led_ms < election->started_ms &&
-        c->stats.elections == election->n_won_before) {
+    if (election->request.term != 0 && election->request.term + 1 == request->term &&
+        c->led_ms < election->started_ms && c->stats.elections == election->n_won_before) {
         election->n_lost++;
     } else {
         election->n_lost = 0;
@@ -85,8 +85,9 @@ bool consensus_election_intercept(struct consensus *c, uint64_t from, const stru
     if (result->pre_vote || result->term != election->request.term) {
         return false;
     }
-    if (!has_replied(election, from) && election->n_replies < LENGTH(election->replies)) {
-        election->replies[election->n_replies] = (struct consensus_vote_reply){.from = from, .result = *result};
+    if (!voter_has_replied(election, from) && election->n_replies < LENGTH(election->replies)) {
+        election->replies[election->n_replies] =
+            (struct consensus_vote_reply){.from = from, .result = *result};
         election->n_replies++;
     }
     return true;
@@ -107,7 +108,7 @@ bool consensus_election_count_vote(struct consensus *c)
         .request_vote_result = reply->result,
     };
     election->n_counted++;
-    /* An error is fatal, and the pump sees that. */
+    /* An error here is fatal, and consensus_pump() reports it. */
     (void)!consensus_step_message(c, &message, NULL);
     return true;
 }
@@ -125,7 +126,7 @@ static bool should_keep_term(const struct consensus *c)
             continue;
         }
         n_voters++;
-        if (server->id != c->raft.id && !has_replied(election, server->id)) {
+        if (server->id != c->raft.id && !voter_has_replied(election, server->id)) {
             n_missing++;
         }
     }
@@ -146,7 +147,8 @@ bool consensus_election_extend(struct consensus *c)
     }
     for (unsigned i = 0; i < c->raft.configuration.n; i++) {
         const struct raft_server *server = &c->raft.configuration.servers[i];
-        if (server->role != RAFT_VOTER || server->id == c->raft.id || has_replied(&c->election, server->id)) {
+        if (server->role != RAFT_VOTER || server->id == c->raft.id ||
+            voter_has_replied(&c->election, server->id)) {
             continue;
         }
         struct raft_message message = {

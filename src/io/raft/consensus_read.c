@@ -1,35 +1,38 @@
+/* Linearizable reads with Raft's read index (Ongaro's dissertation, 6.4).
+ *
+ * A leader's commit index covers every acknowledged write, provided that it is still the leader. To confirm
+ * that, it sends a request to the other voters: if a majority is still in its term, no other leader has been
+ * elected. Requests are numbered in rounds, because a reply to an earlier request proves nothing. A leader
+ * that was suspended finds only replies to old rounds when it resumes.
+ *
+ * consensus_read() starts a round, and the callback `confirmed` reports its end. If a message is lost, the
+ * round is repeated with the next heartbeat. If there is a newer leader, the voters reply with its term, and
+ * the callback `role` reports the change. If some members do not know these messages (format 1), the leader
+ * commits a barrier entry instead. */
+
 #include "io/raft/consensus_private.h"
 
 #include "wire/read_round.h"
 
-/* Raft's read index (dissertation, 6.4): what a leader has committed when it is asked is all that had been acknowledged by then,
- * if it still was the leader. It was when a majority of the voters, asked after that, is still in its term: who had elected another one
- * would be in a later term. An answer to a question of before says nothing, so rounds are counted. A leader that was
- * stopped finds answers to old rounds when it goes on, and none to the new one.
- *
- * Happy path: consensus_read() -> questions to the other voters -> their answers -> `confirmed`. Failure modes: a question or
- * answer is lost: the same round is asked again with the next heartbeat; another one leads: whoever is asked tells the
- * later term, and `role` says the rest; members that do not know these messages yet (format 1): an entry without a command has to be
- * committed instead. */
-
-static void ask(struct consensus *c)
+static void send_read_requests(struct consensus *c)
 {
-    struct read_round question = {.term = raft_current_term(&c->raft), .round = c->read_round};
+    struct read_round request = {.term = raft_current_term(&c->raft), .round = c->read_round};
     uint8_t frame[READ_ROUND_SIZE];
 
-    read_round_encode(&question, frame);
+    read_round_encode(&request, frame);
     FOR_FIRST(server, c->raft.configuration.servers, c->raft.configuration.n) {
         const struct consensus_follower *follower = consensus_follower(c, server->id);
-        if (server->role == RAFT_VOTER && server->id != c->raft.id && (follower == NULL || follower->read_round < c->read_round)) {
+        if (server->role == RAFT_VOTER && server->id != c->raft.id &&
+            (follower == NULL || follower->read_round < c->read_round)) {
             consensus_post_bytes(c, server->id, frame, sizeof frame);
         }
     }
 }
 
-/* The newest round that a majority of the voters has answered. */
-static void count(struct consensus *c)
+/* Advances c->read_confirmed to the newest round that a majority of the voters has acknowledged. */
+static void update_confirmed_round(struct consensus *c)
 {
-    uint64_t rounds[CONSENSUS_SERVERS_MAX];
+    uint64_t rounds[CONSENSUS_SERVERS_MAX]; /* sorted, the newest first */
     unsigned n = 0;
 
     for (unsigned i = 0; i < c->raft.configuration.n && n < CONSENSUS_SERVERS_MAX; i++) {
@@ -37,9 +40,13 @@ static void count(struct consensus *c)
         if (server->role != RAFT_VOTER) {
             continue;
         }
-        const struct consensus_follower *follower = server->id == c->raft.id ? NULL : consensus_follower(c, server->id);
-        uint64_t round = server->id == c->raft.id ? c->read_round : follower == NULL ? 0 : follower->read_round;
-        unsigned at = n++;
+        uint64_t round = c->read_round;
+        if (server->id != c->raft.id) {
+            const struct consensus_follower *follower = consensus_follower(c, server->id);
+            round = follower == NULL ? 0 : follower->read_round;
+        }
+        unsigned at = n;
+        n++;
         for (; at > 0 && rounds[at - 1] < round; at--) {
             rounds[at] = rounds[at - 1];
         }
@@ -52,13 +59,17 @@ static void count(struct consensus *c)
     }
 }
 
-/* One entry at a time: whoever asks while it is on its way waits for the next one. */
-static void commit_instead(struct consensus *c)
+/* Confirms the current round by committing a barrier entry. Only one barrier is in flight at a time, so a
+ * round that begins meanwhile waits for the next barrier. */
+static void append_read_barrier(struct consensus *c)
 {
     uint64_t zero = 0;
 
-    if (c->read_barrier == 0 && c->read_confirmed < c->read_round &&
-        consensus_append(c, RAFT_BARRIER, &zero, sizeof zero) == 0) {
+    if (c->read_barrier != 0 || c->read_confirmed >= c->read_round) {
+        return;
+    }
+    /* After an error, consensus_read_again() tries again with the next heartbeat. */
+    if (consensus_append(c, RAFT_BARRIER, &zero, sizeof zero) == 0) {
         c->read_barrier = consensus_log_last(&c->log);
         c->read_barrier_round = c->read_round;
     }
@@ -68,10 +79,10 @@ uint64_t consensus_read_begin(struct consensus *c)
 {
     c->read_round++;
     if (c->reads) {
-        ask(c);
-        count(c); /* the only voter is a majority */
+        send_read_requests(c);
+        update_confirmed_round(c); /* A single voter is a majority by itself. */
     } else {
-        commit_instead(c);
+        append_read_barrier(c);
     }
     return c->read_round;
 }
@@ -82,9 +93,9 @@ void consensus_read_again(struct consensus *c)
         return;
     }
     if (c->reads) {
-        ask(c);
+        send_read_requests(c);
     } else {
-        commit_instead(c);
+        append_read_barrier(c);
     }
 }
 
@@ -94,28 +105,43 @@ void consensus_read_applied(struct consensus *c)
         c->read_barrier = 0;
         c->read_confirmed = c->read_barrier_round;
         c->read_news = true;
-        commit_instead(c);
+        append_read_barrier(c);
+    }
+}
+
+static void handle_read_request(struct consensus *c, uint64_t from, const struct read_round *request)
+{
+    uint64_t term = raft_current_term(&c->raft);
+
+    if (request->term < term) {
+        consensus_refuse(c, from);
+    } else if (request->term == term && c->raft.state != RAFT_LEADER) {
+        struct read_round reply = {.answer = true, .term = term, .round = request->round};
+        uint8_t frame[READ_ROUND_SIZE];
+        read_round_encode(&reply, frame);
+        consensus_post_bytes(c, from, frame, sizeof frame);
+    }
+}
+
+static void handle_read_reply(struct consensus *c, uint64_t from, const struct read_round *reply)
+{
+    if (reply->term != raft_current_term(&c->raft) || c->raft.state != RAFT_LEADER ||
+        consensus_server(c, from) == NULL) {
+        return;
+    }
+    struct consensus_follower *follower = consensus_follower(c, from);
+    if (follower != NULL && reply->round <= c->read_round && reply->round > follower->read_round) {
+        follower->read_round = reply->round;
+        update_confirmed_round(c);
     }
 }
 
 void consensus_read_received(struct consensus *c, uint64_t from, const struct read_round *message)
 {
-    const struct raft_server *server = consensus_server(c, from);
-    uint64_t term = raft_current_term(&c->raft);
-
-    if (!message->answer && message->term < term) {
-        consensus_refuse(c, from);
-    } else if (!message->answer && message->term == term && c->raft.state != RAFT_LEADER) {
-        struct read_round answer = {.answer = true, .term = term, .round = message->round};
-        uint8_t frame[READ_ROUND_SIZE];
-        read_round_encode(&answer, frame);
-        consensus_post_bytes(c, from, frame, sizeof frame);
-    } else if (message->answer && message->term == term && c->raft.state == RAFT_LEADER && server != NULL) {
-        struct consensus_follower *follower = consensus_follower(c, from);
-        if (follower != NULL && message->round <= c->read_round && message->round > follower->read_round) {
-            follower->read_round = message->round;
-            count(c);
-        }
+    if (message->answer) {
+        handle_read_reply(c, from, message);
+    } else {
+        handle_read_request(c, from, message);
     }
 }
 

@@ -1,13 +1,12 @@
+/* Passes events to libraft and applies its updates. This file also has the accessors of struct consensus, and
+ * the early first election after a start. */
 
 #include "io/raft/consensus_private.h"
-
-/* ----------------------------------------------------------------
- * What the consensus knows, and how it ends; nothing here steps the library. */
 
 bool consensus_begin(struct consensus *c, uint64_t now_ms)
 {
     if (!c->started) {
-        abort(); /* consensus_start() first */
+        abort(); /* consensus_start() must be called first. */
     }
     c->now_ms = MAX(now_ms, c->now_ms);
     return !c->dead;
@@ -81,7 +80,10 @@ uint64_t consensus_match(const struct consensus *c, uint64_t id)
 {
     raft_index match = 0;
 
-    return raft_match_index(&c->raft, id, &match) == 0 ? match : 0;
+    if (raft_match_index(&c->raft, id, &match) != 0) {
+        return 0;
+    }
+    return match;
 }
 
 void consensus_stats(const struct consensus *c, struct consensus_stats *ret)
@@ -99,31 +101,30 @@ uint64_t consensus_term_of(const struct consensus *c, uint64_t index)
     return c->snapshot != NULL && c->snapshot->snapshot.index == index ? c->snapshot->snapshot.term : 0;
 }
 
-/* ---------------------------------------------------------------- a step */
-
-/* The way of an event. consensus_step() gives it to the library, whose update is taken over at once and in full:
- * entries into the log in memory, everything for the disk into one job, messages into letters. Then consensus_pump()
- * makes the callbacks, in this order: jobs are given out, letters that wait for no job are sent, changes of role, of
- * the disk and of the state are told, entries applied, a snapshot taken. A callback may call back in; the inner call
- * then only queues, and the outer pump goes on.
+/* consensus_step() passes an event to libraft and applies the whole update at once: entries go to the log in
+ * memory, everything for the disk goes into one job, and messages are queued. Then consensus_pump() makes the
+ * callbacks in this order: it hands out disk jobs, sends the messages that wait for no job, reports changes
+ * of the role, the disk and the state, applies entries, and takes a snapshot. A callback may call into the
+ * module again; the inner call only queues its work, and the outer consensus_pump() does it.
  *
- * Happy path of a command on the leader: submit -> entries in the log, job 7, letters with the entries -> persist(7),
- * send -> [disk] consensus_persisted(7) and [network] a follower's result -> commit, letters that tell it -> apply.
+ * On the leader, a submitted command becomes an entry, a disk job and messages. When consensus_persisted()
+ * and a majority of the followers have acknowledged the entry, it is committed, the followers are notified,
+ * and it is applied.
  *
- * Failure modes: a job that failed, or an error of the library, is fatal: term, vote and log in memory are ahead of the
- * disk then, and nothing may rest on them. A lost message costs a heartbeat. A slow disk holds back votes and
- * what rests on a new term; these letters are bounded and count as lost above that.
+ * A failed job or an error of libraft is fatal, because term, vote and log in memory are then ahead of the
+ * disk. A lost message costs one heartbeat interval. A slow disk delays votes and the messages of a new term;
+ * their queue is bounded, and further ones count as lost.
  *
- * What is written: entries carry the number of the job that writes them, and are said to be stored when that very
- * job is done. The library's own glue compares terms instead, and takes an older job for the newer one when an entry was
- * cut off and came back. */
+ * Each entry carries the number of the job that writes it, and counts as stored only when that job is done.
+ * libraft's own I/O layer compares terms instead, and so mistakes an older job for a newer one when an entry
+ * was truncated and appended again. */
 
 _Static_assert((int)RAFT_COMMAND == (int)CONSENSUS_COMMAND && (int)RAFT_BARRIER == (int)CONSENSUS_BARRIER &&
                    (int)RAFT_CHANGE == (int)CONSENSUS_CHANGE,
                "entry types are the library's");
 _Static_assert(RAFT_VERSION_NUMBER == 2201, "memory ownership and the guards were read at this version");
 
-static int job_entries(struct consensus *c, struct consensus_work *work, uint64_t first, unsigned n)
+static int add_entries_to_job(struct consensus *c, struct consensus_work *work, uint64_t first, unsigned n)
 {
     work->entries = calloc(n, sizeof *work->entries);
     work->blobs = calloc(n, sizeof *work->blobs);
@@ -133,48 +134,65 @@ static int job_entries(struct consensus *c, struct consensus_work *work, uint64_
     for (unsigned i = 0; i < n; i++) {
         const struct consensus_slot *slot = consensus_log_get(&c->log, first + i);
         work->blobs[i] = consensus_blob_ref(slot->blob);
-        work->entries[i] = (struct consensus_entry){
-            .index = first + i, .term = slot->term, .type = slot->type, .data = slot->blob->data, .len = slot->blob->len};
+        work->entries[i] = (struct consensus_entry){.index = first + i,
+                                                    .term = slot->term,
+                                                    .type = slot->type,
+                                                    .data = slot->blob->data,
+                                                    .len = slot->blob->len};
     }
     work->job.entries = work->entries;
     work->job.n_entries = n;
     return 0;
 }
 
-/* The batch is ours to free, whether we were handed it or had submitted it. */
-static int take_entries(struct consensus *c, struct consensus_work *work, struct raft_update *update)
+static int append_update_to_log(struct consensus *c, const struct raft_update *update, uint64_t job_number)
+{
+    for (unsigned i = 0; i < update->entries.n; i++) {
+        const struct raft_entry *entry = &update->entries.batch[i];
+        int err = consensus_log_append(&c->log, entry->term, (enum consensus_entry_type)entry->type,
+                                       entry->buf.base, entry->buf.len, job_number);
+        if (err) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+/* Appends the update's entries to the log and to the disk job. It frees their batch, whether they were
+ * received or submitted here. */
+static int store_new_entries(struct consensus *c, struct consensus_work *work, struct raft_update *update)
 {
     uint64_t first = update->entries.index;
-    bool cut = first <= consensus_log_last(&c->log);
-    int r = 0;
+    bool truncates = first <= consensus_log_last(&c->log);
 
-    if (cut) {
+    if (truncates) {
         work->job.truncate_from = first;
         consensus_log_truncate(&c->log, first);
     }
     if (first != consensus_log_last(&c->log) + 1) {
-        abort(); /* the library's log and ours have come apart */
+        abort(); /* libraft's log and the one in c->log have diverged. */
     }
-    for (unsigned i = 0; i < update->entries.n && r == 0; i++) {
-        const struct raft_entry *entry = &update->entries.batch[i];
-        r = consensus_log_append(&c->log, entry->term, (enum consensus_entry_type)entry->type, entry->buf.base,
-                                 entry->buf.len, work->job.number);
+    int err = append_update_to_log(c, update, work->job.number);
+    if (err == 0) {
+        err = add_entries_to_job(c, work, first, update->entries.n);
     }
-    r = r ? r : job_entries(c, work, first, update->entries.n);
     raft_free(update->entries.batch[0].batch);
-    if (r == 0 && cut) {
+    if (err) {
+        return err;
+    }
+    if (truncates) {
         consensus_configuration_mend(c);
     }
-    return r;
+    return 0;
 }
 
-/* The library also reports an update when it grants the same vote again, which needs no second sync. */
+/* libraft also reports an update when it grants the same vote again, which needs no second sync. */
 static bool vote_has_changed(const struct consensus *c)
 {
     return raft_current_term(&c->raft) != c->queued_term || raft_voted_for(&c->raft) != c->queued_vote;
 }
 
-static int take_writes(struct consensus *c, struct raft_update *update)
+static int queue_disk_job(struct consensus *c, struct raft_update *update)
 {
     struct consensus_work *work = consensus_work_new(c);
 
@@ -192,55 +210,65 @@ static int take_writes(struct consensus *c, struct raft_update *update)
     if (update->flags & (RAFT_UPDATE_SNAPSHOT)) {
         consensus_install(c, work, update);
     }
-    if (update->flags & (RAFT_UPDATE_ENTRIES) && take_entries(c, work, update) < 0) {
+    if (update->flags & (RAFT_UPDATE_ENTRIES) && store_new_entries(c, work, update) < 0) {
         consensus_die(c, -ENOMEM, "no memory for entries");
     }
     return c->dead ? -EIO : 0;
 }
 
-static void take_state(struct consensus *c, const struct raft_update *update)
+static void handle_role_change(struct consensus *c, const struct raft_update *update)
 {
     c->barrier = 0;
     c->barrier_due = false;
     memset(c->followers, 0, sizeof c->followers);
-    /* Rounds of reads go on over the leaderships of a run, so that an answer of an earlier one is never taken for one of this. */
+    /* The numbers of read rounds continue across terms, so a reply to an earlier leadership never confirms a
+     * new round. */
     c->read_confirmed = c->read_round;
     c->read_barrier = 0;
     if (c->raft.state == RAFT_LEADER) {
         c->stats.elections++;
-        /* The library writes a first entry of its own only when it does not know everything to be committed. */
+        /* libraft appends a barrier entry for a new leader only if some entries may be uncommitted. */
         c->barrier = update->flags & (RAFT_UPDATE_ENTRIES) ? update->entries.index : 0;
         c->barrier_due = c->barrier == 0;
     }
 }
 
-/* A leader tells at once what is committed, mostly to servers that have acknowledged the same entries a moment before. Their answer would be
- * the same again. Heartbeats, which tell nothing new, are always answered. */
-static bool was_answered(const struct consensus *c, const struct raft_event *event, const struct raft_update *update,
-                         const struct raft_message *message)
+/* Returns whether a message only repeats this follower's last acknowledgement. A leader announces a new
+ * commit index at once, mostly to followers that have just acknowledged the same entries. A heartbeat that
+ * does not advance the commit index always gets a reply. */
+static bool is_redundant_ack(const struct consensus *c, const struct raft_event *event,
+                             const struct raft_update *update, const struct raft_message *message)
 {
-    const struct raft_append_entries_result *answer = &message->append_entries_result;
-
-    return event->type == RAFT_RECEIVE && event->receive.message->type == RAFT_APPEND_ENTRIES &&
-           event->receive.message->append_entries.n_entries == 0 && (update->flags & (RAFT_UPDATE_COMMIT_INDEX)) != 0 &&
-           message->type == RAFT_APPEND_ENTRIES_RESULT && answer->rejected == 0 && c->answer.rejected == 0 &&
-           answer->term == c->answer.term && answer->last_log_index == c->answer.last_log_index &&
+    if (event->type != RAFT_RECEIVE || event->receive.message->type != RAFT_APPEND_ENTRIES) {
+        return false;
+    }
+    if (event->receive.message->append_entries.n_entries != 0 ||
+        !(update->flags & (RAFT_UPDATE_COMMIT_INDEX))) {
+        return false;
+    }
+    if (message->type != RAFT_APPEND_ENTRIES_RESULT) {
+        return false;
+    }
+    const struct raft_append_entries_result *ack = &message->append_entries_result;
+    return ack->rejected == 0 && c->answer.rejected == 0 && ack->term == c->answer.term &&
+           ack->last_log_index == c->answer.last_log_index &&
            c->now_ms - c->answer_ms < c->options.heartbeat_ms / 2;
 }
 
-static void take_update(struct consensus *c, const struct raft_event *event, struct raft_update *update)
+static void apply_raft_update(struct consensus *c, const struct raft_event *event, struct raft_update *update)
 {
-    bool writes = vote_has_changed(c) || (update->flags & ((RAFT_UPDATE_ENTRIES) | (RAFT_UPDATE_SNAPSHOT))) != 0;
+    bool writes =
+        vote_has_changed(c) || (update->flags & ((RAFT_UPDATE_ENTRIES) | (RAFT_UPDATE_SNAPSHOT))) != 0;
 
-    if (writes && take_writes(c, update) < 0) {
+    if (writes && queue_disk_job(c, update) < 0) {
         return;
     }
     if (update->flags & (RAFT_UPDATE_STATE)) {
-        take_state(c, update);
+        handle_role_change(c, update);
     }
     if (update->flags & (RAFT_UPDATE_MESSAGES)) {
         for (unsigned i = 0; i < update->messages.n; i++) {
-            if (!was_answered(c, event, update, &update->messages.batch[i])) {
+            if (!is_redundant_ack(c, event, update, &update->messages.batch[i])) {
                 consensus_post(c, &update->messages.batch[i]);
             }
         }
@@ -258,19 +286,19 @@ int consensus_step(struct consensus *c, struct raft_event *event)
 
     event->time = c->now_ms;
     event->capacity = CAPACITY;
-    int rv = raft_step(&c->raft, event, &update);
-    if (rv == 0) {
-        take_update(c, event, &update);
+    int err = raft_step(&c->raft, event, &update);
+    if (err == 0) {
+        apply_raft_update(c, event, &update);
     }
-    return rv;
+    return err;
 }
 
 int consensus_step_or_die(struct consensus *c, struct raft_event *event, const char *what)
 {
-    int rv = consensus_step(c, event);
+    int err = consensus_step(c, event);
 
-    if (rv != 0) {
-        consensus_die(c, rv == RAFT_NOMEM ? -ENOMEM : -ENOTRECOVERABLE, what);
+    if (err != 0) {
+        consensus_die(c, err == RAFT_NOMEM ? -ENOMEM : -ENOTRECOVERABLE, what);
     }
     return c->dead ? -EIO : 0;
 }
@@ -290,26 +318,29 @@ int consensus_append(struct consensus *c, enum raft_entry_type type, const void 
     entry.buf = (struct raft_buffer){.base = entry.batch, .len = len};
     event.submit.entries = &entry;
     event.submit.n = 1;
-    int rv = consensus_step(c, &event);
-    if (rv != 0) {
+    int err = consensus_step(c, &event);
+    if (err != 0) {
         raft_free(entry.batch);
     }
-    return rv;
+    return err;
 }
 
-/* ----------------------------------------------------------------
- * The first election of a run. Raft has a server wait for a random time before it asks for votes, as there may be a leader that it has not heard
- * yet. Pre-votes disturb no leader, because whoever hears one refuses. So a server asks as soon as it has connections to a majority of the
- * voters: the one with the lowest id at once, each other one a heartbeat after the one before it, as its log may be the only one that is complete.
+/* The first election after a start. In Raft a server waits for a random time before it requests votes,
+ * because there may be a leader that has not reached it yet. But pre-votes cannot disturb a leader, as its
+ * followers reject them. So a server requests pre-votes as soon as it is connected to a majority of the
+ * voters. The server with the lowest id does so at once, and each further one a heartbeat later, because its
+ * log may be the only complete one.
  *
- * This ends when a leader was heard, when a term has begun, or after an election timeout. From then on there are the library's timers alone. */
+ * This phase ends when a leader's message arrives, when a new term begins, or after one election timeout.
+ * From then on only libraft's timers start elections. */
 
-static bool is_over(const struct consensus *c)
+static bool is_first_election_over(const struct consensus *c)
 {
-    return c->raft.state == RAFT_LEADER || consensus_leader(c) != 0 || c->heard_ms != 0 || raft_current_term(&c->raft) != c->first.term;
+    return c->raft.state == RAFT_LEADER || consensus_leader(c) != 0 || c->heard_ms != 0 ||
+           raft_current_term(&c->raft) != c->first.term;
 }
 
-static bool reaches(const struct consensus *c, uint64_t id)
+static bool is_server_connected(const struct consensus *c, uint64_t id)
 {
     for (unsigned i = 0; i < c->first.n_reached; i++) {
         if (c->first.reached[i] == id) {
@@ -329,7 +360,8 @@ void consensus_first_disconnected(struct consensus *c, uint64_t id)
 {
     for (unsigned i = 0; i < c->first.n_reached; i++) {
         if (c->first.reached[i] == id) {
-            c->first.reached[i] = c->first.reached[--c->first.n_reached];
+            c->first.n_reached--;
+            c->first.reached[i] = c->first.reached[c->first.n_reached];
             return;
         }
     }
@@ -338,42 +370,59 @@ void consensus_first_disconnected(struct consensus *c, uint64_t id)
 void consensus_first_connected(struct consensus *c, uint64_t id)
 {
     const struct raft_configuration *configuration = &c->raft.configuration;
-    unsigned voters = 0, reached = 0, before = 0;
+    unsigned n_voters = 0;
+    unsigned n_connected = 0; /* voters, including this server */
+    unsigned n_lower_ids = 0; /* connected voters that request votes before this server */
 
-    if (is_over(c) || reaches(c, id) || c->first.n_reached == CONSENSUS_SERVERS_MAX) {
+    if (is_first_election_over(c) || is_server_connected(c, id) ||
+        c->first.n_reached == CONSENSUS_SERVERS_MAX) {
         return;
     }
-    c->first.reached[c->first.n_reached++] = id;
+    c->first.reached[c->first.n_reached] = id;
+    c->first.n_reached++;
     FOR_FIRST(server, configuration->servers, configuration->n) {
-        bool there = server->role == RAFT_VOTER && (server->id == c->raft.id || reaches(c, server->id));
-        voters += server->role == RAFT_VOTER;
-        reached += there;
-        before += there && server->id < c->raft.id;
+        if (server->role != RAFT_VOTER) {
+            continue;
+        }
+        n_voters++;
+        if (server->id != c->raft.id && !is_server_connected(c, server->id)) {
+            continue;
+        }
+        n_connected++;
+        if (server->id < c->raft.id) {
+            n_lower_ids++;
+        }
     }
-    if (!c->first.asked && raft_role(&c->raft) == RAFT_VOTER && reached > voters / 2) {
-        c->first.since_ms = c->first.ask_ms == UINT64_MAX ? c->now_ms : c->first.since_ms;
-        c->first.ask_ms = c->first.since_ms + (uint64_t)before * c->options.heartbeat_ms;
-        c->first.again_ms = (uint64_t)reached * c->options.heartbeat_ms;
+    if (c->first.asked || raft_role(&c->raft) != RAFT_VOTER || n_connected <= n_voters / 2) {
+        return;
     }
+    if (c->first.ask_ms == UINT64_MAX) {
+        c->first.since_ms = c->now_ms;
+    }
+    c->first.ask_ms = c->first.since_ms + (uint64_t)n_lower_ids * c->options.heartbeat_ms;
+    c->first.again_ms = (uint64_t)n_connected * c->options.heartbeat_ms;
 }
 
 uint64_t consensus_first_due_ms(const struct consensus *c)
 {
-    return is_over(c) ? UINT64_MAX : c->first.ask_ms;
+    return is_first_election_over(c) ? UINT64_MAX : c->first.ask_ms;
 }
 
 void consensus_first_ask(struct consensus *c)
 {
-    unsigned waited = (unsigned)(c->now_ms - c->raft.election_timer_start);
+    unsigned waited_ms = (unsigned)(c->now_ms - c->raft.election_timer_start);
 
     if (c->now_ms < consensus_first_due_ms(c)) {
         return;
     }
+    /* Shortening the timeout to the time that has already passed makes libraft's election timer expire now.
+     */
     if (c->raft.state == RAFT_FOLLOWER) {
-        c->raft.follower_state.randomized_election_timeout = waited;
+        c->raft.follower_state.randomized_election_timeout = waited_ms;
     } else {
-        c->raft.candidate_state.randomized_election_timeout = waited;
+        c->raft.candidate_state.randomized_election_timeout = waited_ms;
     }
     c->first.asked = true;
-    c->first.ask_ms = c->now_ms < c->first.since_ms + c->options.election_ms ? c->now_ms + c->first.again_ms : UINT64_MAX;
+    c->first.ask_ms =
+        c->now_ms < c->first.since_ms + c->options.election_ms ? c->now_ms + c->first.again_ms : UINT64_MAX;
 }

@@ -1,3 +1,5 @@
+/* Connects the replicated table to Raft's callbacks. See replica.h. */
+
 #include "io/raft/replica.h"
 
 #include "base/rule.h"
@@ -15,7 +17,7 @@ void replica_start(struct replica *replica, const struct consensus_state *state,
 void replica_disk(struct replica *replica, uint64_t last_term, uint64_t last_index)
 {
     if (last_index < replica->target && RULE(V2_LOWER)) {
-        replica->target = last_index; /* a truncation lowers it (V2) */
+        replica->target = last_index; /* The log was truncated (rule V2). */
     }
     replica->last_term = last_term;
     replica->last_index = last_index;
@@ -37,8 +39,8 @@ struct event replica_disk_event(const struct replica *replica)
     return event;
 }
 
-/* The table's timing is the cluster's, whatever this node's file says. Raft's times may differ between nodes: an election too many
- * is all that could come of it. */
+/* The timing in the table overrides that of this node's file. Raft's timeouts may differ between nodes for a
+ * while, which at worst causes a needless election. */
 int replica_follow_timing(struct replica *replica, const struct table *table, struct consensus *consensus)
 {
     struct timing timing = timing_in_transit(table);
@@ -47,7 +49,10 @@ int replica_follow_timing(struct replica *replica, const struct table *table, st
         return 0;
     }
     replica->timing = timing;
-    return consensus_set_times(consensus, timing.election_ms, timing.interval_ms) != 0 ? -EINVAL : 1;
+    if (consensus_set_times(consensus, timing.election_ms, timing.interval_ms) != 0) {
+        return -EINVAL;
+    }
+    return 1;
 }
 
 struct event replica_role_event(bool leader, uint64_t term, uint64_t leader_id)
@@ -60,7 +65,8 @@ struct event replica_role_event(bool leader, uint64_t term, uint64_t leader_id)
     return event;
 }
 
-void replica_configured(struct table *table, uint64_t index, const struct consensus_server *servers, unsigned n)
+void replica_configured(struct table *table, uint64_t index, const struct consensus_server *servers,
+                        unsigned n)
 {
     struct server list[CONSENSUS_SERVERS_MAX];
 
@@ -70,48 +76,62 @@ void replica_configured(struct table *table, uint64_t index, const struct consen
     table_configure(table, index, list, n);
 }
 
-unsigned replica_servers(const struct consensus *consensus, uint64_t id, const char *name, enum configure_role role,
-                         struct consensus_server servers[CONSENSUS_SERVERS_MAX])
+unsigned replica_servers(const struct consensus *consensus, uint64_t id, const char *name,
+                         enum configure_role role, struct consensus_server servers[CONSENSUS_SERVERS_MAX])
 {
-    unsigned n = consensus_servers(consensus, servers, CONSENSUS_SERVERS_MAX), at = 0;
+    unsigned n = consensus_servers(consensus, servers, CONSENSUS_SERVERS_MAX);
+    unsigned at = 0;
 
     while (at < n && servers[at].id != id) {
         at++;
     }
-    if (role == CONFIGURE_NONE) {
+    switch (role) {
+    case CONFIGURE_NONE:
         if (at < n) {
-            servers[at] = servers[--n];
+            n--;
+            servers[at] = servers[n];
         }
-        return n;
-    }
-    if (at == n && n < CONSENSUS_SERVERS_MAX) {
-        servers[n++] = (struct consensus_server){.id = id, .address = name};
-    }
-    if (at < n) {
-        servers[at].role = role == CONFIGURE_VOTER ? CONSENSUS_VOTER : CONSENSUS_STANDBY;
+        break;
+    case CONFIGURE_STANDBY:
+    case CONFIGURE_VOTER:
+        if (at == n && n < CONSENSUS_SERVERS_MAX) {
+            servers[n] = (struct consensus_server){.id = id, .address = name};
+            n++;
+        }
+        if (at < n) {
+            servers[at].role = role == CONFIGURE_VOTER ? CONSENSUS_VOTER : CONSENSUS_STANDBY;
+        }
+        break;
     }
     return n;
 }
 
 int replica_restore(uint64_t index, const void *data, size_t len, struct table *ret)
 {
-    int r = snapshot_decode(data, len, ret);
+    int err = snapshot_decode(data, len, ret);
 
-    return r == 0 && ret->applied != index ? -EBADMSG : r;
+    if (err != 0) {
+        return err;
+    }
+    return ret->applied == index ? 0 : -EBADMSG;
 }
 
 int replica_snapshot(const struct table *table, void **ret_data, size_t *ret_len)
 {
     size_t len;
-    int r = snapshot_encode(table, NULL, 0, &len);
-    void *data = r == 0 ? malloc(len) : NULL;
 
-    if (r == 0) {
-        r = data == NULL ? -ENOMEM : snapshot_encode(table, data, len, &len);
+    int err = snapshot_encode(table, NULL, 0, &len);
+    if (err != 0) {
+        return err;
     }
-    if (r != 0) {
+    void *data = malloc(len);
+    if (data == NULL) {
+        return -ENOMEM;
+    }
+    err = snapshot_encode(table, data, len, &len);
+    if (err != 0) {
         free(data);
-        return r;
+        return err;
     }
     *ret_data = data;
     *ret_len = len;

@@ -1,44 +1,60 @@
 #ifndef VIPD_IO_REPLICA_H
 #define VIPD_IO_REPLICA_H
 
-/* The table as the state machine of Raft, without a clock, disk or network: how far this node is, its snapshots, the configuration.
- * The daemon (daemon/fsm.c) and the simulator (tests/sim/fsm.c) do with it what their consensus_ops ask for. */
+/* The replicated table as Raft's state machine: this node's progress, snapshots and the configuration. The
+ * module does no I/O and reads no clock. The daemon and the simulator both implement their consensus_ops with
+ * it. */
 
 #include "io/raft/consensus.h"
 #include "ownership/core.h"
 
 struct replica
 {
-    uint64_t last_term, last_index; /* on this node's own disk */
-    uint64_t target;      /* V2: the table must get there; NEVER before Raft has started */
-    bool caught_up;       /* ... and has; the owner sets it, when it has done what comes before that */
-    struct timing timing; /* that Raft has */
+    uint64_t last_term, last_index; /* the last entry on this node's own disk */
+    /* The index that the table must reach to be caught up (rule V2 of docs/safety.md). It is NEVER until Raft
+     * has started. */
+    uint64_t target;
+    /* The table has reached `target`. The caller sets this field after its own preparations. */
+    bool caught_up;
+    struct timing timing; /* the timing that Raft currently uses */
 };
 
-/* What the disk had is to be caught up with. `timing`: with which Raft starts. */
+/* Sets the catch-up target to the last index loaded from disk. `timing` is the timing with which Raft starts.
+ */
 void replica_start(struct replica *replica, const struct consensus_state *state, const struct timing *timing);
-/* consensus_ops.disk */
+
+/* Records the last entry on disk, for consensus_ops.disk. A truncation of the log lowers the catch-up target.
+ */
 void replica_disk(struct replica *replica, uint64_t last_term, uint64_t last_index);
-/* Whether the table has got there, and caught_up does not say so yet. */
+
+/* Returns whether the table has reached the catch-up target and replica->caught_up is not set yet. */
 bool replica_arrives(const struct replica *replica, const struct table *table);
-/* EV_DISK, for the core: after each of these. */
+
+/* Returns the EV_DISK event that the core must get after each change of the replica's progress. */
 struct event replica_disk_event(const struct replica *replica);
 
-/* Gives Raft the cluster's times. 1: they are others than before; 0; -errno. */
-NODISCARD int replica_follow_timing(struct replica *replica, const struct table *table, struct consensus *consensus);
+/* Passes the cluster's timing from the table to Raft. Returns 1 if it has changed, 0 if not, or -EINVAL. */
+NODISCARD int replica_follow_timing(struct replica *replica, const struct table *table,
+                                    struct consensus *consensus);
 
-/* EV_ROLE: consensus_ops.role */
+/* Returns the EV_ROLE event for the arguments of consensus_ops.role. */
 struct event replica_role_event(bool leader, uint64_t term, uint64_t leader_id);
 
-/* consensus_ops.configured */
-void replica_configured(struct table *table, uint64_t index, const struct consensus_server *servers, unsigned n);
-/* The servers as they are, with one of them in its new place (ACT_CONFIGURE); how many. `name` is that one's. */
-unsigned replica_servers(const struct consensus *consensus, uint64_t id, const char *name, enum configure_role role,
-                         struct consensus_server servers[CONSENSUS_SERVERS_MAX]);
+/* Applies a committed Raft configuration to the table, for consensus_ops.configured. */
+void replica_configured(struct table *table, uint64_t index, const struct consensus_server *servers,
+                        unsigned n);
 
-/* consensus_ops.restore, into an empty table; as snapshot_decode(), and -EBADMSG: of another index. */
+/* Builds the configuration for an ACT_CONFIGURE: the current servers, with the server `id` added, removed or
+ * given a new role. `name` is the address of an added server. Returns the number of servers. */
+unsigned replica_servers(const struct consensus *consensus, uint64_t id, const char *name,
+                         enum configure_role role, struct consensus_server servers[CONSENSUS_SERVERS_MAX]);
+
+/* Decodes a snapshot into an empty table, for consensus_ops.restore. Returns the result of snapshot_decode(),
+ * or -EBADMSG if the snapshot has another index. */
 NODISCARD int replica_restore(uint64_t index, const void *data, size_t len, struct table *ret);
-/* consensus_ops.snapshot */
+
+/* Encodes the table, for consensus_ops.snapshot. Returns 0, -ENOMEM or an error of snapshot_encode(). The
+ * caller frees *ret_data. */
 NODISCARD int replica_snapshot(const struct table *table, void **ret_data, size_t *ret_len);
 
 #endif
