@@ -1,4 +1,4 @@
-/* io/peers/credential: a node's own key pair. */
+/* Tests io/peers/credential.h: a node's key pair and its signatures. */
 
 #include <errno.h>
 #include <setjmp.h>
@@ -10,44 +10,46 @@
 
 #include "io/peers/credential.h"
 
-static struct credential *fresh(void)
+static struct credential *generate_credential(void)
 {
     struct credential *credential = NULL;
-    uint8_t kept[CREDENTIAL_PRIVATE_MAX];
+    uint8_t der[CREDENTIAL_PRIVATE_MAX];
     size_t len;
 
-    assert_int_equal(credential_make(kept, &len), 0);
-    assert_int_equal(credential_open(&credential, kept, len), 0);
+    assert_int_equal(credential_make(der, &len), 0);
+    assert_int_equal(credential_open(&credential, der, len), 0);
     return credential;
 }
 
-static void what_is_kept_is_the_same_credential_again(void **state)
+static void test_stored_key_loads_as_same_credential(void **state)
 {
     struct credential *a, *again;
-    uint8_t kept[CREDENTIAL_PRIVATE_MAX];
+    uint8_t der[CREDENTIAL_PRIVATE_MAX];
     size_t len;
 
-    for (int i = 0; i < 8; i++) { /* the sign of the point is either */
-        assert_int_equal(credential_make(kept, &len), 0);
-        assert_int_equal(credential_open(&a, kept, len), 0);
-        assert_int_equal(credential_open(&again, kept, len), 0);
+    for (int i = 0; i < 8; i++) { /* Several keys cover both parities of the public point. */
+        assert_int_equal(credential_make(der, &len), 0);
+        assert_int_equal(credential_open(&a, der, len), 0);
+        assert_int_equal(credential_open(&again, der, len), 0);
         assert_memory_equal(credential_public(a), credential_public(again), CREDENTIAL_SIZE);
         assert_true(credential_public(a)[0] == 2 || credential_public(a)[0] == 3);
         credential_close(a);
         credential_close(again);
     }
-    assert_int_equal(credential_open(&a, kept, len - 1), -EBADMSG);
-    assert_int_equal(credential_open(&a, kept, 0), -EBADMSG);
+    assert_int_equal(credential_open(&a, der, len - 1), -EBADMSG);
+    assert_int_equal(credential_open(&a, der, 0), -EBADMSG);
     credential_close(NULL);
 }
 
-static void only_the_private_half_signs(void **state)
+static void test_signature_verifies_only_for_its_key_and_data(void **state)
 {
-    struct credential *a = fresh(), *b = fresh();
-    uint8_t proof[PROOF_MAX], none[CREDENTIAL_SIZE] = {0};
+    struct credential *a = generate_credential();
+    struct credential *b = generate_credential();
+    uint8_t proof[PROOF_MAX];
+    uint8_t none[CREDENTIAL_SIZE] = {0};
     size_t len;
 
-    for (int i = 0; i < 32; i++) { /* signatures are of several lengths */
+    for (int i = 0; i < 32; i++) { /* DER signatures vary in length. */
         assert_int_equal(credential_sign(a, "this", 4, proof, &len), 0);
         assert_true(len > 0 && len <= PROOF_MAX);
         assert_true(credential_signed(credential_public(a), "this", 4, proof, len));
@@ -66,8 +68,8 @@ static void only_the_private_half_signs(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_kept_is_the_same_credential_again),
-        cmocka_unit_test(only_the_private_half_signs),
+        cmocka_unit_test(test_stored_key_loads_as_same_credential),
+        cmocka_unit_test(test_signature_verifies_only_for_its_key_and_data),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

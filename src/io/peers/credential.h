@@ -1,29 +1,37 @@
 #ifndef VIPD_IO_CREDENTIAL_H
 #define VIPD_IO_CREDENTIAL_H
 
-/* A node's own credential: an ECDSA key pair (P-256, SHA-256), by which it proves that it is itself. The public half is in the table
- * (struct node), the private one in the data directory alone. docs/design/identities.md. The code is in tls_key.c. */
+/* A node's credential: an ECDSA key pair (P-256, SHA-256) with which the node proves its identity. The public
+ * key is in the replicated table (struct node), and the private key is only in the node's data directory. See
+ * docs/design/identities.md. The code is in tls_key.c. */
 
 #include "base/base.h"
 #include "table/limits.h"
 
-#define CREDENTIAL_PRIVATE_MAX 256 /* bytes of a private key as it is kept */
+#define CREDENTIAL_PRIVATE_MAX 256 /* maximum size in bytes of a stored private key (DER) */
 
 struct credential;
 
-/* A new one, as it is to be kept. -EIO: the library failed. */
+/* Generates a private key in the form in which it is stored. Returns 0, or -EIO if OpenSSL fails. */
 NODISCARD int credential_make(uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len);
-/* -EBADMSG: that is none. */
-NODISCARD int credential_open(struct credential **ret, const uint8_t *kept, size_t len);
-void credential_close(struct credential *credential); /* NULL is fine */
 
-/* CREDENTIAL_SIZE bytes, never all zero. */
+/* Loads a stored private key. Returns 0, -ENOMEM, or -EBADMSG if the bytes are not a key. The caller frees
+ * *ret with credential_close(). */
+NODISCARD int credential_open(struct credential **ret, const uint8_t *der, size_t len);
+
+/* Frees a credential, which may be NULL. */
+void credential_close(struct credential *credential);
+
+/* Returns the public key: CREDENTIAL_SIZE bytes that are never all zero. The credential owns the memory. */
 const uint8_t *credential_public(const struct credential *credential);
 
-/* Signs; *ret_len bytes, at most PROOF_MAX. -EIO. */
-NODISCARD int credential_sign(const struct credential *credential, const void *data, size_t len, uint8_t ret[PROOF_MAX],
-                              size_t *ret_len);
-/* Whether who has the private half of `public` has signed that. */
-bool credential_signed(const uint8_t public[CREDENTIAL_SIZE], const void *data, size_t len, const uint8_t *proof, size_t proof_len);
+/* Signs `data` with the private key. The signature has *ret_len bytes. Returns 0, or -EIO if OpenSSL fails.
+ */
+NODISCARD int credential_sign(const struct credential *credential, const void *data, size_t len,
+                              uint8_t ret[PROOF_MAX], size_t *ret_len);
+
+/* Returns whether `proof` is a valid signature of `data` for the public key `public`. */
+bool credential_signed(const uint8_t public[CREDENTIAL_SIZE], const void *data, size_t len,
+                       const uint8_t *proof, size_t proof_len);
 
 #endif

@@ -1,40 +1,45 @@
-/* The states of a connection, what its ends say to each other before it is in use, and which hello is acceptable.
+/* The handshake of a connection between nodes: its states, the messages before it becomes active, and the
+ * validation of a hello.
  *
- * Both ends may dial, and do; which connection a pair uses is decided by the end with the
- * lower id alone ("lower" below), so both agree whatever crosses on the way and no established one is given up:
+ * Both nodes of a pair dial. Only the node with the lower id decides which connection the pair uses, so both
+ * agree even if their attempts cross, and an established connection is never given up for a new one.
  *
- *   lower dials    lower: hello ->   higher: hello ->   lower: in use, ping with the link's name ->   higher: in use
- *   higher dials   higher: hello ->  lower: hello ->    higher: ping ->   lower: in use, named ping ->  higher: in use
+ * If the lower node dials, it sends a hello, receives a hello, activates the connection and sends a ping with
+ * a new link id, upon which the higher node activates it too. If the higher node dials, it sends a plain ping
+ * after the two hellos, and the lower node then activates the connection and sends the ping with the link id.
  *
- * Neither end takes a connection into use before it has an answer to something that it sent on it: what a stopped
- * node finds in its backlog when it wakes up never gets that far. Coming to use closes every other connection of the
- * pair. A second one is turned away by the lower end while it has one in use, unless the hello proves that the other
- * end has lost that one: it is of a later run, or it names that very link as its last. */
+ * Neither node activates a connection before it has a reply to something that it has sent on it. So the stale
+ * connections that a suspended node finds in its backlog never become active. Activation closes every other
+ * connection of the pair. While the lower node has an active connection it rejects a second one, unless the
+ * hello proves that the peer has lost the first: the hello is from a later incarnation, or names that link as
+ * its last. */
 
 #include "base/big_endian.h"
 #include "io/peers/credential.h"
 #include "io/peers/private.h"
 
-/* ----------------------------------------------------------------
- * Who is at the other end: each end's hello has the public half of its credential and, signed with the private one, a secret that only
- * the two ends of this TLS session have (RFC 9266). So a proof is worth nothing on any other connection, also for a member that
- * stands between two others. A hello whose proof is wrong counts as one without: the owner judges what that may do. */
+/* Proof of identity: each hello contains the node's public key and a signature of a secret that is exported
+ * from this TLS session (RFC 9266). So a proof is useless on any other connection, even for a member that
+ * relays between two others. A hello with an invalid proof is treated as one without a proof, and the daemon
+ * decides what such a peer may do. */
 
-#define SECRET_SIZE 32
-#define PURPOSE "vipd 1 who speaks" /* the credential signs other things, too */
+#define PROOF_SECRET_SIZE 32
+#define PROOF_PURPOSE "vipd 1 who speaks" /* distinguishes this from other data that the credential signs */
 
 struct signed_secret
 {
-    char purpose[sizeof PURPOSE];
-    uint8_t secret[SECRET_SIZE];
+    char purpose[sizeof PROOF_PURPOSE];
+    uint8_t secret[PROOF_SECRET_SIZE];
 };
 
-/* Of the end that dialled, or of the other one: what one has signed is no proof for the other. */
-static int secret_of(struct tls_session *session, bool dialled, struct signed_secret *ret)
+/* Builds the data that the dialling or the accepting node signs. The two differ, so that a proof cannot be
+ * reflected to its sender. */
+static int export_proof_secret(struct tls_session *session, bool dialled, struct signed_secret *ret)
 {
-    memcpy(ret->purpose, PURPOSE, sizeof PURPOSE);
-    return tls_session_export(session, dialled ? "EXPORTER-vipd-1 proof of who dialled" : "EXPORTER-vipd-1 proof of who accepted",
-                         ret->secret, sizeof ret->secret);
+    memcpy(ret->purpose, PROOF_PURPOSE, sizeof PROOF_PURPOSE);
+    return tls_session_export(
+        session, dialled ? "EXPORTER-vipd-1 proof of who dialled" : "EXPORTER-vipd-1 proof of who accepted",
+        ret->secret, sizeof ret->secret);
 }
 
 void proof_give(struct conn *conn, struct hello *hello)
@@ -44,64 +49,80 @@ void proof_give(struct conn *conn, struct hello *hello)
     size_t len = 0;
 
     hello->proof_len = 0;
-    if (own != NULL && secret_of(conn->stream.session, conn->dialled, &secret) == 0 &&
-        credential_sign(own, &secret, sizeof secret, hello->proof, &len) == 0) {
-        memcpy(hello->credential, credential_public(own), sizeof hello->credential);
-        hello->proof_len = (uint8_t)len;
+    if (own == NULL) {
+        return;
     }
+    /* After an error the hello is sent without a proof. */
+    if (export_proof_secret(conn->stream.session, conn->dialled, &secret) != 0) {
+        return;
+    }
+    if (credential_sign(own, &secret, sizeof secret, hello->proof, &len) != 0) {
+        return;
+    }
+    memcpy(hello->credential, credential_public(own), sizeof hello->credential);
+    hello->proof_len = (uint8_t)len;
 }
 
 bool tls_session_proves(struct tls_session *session, bool dialled, const struct hello *hello)
 {
     struct signed_secret secret;
 
-    return hello->proof_len != 0 && secret_of(session, dialled, &secret) == 0 &&
-           credential_signed(hello->credential, &secret, sizeof secret, hello->proof, hello->proof_len);
+    if (hello->proof_len == 0) {
+        return false;
+    }
+    if (export_proof_secret(session, dialled, &secret) != 0) {
+        return false;
+    }
+    return credential_signed(hello->credential, &secret, sizeof secret, hello->proof, hello->proof_len);
 }
 
 void proof_take(struct conn *conn, struct hello *hello)
 {
     if (!tls_session_proves(conn->stream.session, !conn->dialled, hello)) {
-        conn->peers->counters.unproven += hello->proof_len != 0;
+        if (hello->proof_len != 0) {
+            conn->peers->counters.unproven++;
+        }
         memset(hello->credential, 0, sizeof hello->credential);
         hello->proof_len = 0;
     }
 }
 
-/* ----------------------------------------------------------------
- * Connections by an invitation: of a host that is no member, and has no key of the cluster.
- *
- * Happy path: TLS is by the invitation (io/peers/tls.h), one frame comes with what the guest asks, the owner judges it and answers with
- * peers_answer_guest(), the connection ends. Failures: it asks nothing in time, or anything else, or a second time: closed as any
- * stranger is, and counted with them. It goes away before the answer: the answer is dropped. */
+/* A joining host is not a member and has no key of the cluster, so it secures its connection with an
+ * invitation (io/peers/tls.h). It sends one request, the daemon replies with peers_answer_guest(), and the
+ * connection ends. If the host sends no request in time, a wrong one or a second one, the connection is
+ * closed and counted like that of any unknown peer. If the host disconnects first, the reply is dropped. */
 
-#define ASKED_MAX 4096   /* bytes of a question */
-#define ANSWER_MS 20000  /* the owner has to ask the cluster */
+#define JOIN_REQUEST_SIZE_MAX 4096
+#define JOIN_REPLY_TIMEOUT_MS 20000 /* The daemon has to consult the cluster before it replies. */
 
 int guest_asks(struct conn *conn, const struct frame *frame)
 {
     struct peers *peers = conn->peers;
 
-    if (conn->guest != 0 || frame->len > ASKED_MAX || peers->ops.guest == NULL) {
+    if (frame->len > JOIN_REQUEST_SIZE_MAX) {
         return -EPROTO;
     }
-    conn->guest = ++peers->guests;
-    conn->due_ms = peers_now(peers) + ANSWER_MS;
+    if (conn->guest != 0 || peers->ops.guest == NULL) {
+        return -EPROTO;
+    }
+    peers->guests++;
+    conn->guest = peers->guests;
+    conn->due_ms = peers_now(peers) + JOIN_REPLY_TIMEOUT_MS;
     peers_wake(peers, conn->due_ms);
-    peers->ops.guest(peers->ud, conn->guest, &conn->remote.addr, stream_invited(&conn->stream), frame->data, frame->len);
+    peers->ops.guest(peers->ud, conn->guest, &conn->remote.addr, stream_invited(&conn->stream), frame->data,
+                     frame->len);
     return 0;
 }
 
-/* ---------------------------------------------------------------- the states */
-
-#define LINK_BYTES 8
+#define LINK_ID_SIZE 8
+#define HELLO_BUFFER_SIZE 4096
 
 static const struct
 {
-    const char *text;
-    uint16_t next;         /* set of states */
-    uint32_t allowed; /* set of channels that may come in */
-} STATES[CONN_STATES_N] = {
+    const char *name;
+    uint16_t next;    /* bit set of the states that may follow */
+    uint32_t allowed; /* bit set of the channels on which frames may arrive */
+} STATES[] = {
     [CONN_NEW] = {"new", 1 << CONN_DIALLING | 1 << CONN_SECURING | 1 << CONN_CLOSED, 0},
     [CONN_DIALLING] = {"dialling", 1 << CONN_SECURING | 1 << CONN_CLOSED, 0},
     [CONN_SECURING] = {"securing", 1 << CONN_HELLO | 1 << CONN_GUEST | 1 << CONN_CLOSED, 0},
@@ -114,12 +135,14 @@ static const struct
     [CONN_REFUSING] = {"refusing", 1 << CONN_CLOSED, 0},
     [CONN_CLOSED] = {"closed", 0, 0},
 };
+_Static_assert(LENGTH(STATES) == CONN_STATES_N, "every state has a row");
 
-/* The one writer of conn->state. */
+/* No other function may change conn->state. */
 void conn_enter(struct conn *conn, enum conn_state next)
 {
     if ((STATES[conn->state].next & 1 << next) == 0) {
-        fprintf(stderr, "peers: connection cannot go from %s to %s\n", STATES[conn->state].text, STATES[next].text);
+        fprintf(stderr, "peers: connection cannot go from %s to %s\n", STATES[conn->state].name,
+                STATES[next].name);
         abort();
     }
     conn->state = next;
@@ -137,7 +160,7 @@ uint32_t conn_patience(const struct conn *conn)
 
 int conn_greet(struct conn *conn, const struct hello *refused, const char *refusal)
 {
-    uint8_t buf[4096];
+    uint8_t buf[HELLO_BUFFER_SIZE];
     struct hello hello;
     size_t len;
 
@@ -150,8 +173,11 @@ int conn_greet(struct conn *conn, const struct hello *refused, const char *refus
         }
     }
     proof_give(conn, &hello);
-    int r = hello_encode(&hello, buf, sizeof buf, &len);
-    return r < 0 ? r : stream_send(&conn->stream, CHANNEL_HELLO, buf, len);
+    int err = hello_encode(&hello, buf, sizeof buf, &len);
+    if (err < 0) {
+        return err;
+    }
+    return stream_send(&conn->stream, CHANNEL_HELLO, buf, len);
 }
 
 bool conn_is_lower(const struct conn *conn)
@@ -161,18 +187,22 @@ bool conn_is_lower(const struct conn *conn)
 
 int conn_ping(struct conn *conn, uint64_t link)
 {
-    uint8_t bytes[LINK_BYTES];
+    uint8_t bytes[LINK_ID_SIZE];
 
-    big_endian_put(bytes, link, LINK_BYTES);
+    big_endian_put(bytes, link, LINK_ID_SIZE);
     return stream_send(&conn->stream, CHANNEL_PING, bytes, link == 0 ? 0 : sizeof bytes);
 }
 
 uint64_t conn_ping_link(const struct frame *frame)
 {
-    return frame->len == LINK_BYTES ? big_endian_get(frame->data, LINK_BYTES) : 0;
+    if (frame->len != LINK_ID_SIZE) {
+        return 0;
+    }
+    return big_endian_get(frame->data, LINK_ID_SIZE);
 }
 
-/* Whether the lower end has a connection in use that the other end cannot have lost before it sent this hello. */
+/* Returns whether this node has the lower id and an active connection that the peer cannot have lost before
+ * it sent this hello. */
 bool conn_is_duplicate(const struct conn *conn, const struct hello *hello)
 {
     const struct peer *peer = peers_find(conn->peers, hello->from);
@@ -181,10 +211,11 @@ bool conn_is_duplicate(const struct conn *conn, const struct hello *hello)
            peer->active->hello.run == hello->run && peer->active->link != hello->link;
 }
 
-/* The node that this hello names, if that still runs on another host: two have its data directory, and who came first stays. With the
- * same address, too, though then the kernels end each other's connections: so who was heard by other means counts as running.
- * NULL: there is none. */
-static const struct peer *original(const struct conn *conn, const struct hello *hello)
+/* Returns the peer that the hello names if that peer still runs on another host, or NULL. Two hosts then have
+ * copies of one data directory, and the first one stays. If both have the same address, their kernels reset
+ * each other's connections, so a peer without a connection counts as running if it was recently seen by other
+ * means. */
+static const struct peer *find_running_original(const struct conn *conn, const struct hello *hello)
 {
     const struct peers *peers = conn->peers;
     const struct peer *peer = peers_find(peers, hello->from);
@@ -192,45 +223,63 @@ static const struct peer *original(const struct conn *conn, const struct hello *
     if (peer == NULL || peer->host == 0 || hello->host == 0 || peer->host == hello->host) {
         return NULL;
     }
-    return peer->active != NULL || peers_now(peers) - peer->heard_ms < peers->config.dead_ms ? peer : NULL;
+    if (peer->active == NULL && peers_now(peers) - peer->heard_ms >= peers->config.dead_ms) {
+        return NULL;
+    }
+    return peer;
+}
+
+/* Writes the reason for which a hello is rejected. Returns false, which is the result of the validation. */
+PRINTF(2, 3) static bool reject_hello(char reason[HELLO_REASON_SIZE], const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(reason, HELLO_REASON_SIZE, format, args);
+    va_end(args);
+    return false;
 }
 
 bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[HELLO_REASON_SIZE])
 {
     const struct peers *peers = conn->peers;
-    const struct peer *first = original(conn, hello);
+    const struct peer *original = find_running_original(conn, hello);
     struct hello own = {.protocol_min = PROTOCOL_MIN, .protocol_max = PROTOCOL_MAX};
 
-#define REFUSE(...) return snprintf(reason, HELLO_REASON_SIZE, __VA_ARGS__), false
     if (hello_protocol(hello, &own) == 0) {
-        REFUSE("vipd %.20s of node %.30s reads formats %u to %u, this one %u to %u", hello->version, hello->name,
-               hello->protocol_min, hello->protocol_max, PROTOCOL_MIN, PROTOCOL_MAX);
+        return reject_hello(reason, "vipd %.20s of node %.30s reads formats %u to %u, this one %u to %u",
+                            hello->version, hello->name, hello->protocol_min, hello->protocol_max,
+                            PROTOCOL_MIN, PROTOCOL_MAX);
     }
     if (!streq(hello->cluster, peers->cluster)) {
-        REFUSE("of another cluster: %s", hello->cluster);
+        return reject_hello(reason, "of another cluster: %s", hello->cluster);
     }
-    if (hello->cluster_id != 0 && peers->hello.cluster_id != 0 && hello->cluster_id != peers->hello.cluster_id) {
-        REFUSE("of another cluster of the same name");
+    if (hello->cluster_id != 0 && peers->hello.cluster_id != 0 &&
+        hello->cluster_id != peers->hello.cluster_id) {
+        return reject_hello(reason, "of another cluster of the same name");
     }
     if (hello->from == HELLO_JOINING || peers->config.self == HELLO_JOINING) {
-        return true; /* no ids to compare yet; admit() turns it away, and knows why */
+        return true; /* A joining host has no id to compare. admit() rejects it with the right reason. */
     }
     if (hello->from == peers->config.self) {
-        REFUSE("it has the id of this node");
+        return reject_hello(reason, "it has the id of this node");
     }
     if (hello->to != 0 && hello->to != peers->config.self) {
-        REFUSE("it expects another node at this address: its list of members is old, or an address is wrong");
+        return reject_hello(
+            reason,
+            "it expects another node at this address: its list of members is old, or an address is wrong");
     }
     if (conn->dialled && hello->from != conn->id) {
-        REFUSE("it is another node than the one expected at this address");
+        return reject_hello(reason, "it is another node than the one expected at this address");
     }
-    if (first != NULL) {
-        if (first->active != NULL && conn_ping(first->active, 0) < 0) {
-            first->active->due_ms = 0; /* whether it does still run shows soon, however quiet it was */
+    if (original != NULL) {
+        /* The ping soon reveals whether the first host still runs, even if its connection was idle. */
+        if (original->active != NULL && conn_ping(original->active, 0) < 0) {
+            original->active->due_ms = 0;
         }
-        REFUSE("node %.30s runs already, at %s: this is a copy of it", hello->name, ADDR_TEXT(&first->from));
+        return reject_hello(reason, "node %.30s runs already, at %s: this is a copy of it", hello->name,
+                            ADDR_TEXT(&original->from));
     }
-#undef REFUSE
     return true;
 }
 

@@ -1,3 +1,5 @@
+/* Tests at startup that OpenSSL provides every algorithm that io/peers uses. */
+
 #include "io/peers/openssl.h"
 
 #include "io/peers/credential.h"
@@ -6,22 +8,22 @@
 
 const char *openssl_lacks(void)
 {
-    uint8_t kept[CREDENTIAL_PRIVATE_MAX];
+    uint8_t private_key[CREDENTIAL_PRIVATE_MAX];
     size_t len;
     uint8_t sealed[SEAL_OVERHEAD];
     CLEANUP(seal_end) struct seal seal = {0};
     struct tls *tls = NULL;
-    const char *lacks = NULL;
+    const char *missing = NULL;
 
     if (!tls_key_derives()) {
-        lacks = "HKDF with SHA-384";
-    } else if (credential_make(kept, &len)) {
-        lacks = "ECDSA with P-256";
+        missing = "HKDF with SHA-384";
+    } else if (credential_make(private_key, &len)) {
+        missing = "ECDSA with P-256";
     } else if (seal_put(&seal, "", 0, sealed)) {
-        lacks = SEAL_CIPHER;
+        missing = SEAL_CIPHER;
     } else if (tls_init(&tls, "")) {
-        lacks = "TLS 1.3 with AES-256-GCM and P-256";
+        missing = "TLS 1.3 with AES-256-GCM and P-256";
     }
     tls_free(tls);
-    return lacks;
+    return missing;
 }

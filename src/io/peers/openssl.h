@@ -1,8 +1,9 @@
 #ifndef VIPD_IO_OPENSSL_H
 #define VIPD_IO_OPENSSL_H
 
-/* Names the functions that vipd needs and this host's OpenSSL does not provide, for example because of its configuration for FIPS. NULL:
- * none is missing. Call it before other functions of io/peers. */
+/* Tests whether this host's OpenSSL has the algorithms that vipd needs. A FIPS configuration, for example,
+ * may disable some. Returns the name of the first missing algorithm, or NULL. Call it before any other
+ * function of io/peers. */
 const char *openssl_lacks(void);
 
 #endif

@@ -1,34 +1,41 @@
 #ifndef VIPD_IO_TLS_KEY_H
 #define VIPD_IO_TLS_KEY_H
 
-/* What follows from a cluster's key: the names and secrets by which TLS knows it, and those of invitations. */
+/* Derives the identities and secrets of TLS pre-shared keys from a cluster's key or from an invitation. */
 
 #include "io/peers/tls.h"
 
-#define TLS_KEY_HALF 8                       /* bytes of an identity: for the key, then for key and cluster */
+/* A PSK identity has two parts of this size: one identifies the key, the other the key with the cluster's
+ * name. */
+#define TLS_KEY_HALF 8
 #define TLS_IDENTITY_SIZE (2 * TLS_KEY_HALF)
-#define TLS_INVITED_SIZE (1 + 8 + TLS_KEY_HALF) /* of an invitation: a letter, its end, the key's id */
-#define TLS_SECRET_SIZE 48                   /* as long as the suite's hash */
+/* The PSK identity of an invitation consists of a letter, the expiry time and the id of the cluster's key. */
+#define TLS_INVITED_SIZE (1 + 8 + TLS_KEY_HALF)
+#define TLS_SECRET_SIZE 48 /* the size of the cipher suite's hash, SHA-384 */
 
 struct tls_key
 {
     uint64_t id;
-    uint8_t identity[TLS_INVITED_SIZE]; /* in the clear */
+    uint8_t identity[TLS_INVITED_SIZE]; /* the PSK identity, which is sent unencrypted */
     size_t identity_len;
-    uint8_t secret[TLS_SECRET_SIZE];    /* for this cluster */
-    uint8_t inviting[TLS_KEY_SIZE];     /* what its invitations are made of; none of an invitation */
+    uint8_t secret[TLS_SECRET_SIZE]; /* the PSK, which also depends on the cluster's name */
+    /* key from which invitations are derived; zero in an invitation's own key */
+    uint8_t inviting[TLS_KEY_SIZE];
 };
 
-/* Whether OpenSSL can, as this host configures it. The rest relies on it. */
+/* Returns whether OpenSSL, as this host configures it, provides HKDF with SHA-384. The other functions abort
+ * if it does not. */
 bool tls_key_derives(void);
 
+/* Derives the pre-shared key for connections between the nodes of a cluster. */
 void tls_key_derive(const uint8_t key[TLS_KEY_SIZE], const char *cluster, struct tls_key *ret);
 
-/* An invitation, as the key of a handshake. */
+/* Derives the pre-shared key with which a joining host presents its invitation. */
 void tls_key_of_invitation(const struct invitation *invitation, struct tls_key *ret);
-/* Whether an identity of TLS_INVITED_SIZE bytes is of an invitation that was made of this key; then also that invitation's end
- * (Unix s, not 0) and its key. */
-bool tls_key_invited(const struct tls_key *key, const char *cluster, const uint8_t *identity, uint64_t *ret_until_s,
-                     struct tls_key *ret);
+/* Returns whether `identity`, which has TLS_INVITED_SIZE bytes, names an invitation made from `key`. If so,
+ * `ret` receives the invitation's pre-shared key, and `ret_until_s` its expiry as Unix time, which is never
+ * 0. */
+bool tls_key_invited(const struct tls_key *key, const char *cluster, const uint8_t *identity,
+                     uint64_t *ret_until_s, struct tls_key *ret);
 
 #endif
