@@ -1,4 +1,4 @@
-/* io/store/sync_meter.c: the speed of a disk, and when an idle disk is tested. */
+/* Tests io/store/sync_meter.c: how it estimates a disk's sync time, and when it schedules a test write. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@
 
 #define START_MS 1000000
 
-static struct sync_meter steady_meter(uint64_t sync_ms)
+static struct sync_meter make_meter_with_equal_samples(uint64_t sync_ms)
 {
     struct sync_meter meter = {0};
 
@@ -24,7 +24,7 @@ static struct sync_meter steady_meter(uint64_t sync_ms)
 
 static void test_one_slow_sync_is_repeated_and_does_not_count(void **state)
 {
-    struct sync_meter meter = steady_meter(2);
+    struct sync_meter meter = make_meter_with_equal_samples(2);
 
     sync_meter_record(&meter, 900000, 0, START_MS);
     assert_int_equal(sync_meter_sync_ms(&meter), 2);
@@ -37,7 +37,7 @@ static void test_one_slow_sync_is_repeated_and_does_not_count(void **state)
 
 static void test_one_fast_sync_ends_a_slow_period(void **state)
 {
-    struct sync_meter meter = steady_meter(300);
+    struct sync_meter meter = make_meter_with_equal_samples(300);
 
     assert_int_equal(sync_meter_sync_ms(&meter), 300);
     sync_meter_record(&meter, 1000, 0, START_MS);
@@ -46,8 +46,8 @@ static void test_one_fast_sync_ends_a_slow_period(void **state)
 
 static void test_a_slow_disk_is_tested_less_often_but_within_a_minute(void **state)
 {
-    struct sync_meter fast = steady_meter(1);
-    struct sync_meter slow = steady_meter(5000);
+    struct sync_meter fast = make_meter_with_equal_samples(1);
+    struct sync_meter slow = make_meter_with_equal_samples(5000);
 
     assert_false(sync_meter_is_due(&fast, START_MS + 9999));
     assert_true(sync_meter_is_due(&fast, START_MS + 10000));
@@ -57,7 +57,7 @@ static void test_a_slow_disk_is_tested_less_often_but_within_a_minute(void **sta
 
 static void test_a_failed_write_is_repeated_and_is_no_sample(void **state)
 {
-    struct sync_meter meter = steady_meter(300);
+    struct sync_meter meter = make_meter_with_equal_samples(300);
 
     sync_meter_record(&meter, 10, EROFS, START_MS);
     assert_int_equal(meter.error, EROFS);

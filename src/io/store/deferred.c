@@ -1,11 +1,12 @@
 /* Deferred values: while the store's thread runs, store_set() and store_get() never wait for the disk.
  *
- * The loop reads from a cache of all values. A changed value is also appended to a queue, which the thread writes at
- * the start of its next transaction. So a value is on disk no later than any job that is queued after it. */
+ * The event loop reads from a cache of all values. A changed value is also appended to a queue, which the
+ * store's thread writes at the start of its next transaction. So a value is on disk no later than any job
+ * that is queued after it. */
 
 #include "io/store/private.h"
 
-static struct store_value *new_value(const char *key, const void *data, size_t len)
+static struct store_value *allocate_value(const char *key, const void *data, size_t len)
 {
     struct store_value *value = calloc(1, sizeof *value + len);
 
@@ -20,7 +21,7 @@ static struct store_value *new_value(const char *key, const void *data, size_t l
     return value;
 }
 
-static void free_values(struct store_value *value)
+static void wipe_and_free_values(struct store_value *value)
 {
     while (value != NULL) {
         struct store_value *next = value->next;
@@ -30,8 +31,9 @@ static void free_values(struct store_value *value)
     }
 }
 
-/* Returns the link of the cache that points to the key's value, or the last link, which is NULL. */
-static struct store_value **find_link(struct store *store, const char *key)
+/* Returns the pointer in the cache's list that points to the key's value. For an unknown key it returns the
+ * list's final pointer, which is NULL. */
+static struct store_value **find_cache_link(struct store *store, const char *key)
 {
     struct store_value **link = &store->deferred.cache;
 
@@ -41,7 +43,7 @@ static struct store_value **find_link(struct store *store, const char *key)
     return link;
 }
 
-static int load_cache(struct store *store)
+static int load_value_cache(struct store *store)
 {
     struct sqlite3_stmt *statement = store->statements[SQL_GET_ALL_META];
 
@@ -53,14 +55,14 @@ static int load_cache(struct store *store)
         const void *key_bytes = NULL;
         size_t key_len = sql_column_blob(statement, 0, &key_bytes);
         if (key_len == 0 || key_len > STORE_KEY_MAX) {
-            continue; /* Nobody can ask for such a key. */
+            continue; /* No caller can request a key of this length. */
         }
         char key[STORE_KEY_MAX + 1] = "";
         memcpy(key, key_bytes, key_len);
 
         const void *data = NULL;
         size_t len = sql_column_blob(statement, 1, &data);
-        struct store_value *value = new_value(key, data, len);
+        struct store_value *value = allocate_value(key, data, len);
         if (value == NULL) {
             sql_reset(statement);
             return -ENOMEM;
@@ -73,7 +75,7 @@ static int load_cache(struct store *store)
 
 int store_defer_begin(struct store *store, void (*wake)(void *ud), void *ud)
 {
-    int err = load_cache(store);
+    int err = load_value_cache(store);
 
     if (err < 0) {
         store_defer_end(store);
@@ -86,8 +88,8 @@ int store_defer_begin(struct store *store, void (*wake)(void *ud), void *ud)
 
 void store_defer_end(struct store *store)
 {
-    free_values(store->deferred.cache);
-    free_values(store->deferred.queue);
+    wipe_and_free_values(store->deferred.cache);
+    wipe_and_free_values(store->deferred.queue);
     store->deferred.cache = NULL;
     store->deferred.queue = NULL;
     store->deferred.wake = NULL;
@@ -96,7 +98,7 @@ void store_defer_end(struct store *store)
 
 int store_defer_get(struct store *store, const char *key, void *ret_value, size_t size, size_t *ret_len)
 {
-    const struct store_value *value = *find_link(store, key);
+    const struct store_value *value = *find_cache_link(store, key);
 
     if (value == NULL) {
         return STORE_ABSENT;
@@ -114,12 +116,12 @@ int store_defer_get(struct store *store, const char *key, void *ret_value, size_
     return 0;
 }
 
-static bool has_data(const struct store_value *value, const void *data, size_t len)
+static bool value_equals_data(const struct store_value *value, const void *data, size_t len)
 {
     return !value->damaged && value->len == len && (len == 0 || memcmp(value->data, data, len) == 0);
 }
 
-static void enqueue(struct store *store, struct store_value *value)
+static void queue_value_for_disk(struct store *store, struct store_value *value)
 {
     pthread_mutex_lock(&store->deferred.mutex);
     struct store_value **link = &store->deferred.queue;
@@ -132,30 +134,30 @@ static void enqueue(struct store *store, struct store_value *value)
 
 int store_defer_set(struct store *store, const char *key, const void *data, size_t len)
 {
-    struct store_value **link = find_link(store, key);
+    struct store_value **link = find_cache_link(store, key);
     struct store_value *old = *link;
 
-    if (old != NULL && has_data(old, data, len)) {
+    if (old != NULL && value_equals_data(old, data, len)) {
         return 0;
     }
-    struct store_value *cached = new_value(key, data, len);
-    struct store_value *queued = new_value(key, data, len);
+    struct store_value *cached = allocate_value(key, data, len);
+    struct store_value *queued = allocate_value(key, data, len);
     if (cached == NULL || queued == NULL) {
-        free_values(cached);
-        free_values(queued);
+        wipe_and_free_values(cached);
+        wipe_and_free_values(queued);
         return -ENOMEM;
     }
     if (old != NULL) {
         cached->next = old->next;
         old->next = NULL;
-        free_values(old);
+        wipe_and_free_values(old);
     }
     *link = cached;
 
     store->deferred.n_queued++;
     cached->number = store->deferred.n_queued;
     queued->number = store->deferred.n_queued;
-    enqueue(store, queued);
+    queue_value_for_disk(store, queued);
     store->deferred.wake(store->deferred.ud);
     return 0;
 }
@@ -171,12 +173,12 @@ int store_defer_write(struct store *store, uint64_t *ret_n_written)
     for (const struct store_value *value = queue; value != NULL; value = value->next) {
         int err = store_write_value(store, value->key, value->data, value->len);
         if (err < 0) {
-            free_values(queue);
+            wipe_and_free_values(queue);
             return err;
         }
         n_written = value->number;
     }
-    free_values(queue);
+    wipe_and_free_values(queue);
     *ret_n_written = n_written;
     return 0;
 }
@@ -188,7 +190,7 @@ bool store_has_deferred(const struct store *store)
 
 bool store_defer_is_pending(struct store *store, const char *key)
 {
-    const struct store_value *value = *find_link(store, key);
+    const struct store_value *value = *find_cache_link(store, key);
 
     return value != NULL && value->number > store->deferred.n_written;
 }

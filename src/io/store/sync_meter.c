@@ -1,14 +1,20 @@
-/* The times of a disk's syncs; see sync_meter.h. */
+/* Measures how long a disk's syncs take, and schedules test writes. See sync_meter.h. */
 
 #include "io/store/sync_meter.h"
 
 #include "base/base.h"
 
-#define IDLE_MIN_MS 10000 /* between two test writes */
-#define IDLE_MAX_MS 45000 /* A failure is to be known within a minute. */
-#define IDLE_SYNCS 20     /* A failover would wait for a test write, so a slow disk is tested less often. */
-#define CONFIRM_MS 100    /* A sync that takes this long is repeated soon, until all samples agree. */
-#define CONFIRM_IDLE_MS 500 /* But the next write of an election or a failover must not find the disk busy. */
+#define IDLE_MIN_MS 10000 /* minimum time between two test writes */
+#define IDLE_MAX_MS 45000 /* A disk failure must be detected within a minute. */
+
+/* Test writes are at least this many sync times apart, because a failover would have to wait for one. */
+#define IDLE_SYNCS 20
+
+/* After a sync that takes this long, test writes are repeated soon, until all samples agree. */
+#define CONFIRM_MS 100
+
+/* The pause before such a repetition keeps the disk free for the next write of an election or a failover. */
+#define CONFIRM_IDLE_MS 500
 
 void sync_meter_record(struct sync_meter *meter, uint64_t took_us, int error, uint64_t now_ms)
 {

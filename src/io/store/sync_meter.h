@@ -1,7 +1,8 @@
 #ifndef VIPD_IO_STORE_SYNC_METER_H
 #define VIPD_IO_STORE_SYNC_METER_H
 
-/* Keeps the times of a disk's last syncs, and decides when an idle disk is tested by a write. It does no I/O. */
+/* Keeps the times of a disk's last syncs, and decides when an idle disk is tested by a write. It does no I/O.
+ */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -10,10 +11,10 @@
 
 #define SYNC_METER_SAMPLES 3
 
-/* A meter starts as zeros. */
+/* A new meter must be zero-initialised. */
 struct sync_meter
 {
-    uint32_t samples_ms[SYNC_METER_SAMPLES]; /* the newest first */
+    uint32_t samples_ms[SYNC_METER_SAMPLES]; /* durations of the last syncs, the newest first */
     uint64_t sampled_ms;                     /* when the last sync ended, or 0 */
     int error;                               /* the errno of the last sync, or 0 */
     struct histogram histogram;
@@ -22,7 +23,8 @@ struct sync_meter
 /* Records a sync that ended at `now_ms`. `error` is its errno, or 0. */
 void sync_meter_record(struct sync_meter *meter, uint64_t took_us, int error, uint64_t now_ms);
 
-/* Returns the shortest of the last syncs, so that a single slow one does not count as the disk's speed. */
+/* Returns the shortest duration of the last syncs, so that a single slow one does not count as the disk's
+ * speed. */
 uint32_t sync_meter_sync_ms(const struct sync_meter *meter);
 
 /* Returns whether it is time for a test write. */
