@@ -1,8 +1,8 @@
 #ifndef VIPD_TESTS_BALANCE_SCENE_H
 #define VIPD_TESTS_BALANCE_SCENE_H
 
-/* Two services of two VIPs, one of TCP and one of UDP, on the node of a balance_bed.h, with a client and backends. For cmocka tests, which
- * include it after <cmocka.h>. */
+/* The fixture of the load balancer's tests: a client, a node with an IPv4 and an IPv6 VIP, one TCP and one
+ * UDP service, and two backends, on the network of balance_bed.h. Include it after <cmocka.h>. */
 
 #include <bpf/bpf.h>
 #include <net/if.h>
@@ -17,23 +17,23 @@ enum
 {
     CLIENT,
     NODE,
-    FIRST, /* backends */
-    SECOND,
-    HEIR, /* takes the VIPs over */
+    FIRST_BACKEND,
+    SECOND_BACKEND,
+    NEXT_OWNER, /* the node that takes the VIPs over */
     HOSTS_N,
-    BEHIND = HOSTS_N /* not on the link */
+    INNER_HOST = HOSTS_N /* a host that is not on the link, such as a container */
 };
 
 #define VIP4 "10.9.0.50"
 #define VIP6 "fd09::50"
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-#define assert_balanced(expression)                                                                                                       \
-    do {                                                                                                                                  \
-        int done_result = (expression);                                                                                                   \
-        if (done_result != 0) {                                                                                                           \
-            fail_msg("%s: %d: %s", #expression, done_result, fence_error());                                                            \
-        }                                                                                                                                 \
+#define ASSERT_BALANCE_OK(expression)                                                                        \
+    do {                                                                                                     \
+        int done_result = (expression);                                                                      \
+        if (done_result != 0) {                                                                              \
+            fail_msg("%s: %d: %s", #expression, done_result, fence_error());                                 \
+        }                                                                                                    \
     } while (0)
 
 static struct fence *fence;
@@ -44,17 +44,17 @@ static const uint16_t ports[] = {80, 443};
 static const char *const VIPS[] = {VIP4, VIP6};
 static struct balance_service services[2];
 
-static inline struct addr address(const char *text)
+static inline struct addr parse_test_address(const char *text)
 {
     struct addr addr;
     assert_int_equal(addr_parse(text, &addr), 0);
     return addr;
 }
 
-static inline void set(void)
+static inline void apply_services(void)
 {
     bed_enter(bed_hosts[NODE]);
-    assert_balanced(balance_set(balance, services, COUNT(services)));
+    ASSERT_BALANCE_OK(balance_set(balance, services, COUNT(services)));
 }
 
 static inline void set_vip_states(enum balance_state state, int owner)
@@ -63,184 +63,208 @@ static inline void set_vip_states(enum balance_state state, int owner)
         vips[i].state = state;
         vips[i].owner = owner;
     }
-    set();
+    apply_services();
 }
 
-static inline void remove_vips(void)
+static inline void remove_vips_from_node(void)
 {
     bed_enter(bed_hosts[NODE]);
     assert_int_equal(bed_run("ip addr del " VIP4 "/24 dev eth0; ip addr del " VIP6 "/64 dev eth0"), 0);
-    bed_enter(bed_hosts[CLIENT]); /* an old entry, as after a failover */
+    /* The client keeps stale neighbour entries, as after a failover. */
+    bed_enter(bed_hosts[CLIENT]);
     assert_int_equal(bed_run("ip neigh replace " VIP4 " lladdr 02:00:00:00:00:02 dev eth0 &&"
-                             "ip neigh replace " VIP6 " lladdr 02:00:00:00:00:02 dev eth0"), 0);
+                             "ip neigh replace " VIP6 " lladdr 02:00:00:00:00:02 dev eth0"),
+                     0);
 }
 
-static inline void make_service(void)
+static inline void reset_service_definitions(void)
 {
     static const char *const at[] = {"10.9.0.3", "10.9.0.4", "fd09::3", "fd09::4"};
-    vips[0] = (struct balance_vip){.addr = address(VIP4), .state = BALANCE_HERE, .owner = -1, .before = -1};
-    vips[1] = (struct balance_vip){.addr = address(VIP6), .state = BALANCE_HERE, .owner = -1, .before = -1};
-    vips[0].own = address("10.9.0.2");
-    vips[1].own = address("fd09::2");
+    vips[0] = (struct balance_vip){
+        .addr = parse_test_address(VIP4), .state = BALANCE_HERE, .owner = -1, .before = -1};
+    vips[1] = (struct balance_vip){
+        .addr = parse_test_address(VIP6), .state = BALANCE_HERE, .owner = -1, .before = -1};
+    vips[0].own = parse_test_address("10.9.0.2");
+    vips[1].own = parse_test_address("fd09::2");
     bed_enter(bed_hosts[NODE]);
     vips[0].ifindex = vips[1].ifindex = if_nametoindex("eth0");
     for (unsigned i = 0; i < COUNT(at); i++) {
-        backends[i] = (struct balance_backend){.at = {.addr = address(at[i]), .port = 8080}, .weight = 100, .place = i % 2, .takes = true,
-                                                .keeps = true};
+        backends[i] = (struct balance_backend){.at = {.addr = parse_test_address(at[i]), .port = 8080},
+                                               .weight = 100,
+                                               .place = i % 2,
+                                               .takes = true,
+                                               .keeps = true};
     }
     for (unsigned i = 0; i < COUNT(services); i++) {
-        services[i] = (struct balance_service){.id = (uint16_t)i, .udp = i == 1, .seed = 42 + i, .vips = vips, .n_vips = 2, .ports = ports,
-                                               .n_ports = 2, .backends = backends, .n_backends = COUNT(at)};
+        services[i] = (struct balance_service){.id = (uint16_t)i,
+                                               .udp = i == 1,
+                                               .seed = 42 + i,
+                                               .vips = vips,
+                                               .n_vips = 2,
+                                               .ports = ports,
+                                               .n_ports = 2,
+                                               .backends = backends,
+                                               .n_backends = COUNT(at)};
     }
 }
 
-static inline int make_bed(void **state)
+static inline int set_up_balancer(void **state)
 {
-    if (bed_make(HOSTS_N) != 0) {
+    if (bed_create_hosts(HOSTS_N) != 0) {
         return -1;
     }
-    bed_hosts[BEHIND] = bed_new_namespace();
-    bed_serve(FIRST, 8080);
-    bed_serve(SECOND, 8080);
+    bed_hosts[INNER_HOST] = bed_new_namespace();
+    bed_start_server(FIRST_BACKEND, 8080);
+    bed_start_server(SECOND_BACKEND, 8080);
     bed_enter(bed_hosts[NODE]);
-    assert_int_equal(bed_run("ip addr add " VIP4 "/24 dev eth0 && ip addr add " VIP6 "/64 dev eth0 nodad"), 0);
-    make_service();
+    assert_int_equal(bed_run("ip addr add " VIP4 "/24 dev eth0 && ip addr add " VIP6 "/64 dev eth0 nodad"),
+                     0);
+    reset_service_definitions();
     const struct addr all[] = {vips[0].addr, vips[1].addr};
     assert_done(fence_open(&fence));
     assert_done(fence_vips_replace(fence, all, 2));
     assert_done(fence_vips_here(fence, all, 2, true));
     assert_done(fence_attach(fence, "eth0"));
     fence_set_lease(fence, UINT64_MAX);
-    assert_balanced(balance_open(&balance, fence, NULL));
-    set();
-    assert_balanced(balance_attach(balance, "eth0"));
-    assert_balanced(balance_attach(balance, "lo"));
-    assert_balanced(balance_check(balance, "eth0"));
+    ASSERT_BALANCE_OK(balance_open(&balance, fence, NULL));
+    apply_services();
+    ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
+    ASSERT_BALANCE_OK(balance_attach(balance, "lo"));
+    ASSERT_BALANCE_OK(balance_check(balance, "eth0"));
     return 0;
 }
 
-static inline int clear_bed(void **state)
+static inline int tear_down_balancer(void **state)
 {
     bed_enter(bed_hosts[NODE]);
     (void)balance_close(balance, true);
     (void)fence_close(fence, true);
     balance = NULL;
     fence = NULL;
-    bed_clear(HOSTS_N + 1);
+    bed_destroy_hosts(HOSTS_N + 1);
     return 0;
 }
 
-/* From a port of its own each time; whom it reaches, with both ends open. */
-static inline struct bed_peer open_tcp(const char *vip, uint16_t from_port, int *ret_fd)
+/* Connects the client to a VIP from `from_port`, and fails the test if no backend accepts. Returns the
+ * backend's side, and the client's socket in `ret_fd`. */
+static inline struct bed_peer connect_client_to_vip(const char *vip, uint16_t from_port, int *ret_fd)
 {
-    *ret_fd = bed_connect(CLIENT, "::", from_port, vip, 80);
-    struct bed_peer peer = bed_reached(false, PATIENCE_MS);
+    *ret_fd = bed_start_connection(CLIENT, "::", from_port, vip, 80);
+    struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
     if (peer.host < 0) {
         (void)bed_run("ip -s link show dev eth0; tc -s filter show dev eth0 ingress");
         struct balance_stats stats;
-        assert_balanced(balance_stats(balance, &stats));
-        fail_msg("%s from port %u reaches nobody: packets %lu flows %lu no_backend %lu no_port %lu unknown %lu unreadable %lu", vip, from_port,
-                 stats.packets, stats.flows, stats.no_backend, stats.no_port, stats.unknown, stats.unreadable);
+        ASSERT_BALANCE_OK(balance_stats(balance, &stats));
+        fail_msg("%s from port %u reaches nobody: packets %lu flows %lu no_backend %lu no_port %lu unknown "
+                 "%lu unreadable %lu",
+                 vip, from_port, stats.packets, stats.flows, stats.no_backend, stats.no_port, stats.unknown,
+                 stats.unreadable);
     }
     return peer;
 }
 
-/* No backend is reached, and the client hears nothing, not even a refusal. */
-static inline void assert_nobody_answers(const char *vip, uint16_t port)
+/* Asserts that a connection reaches no backend, and that the client gets no reply, not even a RST. */
+static inline void assert_connection_gets_no_reply(const char *vip, uint16_t port)
 {
-    int fd = bed_connect(CLIENT, "::", port, vip, 80);
+    int fd = bed_start_connection(CLIENT, "::", port, vip, 80);
     assert_true(fd >= 0);
-    assert_int_equal(bed_reached(false, SILENCE_MS).host, -1);
-    assert_false(bed_readable(fd, 0));
+    assert_int_equal(bed_wait_for_server(false, SILENCE_MS).host, -1);
+    assert_false(bed_wait_readable(fd, 0));
     (void)close(fd);
 }
 
-static inline void assert_answered(const char *vip, uint16_t port)
+static inline void assert_connection_works(const char *vip, uint16_t port)
 {
     int fd;
-    struct bed_peer peer = open_tcp(vip, port, &fd);
-    assert_true(bed_passes(fd, peer.fd));
+    struct bed_peer peer = connect_client_to_vip(vip, port, &fd);
+    assert_true(bed_transfer_byte(fd, peer.fd));
     (void)close(peer.fd);
     (void)close(fd);
 }
 
-static inline struct balance_count counted(unsigned backend)
+static inline struct balance_count read_backend_counts(unsigned backend)
 {
     size_t known;
     struct balance_count count = {.service = 0, .at = backends[backend].at, .seed = services[0].seed};
-    assert_balanced(balance_count(balance, &count, 1, NULL, &known));
+    ASSERT_BALANCE_OK(balance_count(balance, &count, 1, NULL, &known));
     return count;
 }
 
-static inline void set_backend(unsigned i, bool takes, bool keeps)
+static inline void set_backend_flags(unsigned i, bool takes, bool keeps)
 {
     backends[i].takes = takes;
     backends[i].keeps = keeps;
-    set();
+    apply_services();
 }
 
-/* Backends from FIRST to `last` answer clients themselves. */
-static inline void make_direct(int last)
+/* Switches the TCP service to mode direct, and configures the VIPs on the backends from FIRST_BACKEND to
+ * `last`. */
+static inline void switch_to_direct_mode(int last)
 {
-    for (int host = FIRST; host <= last; host++) {
+    for (int host = FIRST_BACKEND; host <= last; host++) {
         bed_enter(bed_hosts[host]);
         assert_int_equal(bed_run("sysctl -qw net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2;"
-                                 "ip addr add " VIP4 "/32 dev lo && ip addr add " VIP6 "/128 dev lo nodad"), 0);
+                                 "ip addr add " VIP4 "/32 dev lo && ip addr add " VIP6 "/128 dev lo nodad"),
+                         0);
     }
-    bed_serve(FIRST, 80);
-    bed_serve(SECOND, 80);
+    bed_start_server(FIRST_BACKEND, 80);
+    bed_start_server(SECOND_BACKEND, 80);
     services[0].direct = true;
     for (unsigned i = 0; i < 4; i++) {
         backends[i].at.port = 0;
-        backends[i].own = address(i < 2 ? "10.9.0.2" : "fd09::2");
+        backends[i].own = parse_test_address(i < 2 ? "10.9.0.2" : "fd09::2");
     }
     backends[1].takes = backends[3].takes = false;
-    set();
+    apply_services();
 }
 
-/* As if nobody had said anything for so long. */
-static inline void let_flows_rest(uint32_t seconds)
+/* Makes all flows look as if they had been idle for `seconds` longer. */
+static inline void age_all_flows(uint32_t seconds)
 {
     struct balance_tables tables;
     struct tuple key, next;
     struct flow_value value;
     struct origin origin;
     balance_tables(balance, &tables);
-    for (const struct tuple *last = NULL; bpf_map_get_next_key(tables.fds[BALANCE_FLOWS], last, &next) == 0; last = &key) {
+    for (const struct tuple *last = NULL; bpf_map_get_next_key(tables.fds[BALANCE_FLOWS], last, &next) == 0;
+         last = &key) {
         key = next;
         assert_int_equal(bpf_map_lookup_elem(tables.fds[BALANCE_FLOWS], &key, &value), 0);
         value.seen_s -= seconds;
         assert_int_equal(bpf_map_update_elem(tables.fds[BALANCE_FLOWS], &key, &value, BPF_EXIST), 0);
     }
-    for (const struct tuple *last = NULL; bpf_map_get_next_key(tables.fds[BALANCE_REPLIES], last, &next) == 0; last = &key) {
+    for (const struct tuple *last = NULL; bpf_map_get_next_key(tables.fds[BALANCE_REPLIES], last, &next) == 0;
+         last = &key) {
         key = next;
         assert_int_equal(bpf_map_lookup_elem(tables.fds[BALANCE_REPLIES], &key, &origin), 0);
         origin.seen_s -= seconds;
         assert_int_equal(bpf_map_update_elem(tables.fds[BALANCE_REPLIES], &key, &origin, BPF_EXIST), 0);
     }
-    set(); /* else the kernel goes on for 50 ms as it did before */
+    apply_services(); /* This invalidates the fast path, which would otherwise apply for another 50 ms. */
 }
 
-/* What balance_news() and balance_each() tell. */
-struct heard
+/* Collects the flows that balance_news() and balance_each() report. */
+struct flow_list
 {
     struct flow_copy flows[FLOWS_MAX];
     size_t n;
 };
 
-static inline void hear(void *ud, const struct flow_copy *flow)
+static inline void collect_flow(void *ud, const struct flow_copy *flow)
 {
-    struct heard *heard = ud;
-    assert_true(heard->n < FLOWS_MAX);
-    heard->flows[heard->n++] = *flow;
+    struct flow_list *list = ud;
+    assert_true(list->n < FLOWS_MAX);
+    list->flows[list->n] = *flow;
+    list->n++;
 }
 
-static inline void ignore(void *ud, const struct flow_copy *flow)
+static inline void discard_flow(void *ud, const struct flow_copy *flow)
 {
 }
 
-/* What the daemon does all the time. */
-static inline void go_round(void)
+/* Does the daemon's periodic work once: counts and probes the flows, ends the dead ones, and reads the flow
+ * events. */
+static inline void run_periodic_work(void)
 {
     static struct balance_silent silent;
     size_t known;
@@ -249,23 +273,23 @@ static inline void go_round(void)
         counts[i] = (struct balance_count){.service = 0, .at = backends[i].at, .seed = services[0].seed};
     }
     bed_enter(bed_hosts[NODE]);
-    assert_balanced(balance_count(balance, counts, COUNT(counts), &silent, &known));
-    assert_balanced(balance_end(balance, silent.flows, &silent.n));
-    assert_balanced(balance_news(balance, ignore, NULL, 1000000));
+    ASSERT_BALANCE_OK(balance_count(balance, counts, COUNT(counts), &silent, &known));
+    ASSERT_BALANCE_OK(balance_end(balance, silent.flows, &silent.n));
+    ASSERT_BALANCE_OK(balance_news(balance, discard_flow, NULL, 1000000));
 }
 
-static inline bool is_reset(int fd)
+static inline bool is_socket_reset(int fd)
 {
     char byte;
     return recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && errno == ECONNRESET;
 }
 
-#define WIRE_TEST(f) cmocka_unit_test_setup_teardown(f, make_bed, clear_bed)
+#define WIRE_TEST(f) cmocka_unit_test_setup_teardown(f, set_up_balancer, tear_down_balancer)
 
-/* Skipped, with the reason printed, where there are no namespaces. */
-#define run_balance_tests(tests) (bed_missing_is_told() ? 0 : cmocka_run_group_tests(tests, NULL, NULL))
+/* Runs the tests, or prints why they are skipped if network namespaces are not available. */
+#define RUN_BALANCE_TESTS(tests) (report_if_bed_unavailable() ? 0 : cmocka_run_group_tests(tests, NULL, NULL))
 
-static inline bool bed_missing_is_told(void)
+static inline bool report_if_bed_unavailable(void)
 {
     const char *reason = bed_missing();
     if (reason) {

@@ -1,4 +1,5 @@
-/* Connections of mode direct, of which the owner sees the client alone: that they end is found by asking a silent client. Needs root. */
+/* Tests the keepalive probes of io/balance. In mode direct the VIP's owner sees only the client's packets, so
+ * it probes idle clients to find closed connections. Needs root. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,54 +11,57 @@
 
 #include "balance_scene.h"
 
-#define SILENT_S 20 /* long enough for a backend that drains */
+#define IDLE_S 20 /* long enough for the clients of a draining backend to be probed */
 
 static struct balance_silent silent;
 
-/* How many connections the family's first backend has, when its silent clients are asked. */
-static uint32_t ask(unsigned family, bool drains)
+/* Probes the idle clients of the family's first backend, and returns the number of its open connections. */
+static uint32_t probe_and_count_open(unsigned family, bool drains)
 {
     size_t known;
-    struct balance_count count = {.service = 0, .at = backends[family * 2].at, .seed = services[0].seed, .drains = drains};
+    struct balance_count count = {
+        .service = 0, .at = backends[family * 2].at, .seed = services[0].seed, .drains = drains};
     bed_enter(bed_hosts[NODE]);
-    assert_balanced(balance_count(balance, &count, 1, &silent, &known));
+    ASSERT_BALANCE_OK(balance_count(balance, &count, 1, &silent, &known));
     return count.open;
 }
 
-/* A connection in which both have spoken; the client's end. */
-static int talk(unsigned family, struct bed_peer *ret)
+/* Opens a connection and sends data in both directions. Returns the client's socket. */
+static int open_active_connection(unsigned family, struct bed_peer *ret)
 {
     int fd;
-    *ret = open_tcp(VIPS[family], 20000, &fd);
-    assert_int_equal(ret->host, FIRST);
-    assert_true(bed_passes(fd, ret->fd) && bed_passes(ret->fd, fd) && bed_passes(fd, ret->fd));
-    assert_int_equal(ask(family, true), 1);
+    *ret = connect_client_to_vip(VIPS[family], 20000, &fd);
+    assert_int_equal(ret->host, FIRST_BACKEND);
+    assert_true(bed_transfer_byte(fd, ret->fd) && bed_transfer_byte(ret->fd, fd) &&
+                bed_transfer_byte(fd, ret->fd));
+    assert_int_equal(probe_and_count_open(family, true), 1);
     return fd;
 }
 
-static void a_connection_that_its_backend_reset_is_closed(void **state)
+static void test_probe_detects_connection_reset_by_backend(void **state)
 {
     static const struct linger now = {.l_onoff = 1};
-    make_direct(FIRST);
+    switch_to_direct_mode(FIRST_BACKEND);
     for (unsigned family = 0; family < 2; family++) {
         struct bed_peer peer;
-        int fd = talk(family, &peer);
+        int fd = open_active_connection(family, &peer);
         assert_int_equal(setsockopt(peer.fd, SOL_SOCKET, SO_LINGER, &now, sizeof now), 0);
         (void)close(peer.fd);
-        assert_true(bed_readable(fd, PATIENCE_MS));
-        assert_int_equal(ask(family, true), 1); /* the owner has heard nothing of it */
-        let_flows_rest(SILENT_S);
+        assert_true(bed_wait_readable(fd, WAIT_TIMEOUT_MS));
+        /* The owner has not seen the backend's RST. */
+        assert_int_equal(probe_and_count_open(family, true), 1);
+        age_all_flows(IDLE_S);
         uint64_t deadline = bed_now() + BED_PATIENCE_NS;
-        while (ask(family, true)) {
+        while (probe_and_count_open(family, true)) {
             assert_int_equal(silent.n, 0);
             assert_true(bed_now() < deadline);
-            (void)poll(NULL, 0, 10); /* for the answer */
+            (void)poll(NULL, 0, 10); /* This gives the client time to reply. */
         }
         (void)close(fd);
     }
 }
 
-static void forget_flows(void)
+static void delete_all_flows(void)
 {
     struct balance_tables tables;
     struct tuple key;
@@ -67,130 +71,141 @@ static void forget_flows(void)
     }
 }
 
-static bool is_anybody_asked(void)
+static bool has_unanswered_probe(void)
 {
     struct balance_tables tables;
     struct tuple key, next;
     struct flow_value flow;
-    bool asked = false;
     balance_tables(balance, &tables);
-    for (const struct tuple *last = NULL; bpf_map_get_next_key(tables.fds[BALANCE_FLOWS], last, &next) == 0; last = &key) {
+    for (const struct tuple *last = NULL; bpf_map_get_next_key(tables.fds[BALANCE_FLOWS], last, &next) == 0;
+         last = &key) {
         key = next;
-        asked = asked || (bpf_map_lookup_elem(tables.fds[BALANCE_FLOWS], &key, &flow) == 0 && flow.answer_flags >= FLOW_ASKED);
+        if (bpf_map_lookup_elem(tables.fds[BALANCE_FLOWS], &key, &flow) == 0 &&
+            flow.answer_flags >= FLOW_PROBE_UNIT) {
+            return true;
+        }
     }
-    return asked;
+    return false;
 }
 
-/* Every question has its answer. */
-static void wait_for_client(void)
+/* Waits until the client has replied to every probe. */
+static void wait_for_probe_replies(void)
 {
-    for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; is_anybody_asked();) {
+    for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; has_unanswered_probe();) {
         assert_true(bed_now() < deadline);
     }
 }
 
-static void let_client_answer_always(void)
+static void disable_client_ack_rate_limit(void)
 {
     bed_enter(bed_hosts[CLIENT]);
-    assert_int_equal(bed_run("sysctl -qw net.ipv4.tcp_invalid_ratelimit=0"), 0); /* else twice a second */
+    /* By default Linux replies to such probes only twice a second. */
+    assert_int_equal(bed_run("sysctl -qw net.ipv4.tcp_invalid_ratelimit=0"), 0);
 }
 
-static void a_silent_client_that_is_there_keeps_its_connection(void **state)
+static void test_idle_client_that_replies_keeps_connection(void **state)
 {
-    make_direct(FIRST);
-    let_client_answer_always();
-    /* as FreeBSD does (RFC 7323, 3.2) */
-    assert_int_equal(bed_run("nft 'add table inet strict; add chain inet strict in { type filter hook input priority 0; };"
-                             "add rule inet strict in tcp flags & rst == 0 tcp option timestamp missing drop'"), 0);
+    switch_to_direct_mode(FIRST_BACKEND);
+    disable_client_ack_rate_limit();
+    /* The client drops segments without timestamps, as FreeBSD does (RFC 7323, 3.2). */
+    assert_int_equal(
+        bed_run("nft 'add table inet strict; add chain inet strict in { type filter hook input priority 0; };"
+                "add rule inet strict in tcp flags & rst == 0 tcp option timestamp missing drop'"),
+        0);
     for (unsigned family = 0; family < 2; family++) {
         struct bed_peer peer;
-        int fd = talk(family, &peer);
+        int fd = open_active_connection(family, &peer);
         for (int round = 0; round < 10; round++) {
-            let_flows_rest(SILENT_S);
-            assert_int_equal(ask(family, true), 1);
+            age_all_flows(IDLE_S);
+            assert_int_equal(probe_and_count_open(family, true), 1);
             assert_int_equal(silent.n, 0);
-            wait_for_client();
+            wait_for_probe_replies();
         }
-        assert_true(bed_passes(fd, peer.fd) && bed_passes(peer.fd, fd));
+        assert_true(bed_transfer_byte(fd, peer.fd) && bed_transfer_byte(peer.fd, fd));
         (void)close(fd);
         (void)close(peer.fd);
-        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; ask(family, true);) {
+        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; probe_and_count_open(family, true);) {
             assert_true(bed_now() < deadline);
         }
-        forget_flows();
+        delete_all_flows();
     }
 }
 
-static void a_client_that_is_gone_is_told_of(void **state)
+static void test_unreachable_client_is_reported_after_several_probes(void **state)
 {
-    make_direct(FIRST);
+    switch_to_direct_mode(FIRST_BACKEND);
     for (unsigned family = 0; family < 2; family++) {
         struct bed_peer peer;
-        int fd = talk(family, &peer), rounds = 0;
+        int fd = open_active_connection(family, &peer);
+        int rounds = 0;
         bed_enter(bed_hosts[CLIENT]);
         assert_int_equal(bed_run("ip link set eth0 down"), 0);
-        let_flows_rest(SILENT_S);
+        age_all_flows(IDLE_S);
         for (silent.n = 0; silent.n == 0; rounds++) {
-            assert_int_equal(ask(family, false), 1); /* it is not asked so soon */
+            /* Without a drain, the client is not probed this early. */
+            assert_int_equal(probe_and_count_open(family, false), 1);
             assert_int_equal(silent.n, 0);
-            assert_int_equal(ask(family, true), 1);
+            assert_int_equal(probe_and_count_open(family, true), 1);
             assert_in_range(rounds, 0, 9);
         }
-        assert_in_range(rounds, 4, 9); /* not after a question or two, which may be lost */
+        /* One or two probes may be lost, so they must not end the flow. */
+        assert_in_range(rounds, 4, 9);
         assert_true(silent.flows[0].ended);
-        assert_balanced(balance_end(balance, silent.flows, &silent.n));
+        ASSERT_BALANCE_OK(balance_end(balance, silent.flows, &silent.n));
         assert_int_equal(silent.n, 1);
-        assert_int_equal(ask(family, true), 0);
+        assert_int_equal(probe_and_count_open(family, true), 0);
         bed_enter(bed_hosts[CLIENT]);
         assert_int_equal(bed_run("ip link set eth0 up; ip addr replace fd09::1/64 dev eth0 nodad"), 0);
-        /* it was only away */
-        for (uint64_t begun = bed_now(); bed_now() < begun + 1000000000;) { /* flows are looked at once a second */
+        /* The client was only disconnected for a while, so its connection continues. */
+        for (uint64_t begun = bed_now();
+             bed_now() < begun + 1000000000;) { /* A flow is updated only once a second. */
         }
-        assert_true(bed_passes(fd, peer.fd) && bed_passes(peer.fd, fd));
-        assert_int_equal(ask(family, true), 1);
+        assert_true(bed_transfer_byte(fd, peer.fd) && bed_transfer_byte(peer.fd, fd));
+        assert_int_equal(probe_and_count_open(family, true), 1);
         (void)close(fd);
         (void)close(peer.fd);
     }
 }
 
-static struct flow_copy told;
+static struct flow_copy exported_flow;
 
-static void tell(void *ud, const struct flow_copy *flow)
+static void store_exported_flow(void *ud, const struct flow_copy *flow)
 {
-    told = *flow;
+    exported_flow = *flow;
 }
 
-/* The owner has failed, and its heir was only told of the connections. Neither end says anything since. */
-static void the_next_owner_asks_clients_that_it_never_heard(void **state)
+/* The owner has failed, and the next one has only the flows that it received. Both ends of each connection
+ * stay idle. */
+static void test_next_owner_probes_clients_of_imported_flows(void **state)
 {
     static const struct linger now = {.l_onoff = 1};
-    make_direct(FIRST);
-    let_client_answer_always();
+    switch_to_direct_mode(FIRST_BACKEND);
+    disable_client_ack_rate_limit();
     for (unsigned family = 0; family < 2; family++) {
         for (int reset = 0; reset < 2; reset++) {
             struct bed_peer peer;
-            int fd = talk(family, &peer);
+            int fd = open_active_connection(family, &peer);
             if (reset) {
                 assert_int_equal(setsockopt(peer.fd, SOL_SOCKET, SO_LINGER, &now, sizeof now), 0);
                 (void)close(peer.fd);
-                assert_true(bed_readable(fd, PATIENCE_MS));
+                assert_true(bed_wait_readable(fd, WAIT_TIMEOUT_MS));
             }
-            assert_balanced(balance_each(balance, tell, NULL));
-            forget_flows();
-            assert_balanced(balance_learn(balance, &told, 1));
-            let_flows_rest(SILENT_S);
-            assert_int_equal(ask(family, true), 1);
-            wait_for_client();
-            assert_int_equal(ask(family, true), !reset);
+            ASSERT_BALANCE_OK(balance_each(balance, store_exported_flow, NULL));
+            delete_all_flows();
+            ASSERT_BALANCE_OK(balance_learn(balance, &exported_flow, 1));
+            age_all_flows(IDLE_S);
+            assert_int_equal(probe_and_count_open(family, true), 1);
+            wait_for_probe_replies();
+            assert_int_equal(probe_and_count_open(family, true), !reset);
             assert_int_equal(silent.n, 0);
             (void)close(fd);
-            for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; ask(family, true);) {
+            for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; probe_and_count_open(family, true);) {
                 assert_true(bed_now() < deadline);
             }
             if (!reset) {
                 (void)close(peer.fd);
             }
-            forget_flows();
+            delete_all_flows();
         }
     }
 }
@@ -198,10 +213,10 @@ static void the_next_owner_asks_clients_that_it_never_heard(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WIRE_TEST(a_connection_that_its_backend_reset_is_closed),
-        WIRE_TEST(a_silent_client_that_is_there_keeps_its_connection),
-        WIRE_TEST(a_client_that_is_gone_is_told_of),
-        WIRE_TEST(the_next_owner_asks_clients_that_it_never_heard),
+        WIRE_TEST(test_probe_detects_connection_reset_by_backend),
+        WIRE_TEST(test_idle_client_that_replies_keeps_connection),
+        WIRE_TEST(test_unreachable_client_is_reported_after_several_probes),
+        WIRE_TEST(test_next_owner_probes_clients_of_imported_flows),
     };
-    return run_balance_tests(tests);
+    return RUN_BALANCE_TESTS(tests);
 }

@@ -1,4 +1,5 @@
-/* The end of a connection is an end for both sides, though neither speaks: by every cause, for clients in every place, in every mode. Needs root. */
+/* Tests that both ends of an idle connection get a RST when io/balance ends it: for every cause, location of
+ * the client and forwarding mode. Needs root. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,108 +13,131 @@
 
 enum mode
 {
-    NAT,
-    DIRECT,
-    OWNER, /* the backend is on the node that has the VIP */
+    MODE_NAT,
+    MODE_DIRECT,
+    MODE_ON_OWNER, /* The backend is on the node that holds the VIP. */
     MODES_N
 };
 
 enum cause
 {
-    FAILED,
-    TAKEN_OUT, /* and so many after it that nobody remembers it */
-    PORT,
-    VIP,
-    SERVICE,
-    NOT_ALLOWED,
+    BACKEND_FAILED,
+    BACKEND_REMOVED, /* The backend is removed from the service, and its entry is not kept. */
+    PORT_REMOVED,
+    VIP_REMOVED,
+    SERVICE_REMOVED,
+    CLIENT_NOT_ALLOWED,
     CAUSES_N
 };
 
 static const char *const MODES[] = {"nat", "direct", "owner"};
-static const char *const CAUSES[] = {"the backend fails", "the backend is forgotten", "the port is removed", "the VIP is removed from the service", "the service is removed",
-                                     "the client is not allowed any more"};
+static const char *const CAUSES[] = {"the backend fails",      "the backend is forgotten",
+                                     "the port is removed",    "the VIP is removed from the service",
+                                     "the service is removed", "the client is not allowed any more"};
+_Static_assert(COUNT(MODES) == MODES_N && COUNT(CAUSES) == CAUSES_N, "every mode and cause has a name");
 
-static void set_n(size_t n)
+static void apply_first_n_services(size_t n)
 {
     bed_enter(bed_hosts[NODE]);
-    assert_balanced(balance_set(balance, services, n));
+    ASSERT_BALANCE_OK(balance_set(balance, services, n));
 }
 
-static void apply(enum cause cause)
+static void end_connections_by_cause(enum cause cause)
 {
     static struct prefix others[2];
-    others[0] = (struct prefix){.addr = address("10.99.0.0"), .len = 16};
-    others[1] = (struct prefix){.addr = address("fd99::"), .len = 32};
+    others[0] = (struct prefix){.addr = parse_test_address("10.99.0.0"), .len = 16};
+    others[1] = (struct prefix){.addr = parse_test_address("fd99::"), .len = 32};
     struct balance_service *service = &services[0];
-    if (cause == FAILED) {
+    static struct balance_backend remaining[2];
+    static struct balance_vip no_vips[1];
+    size_t n_services = COUNT(services);
+
+    switch (cause) {
+    case BACKEND_FAILED:
         backends[0].takes = backends[0].keeps = backends[2].takes = backends[2].keeps = false;
-    } else if (cause == TAKEN_OUT) {
-        static struct balance_backend left[2];
-        left[0] = backends[1];
-        left[1] = backends[3];
-        service->backends = left;
+        break;
+    case BACKEND_REMOVED:
+        remaining[0] = backends[1];
+        remaining[1] = backends[3];
+        service->backends = remaining;
         service->n_backends = 2;
-    } else if (cause == PORT) {
+        break;
+    case PORT_REMOVED:
         service->ports = ports + 1;
         service->n_ports = 1;
-    } else if (cause == VIP) {
-        static struct balance_vip none[1];
-        service->vips = none;
+        break;
+    case VIP_REMOVED:
+        service->vips = no_vips;
         service->n_vips = 0;
-    } else if (cause == NOT_ALLOWED) {
+        break;
+    case SERVICE_REMOVED:
+        n_services = 0;
+        break;
+    case CLIENT_NOT_ALLOWED:
         service->allow = others;
         service->n_allow = 2;
+        break;
+    case CAUSES_N:
+        abort();
     }
-    if (cause == SERVICE) {
-        set_n(0);
-    } else {
-        set();
-    }
+    apply_first_n_services(n_services);
 }
 
-static void prepare(enum mode mode)
+static void configure_forwarding_mode(enum mode mode)
 {
-    static bool direct;
-    make_service();
-    if (mode == DIRECT && !direct) {
-        make_direct(FIRST);
-        direct = true;
+    static bool has_direct_backends;
+    reset_service_definitions();
+    switch (mode) {
+    case MODE_NAT:
+        break;
+    case MODE_DIRECT:
+        if (!has_direct_backends) {
+            switch_to_direct_mode(FIRST_BACKEND);
+            has_direct_backends = true;
+        }
+        services[0].direct = true;
+        for (unsigned i = 0; i < 4; i++) {
+            backends[i].at.port = 0;
+            backends[i].own = parse_test_address(i < 2 ? "10.9.0.2" : "fd09::2");
+        }
+        break;
+    case MODE_ON_OWNER:
+        backends[0].at = (struct endpoint){.addr = parse_test_address("10.9.0.2"), .port = 8080};
+        backends[2].at = (struct endpoint){.addr = parse_test_address("fd09::2"), .port = 8080};
+        break;
+    case MODES_N:
+        abort();
     }
-    services[0].direct = mode == DIRECT;
-    for (unsigned i = 0; i < 4 && mode == DIRECT; i++) {
-        backends[i].at.port = 0;
-        backends[i].own = address(i < 2 ? "10.9.0.2" : "fd09::2");
-    }
-    if (mode == OWNER) {
-        backends[0].at = (struct endpoint){.addr = address("10.9.0.2"), .port = 8080};
-        backends[2].at = (struct endpoint){.addr = address("fd09::2"), .port = 8080};
-    }
-    backends[1].takes = backends[3].takes = false; /* the first one has all */
-    set();
+    backends[1].takes = backends[3].takes = false; /* The first backend gets all connections. */
+    apply_services();
     backends[1].takes = backends[3].takes = true;
 }
 
-static void test(enum mode mode, int client, enum cause cause)
+static void assert_both_ends_are_reset(enum mode mode, int client, enum cause cause)
 {
     static uint16_t port = 20000;
     int fds[2];
     struct bed_peer peers[2];
-    prepare(mode);
+    configure_forwarding_mode(mode);
     for (unsigned family = 0; family < 2; family++) {
-        fds[family] = bed_connect(client, "::", port++, VIPS[family], 80);
-        peers[family] = bed_reached(false, PATIENCE_MS);
-        if (peers[family].host < 0 || !bed_passes(fds[family], peers[family].fd) || !bed_passes(peers[family].fd, fds[family])) {
+        fds[family] = bed_start_connection(client, "::", port, VIPS[family], 80);
+        port++;
+        peers[family] = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+        if (peers[family].host < 0 || !bed_transfer_byte(fds[family], peers[family].fd) ||
+            !bed_transfer_byte(peers[family].fd, fds[family])) {
             fail_msg("%s, client %d, IPv%d: no connection", MODES[mode], client, family ? 6 : 4);
         }
-        assert_int_equal(peers[family].host, mode == OWNER ? NODE : FIRST);
+        assert_int_equal(peers[family].host, mode == MODE_ON_OWNER ? NODE : FIRST_BACKEND);
     }
-    go_round();
-    apply(cause);
+    run_periodic_work();
+    end_connections_by_cause(cause);
     for (unsigned family = 0; family < 2; family++) {
-        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; !is_reset(fds[family]) || !is_reset(peers[family].fd); go_round()) {
+        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS;
+             !is_socket_reset(fds[family]) || !is_socket_reset(peers[family].fd); run_periodic_work()) {
             if (bed_now() >= deadline) {
-                fail_msg("%s, client %d, IPv%d, %s: client %s, server %s", MODES[mode], client, family ? 6 : 4, CAUSES[cause],
-                         is_reset(fds[family]) ? "told" : "not told", is_reset(peers[family].fd) ? "told" : "not told");
+                fail_msg("%s, client %d, IPv%d, %s: client %s, server %s", MODES[mode], client,
+                         family ? 6 : 4, CAUSES[cause], is_socket_reset(fds[family]) ? "told" : "not told",
+                         is_socket_reset(peers[family].fd) ? "told" : "not told");
             }
         }
         (void)close(fds[family]);
@@ -121,29 +145,34 @@ static void test(enum mode mode, int client, enum cause cause)
     }
 }
 
-/* A client behind the node, like a container, is reached by another interface than the VIP's. */
-static void make_container(void)
+/* Creates a container on the node: a client that is reached through another interface than the VIP's. */
+static void create_container(void)
 {
     bed_enter(bed_hosts[NODE]);
-    assert_int_equal(bed_run("ip link add in0 type veth peer name eth0 netns /proc/%d/fd/%d && ip link set in0 up &&"
-                             "ip addr add 10.8.0.1/24 dev in0 && ip addr add fd08::1/64 dev in0 nodad", getpid(), bed_hosts[BEHIND]), 0);
-    bed_enter(bed_hosts[BEHIND]);
-    assert_int_equal(bed_run("ip link set lo up && ip link set eth0 up && ip addr add 10.8.0.2/24 dev eth0 && ip addr add fd08::2/64 dev eth0 nodad &&"
-                             "ip route add default via 10.8.0.1 && ip route add ::/0 via fd08::1"), 0);
+    assert_int_equal(
+        bed_run("ip link add in0 type veth peer name eth0 netns /proc/%d/fd/%d && ip link set in0 up &&"
+                "ip addr add 10.8.0.1/24 dev in0 && ip addr add fd08::1/64 dev in0 nodad",
+                getpid(), bed_hosts[INNER_HOST]),
+        0);
+    bed_enter(bed_hosts[INNER_HOST]);
+    assert_int_equal(bed_run("ip link set lo up && ip link set eth0 up && ip addr add 10.8.0.2/24 dev eth0 "
+                             "&& ip addr add fd08::2/64 dev eth0 nodad &&"
+                             "ip route add default via 10.8.0.1 && ip route add ::/0 via fd08::1"),
+                     0);
     bed_enter(bed_hosts[NODE]);
     assert_done(fence_attach(fence, "in0"));
-    assert_balanced(balance_attach(balance, "in0"));
+    ASSERT_BALANCE_OK(balance_attach(balance, "in0"));
 }
 
-static void both_ends_are_told(void **state)
+static void test_both_ends_get_reset_for_every_cause_and_mode(void **state)
 {
-    static const int clients[] = {CLIENT, BEHIND, NODE};
-    make_container();
-    bed_serve(NODE, 8080);
+    static const int clients[] = {CLIENT, INNER_HOST, NODE};
+    create_container();
+    bed_start_server(NODE, 8080);
     for (enum mode mode = 0; mode < MODES_N; mode++) {
         for (unsigned i = 0; i < COUNT(clients); i++) {
             for (enum cause cause = 0; cause < CAUSES_N; cause++) {
-                test(mode, clients[i], cause);
+                assert_both_ends_are_reset(mode, clients[i], cause);
             }
         }
     }
@@ -152,7 +181,7 @@ static void both_ends_are_told(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WIRE_TEST(both_ends_are_told),
+        WIRE_TEST(test_both_ends_get_reset_for_every_cause_and_mode),
     };
-    return run_balance_tests(tests);
+    return RUN_BALANCE_TESTS(tests);
 }

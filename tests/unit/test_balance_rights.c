@@ -1,5 +1,5 @@
-/* io/fence, io/balance: the kernel takes their programs from who has the rights of the daemon, and no others. What a kernel refuses differs:
- * tests/vm/programs runs this on Debian's. Needs root. */
+/* Tests that the kernel loads the programs of io/fence and io/balance with only the daemon's capabilities.
+ * Verifiers differ between kernels, so tests/vm/programs also runs this test on Debian's. Needs root. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@
 #include "io/balance/private.h"
 #include "io/process/privilege.h"
 
-static void the_programs_are_loaded(void **state)
+static void test_programs_load_with_daemon_capabilities(void **state)
 {
     struct balance_tables earlier;
     struct fence *fence = NULL;
@@ -26,8 +26,9 @@ static void the_programs_are_loaded(void **state)
     if (balance_open(&balance, fence, &earlier) != 0) {
         fail_msg("%s", fence_error());
     }
-    for (int i = 0; i < LOCAL_PROGRAMS_N; i++) { /* without them it would go on, and serve no clients on the host itself */
-        assert_true(balance->links[i] > 0);
+    /* balance_open() also succeeds without the cgroup programs, so their links are checked here. */
+    for (int i = 0; i < LOCAL_PROGRAMS_N; i++) {
+        assert_true(balance->cgroup_links[i] > 0);
     }
     assert_int_equal(balance_close(balance, false), 0);
     assert_done(fence_close(fence, false));
@@ -36,7 +37,7 @@ static void the_programs_are_loaded(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_programs_are_loaded)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_programs_load_with_daemon_capabilities)};
     const char *missing = bed_missing();
     if (missing) {
         print_message("SKIPPED: %s\n", missing);

@@ -1,7 +1,7 @@
-/* Part of balance.bpf.c: from a backend to a client. */
+/* Part of balance.bpf.c: handles replies from backends to clients. */
 
-/* The tuple of the client's packets to the VIP, into work->reply. */
-static __always_inline void original(struct work *work, const struct origin *origin)
+/* Writes the tuple of the client's packets to the VIP, which is the flow's key, to work->reply. */
+static __always_inline void build_flow_key_from_reply(struct work *work, const struct origin *origin)
 {
     work->reply.source[0] = origin->client[0];
     work->reply.source[1] = origin->client[1];
@@ -13,8 +13,8 @@ static __always_inline void original(struct work *work, const struct origin *ori
     work->reply.family = work->packet.family;
 }
 
-/* That of the packet's answers, likewise. */
-static __always_inline void turn_round(struct work *work)
+/* Writes the reverse of the packet's tuple to work->reply. */
+static __always_inline void build_reversed_tuple(struct work *work)
 {
     work->reply.source[0] = work->packet.target[0];
     work->reply.source[1] = work->packet.target[1];
@@ -26,27 +26,28 @@ static __always_inline void turn_round(struct work *work)
     work->reply.family = work->packet.family;
 }
 
-/* The flow is looked up when it ends, and once a second: a backend may speak for long while its client is silent. */
-static __always_inline void note_answer(struct work *work, struct origin *origin)
+/* Updates the flow for a backend's reply, on FIN or RST and otherwise once a second. A backend may send for a
+ * long time while its client is idle. */
+static __always_inline void update_flow_for_reply(struct work *work, struct origin *origin)
 {
     bool ends = work->tcp_flags & (TCP_FIN | TCP_RST);
     if (!ends && origin->seen_s == work->now_s) {
         return;
     }
     origin->seen_s = work->now_s;
-    original(work, origin);
+    build_flow_key_from_reply(work, origin);
     struct flow_value *flow = bpf_map_lookup_elem(&flows, &work->reply);
     if (!flow) {
         return;
     }
-    see(work, &work->reply, flow);
+    update_flow_last_seen(work, &work->reply, flow);
     if (ends) {
         flow->answer_flags |= work->tcp_flags & TCP_RST ? FLOW_RESET : FLOW_FIN_BACKEND;
-        tell(work, &work->reply, flow);
+        report_flow_to_daemon(work, &work->reply, flow);
     }
 }
 
-static __always_inline void answer_as_vip(struct work *work, struct origin *origin)
+static __always_inline void prepare_reply_rewrite(struct work *work, struct origin *origin)
 {
     work->next = work->packet;
     work->next.source[0] = origin->vip[0];
@@ -55,5 +56,5 @@ static __always_inline void answer_as_vip(struct work *work, struct origin *orig
     work->next.target[0] = origin->client[0];
     work->next.target[1] = origin->client[1];
     work->next.target_port = origin->client_port;
-    note_answer(work, origin);
+    update_flow_for_reply(work, origin);
 }

@@ -1,17 +1,20 @@
-/* The kernel's half of services: at the ingress and egress of interfaces, behind the fence.
+/* The load balancer's eBPF programs. They run at the ingress and egress of interfaces, after the packet
+ * fence.
  *
- *   in, on the node that holds the VIP     a client's packet is sent to the backend of its flow, or of its slot, and a backend's answer back
- *   in, where routers send it, too         likewise for services in mode direct; the rest is passed on to who holds the VIP
- *   in, on a node that has a backend       what the VIP's owner sent on as it was is given to the backend
- *   out, on a node that has a backend      its answer gets the VIP as its source
+ * On the node that holds a VIP, the ingress program forwards a client's packet to the backend of its flow or
+ * slot, and a backend's reply to the client. Another node to which routers send the VIP's packets does the
+ * same for services in mode direct, and passes the rest to the owner. On a backend's node, the ingress
+ * program delivers the packets that the owner has forwarded unchanged, and the egress program gives the
+ * replies the VIP as their source.
  *
- * Nothing of this without a running lease, on frames for other hosts, or for a VIP that neither the fence's set nor the table of places
- * has on this host: who only looks at address and port answers for a VIP that it has not (a client's old ARP entry, a switch that floods).
- * What belongs to a service and cannot be sent on is dropped, as the host would answer it with a RST.
+ * Nothing is forwarded without a running lease, from frames addressed to other hosts, or for a VIP that
+ * neither the packet fence's set nor the map `places` has on this host. Otherwise a stale ARP entry or a
+ * flooding switch would make this node serve a VIP that it does not hold. A service's packet that cannot be
+ * forwarded is dropped, because the host would reply with a RST.
  *
- * Loads on Linux 6.1 and later, with CAP_BPF and CAP_NET_ADMIN. Without CAP_PERFMON the verifier of older kernels is strict about the stack
- * (see ../fence/fence.bpf.c): all that is larger than a register lies in memory of the processor's own instead. No helper is used that asks
- * for a GPL licence. */
+ * The programs load on Linux 6.1 and later with CAP_BPF and CAP_NET_ADMIN. Without CAP_PERFMON, older
+ * verifiers are strict about the stack (see ../fence/fence.bpf.c), so everything larger than a register is in
+ * per-CPU memory. No GPL-only helper is used. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -40,16 +43,19 @@
 #include "io/balance/answer.bpf.h"
 #include "io/balance/error.bpf.h"
 
-static __always_inline struct service_value *find_service(struct work *work)
+/* Returns the service at the packet's destination address and port, or NULL. The last hit is cached. */
+static __always_inline struct service_value *lookup_service(struct work *work)
 {
     work->service.vip[0] = work->packet.target[0];
     work->service.vip[1] = work->packet.target[1];
     work->service.port = work->packet.target_port;
     work->service.protocol = work->packet.protocol;
     work->service.family = work->packet.family;
-    if (work->service_changes == work->changes && work->service_of.vip[0] == work->service.vip[0] && work->service_of.vip[1] == work->service.vip[1] &&
-        work->service_of.port == work->service.port && work->service_of.protocol == work->service.protocol &&
-        work->service_of.family == work->service.family) {
+    if (work->service_changes == work->changes && work->cached_service_key.vip[0] == work->service.vip[0] &&
+        work->cached_service_key.vip[1] == work->service.vip[1] &&
+        work->cached_service_key.port == work->service.port &&
+        work->cached_service_key.protocol == work->service.protocol &&
+        work->cached_service_key.family == work->service.family) {
         return &work->service_value;
     }
     struct service_value *found = bpf_map_lookup_elem(&services, &work->service);
@@ -57,162 +63,211 @@ static __always_inline struct service_value *find_service(struct work *work)
         return NULL;
     }
     work->service_value = *found;
-    work->service_of = work->service;
+    work->cached_service_key = work->service;
     work->service_changes = work->changes;
     return &work->service_value;
 }
 
-/* For a service that every node can forward. */
-static __always_inline bool is_direct(struct work *work)
+/* Returns whether the packet is for a service in mode direct, which any node can forward. */
+static __always_inline bool is_for_direct_service(struct work *work)
 {
-    struct service_value *service = work->has_ports ? find_service(work) : NULL;
+    struct service_value *service = NULL;
+    if (work->has_ports) {
+        service = lookup_service(work);
+    }
     return service && service->flags & SERVICE_ANY_NODE;
 }
 
-/* What answers a client, to where that is. */
-static __always_inline int give_answer(struct __sk_buff *skb, struct work *work, const struct place *place, struct origin *origin)
+/* Rewrites a backend's reply and forwards it to the client. */
+static __always_inline int forward_reply_to_client(struct __sk_buff *skb, struct work *work,
+                                                   const struct place *place, struct origin *origin)
 {
-    answer_as_vip(work, origin);
+    prepare_reply_rewrite(work, origin);
     if (!origin->ifindex) {
-        __u32 way = find_near(work, work->next.target);
-        origin->ifindex = way ? way : place->ifindex;
+        __u32 client_ifindex = find_client_interface(work, work->next.target);
+        origin->ifindex = client_ifindex ? client_ifindex : place->ifindex;
     }
-    return send_on(skb, work, origin->ifindex, 0);
+    return rewrite_and_forward(skb, work, origin->ifindex, 0);
 }
 
-/* held: by this node, which may do so now. Else the address may be on an interface all the same, and the host would refuse what comes. */
-static __always_inline int for_vip(struct __sk_buff *skb, struct work *work, const struct place *place, bool held)
+/* Handles a packet for a VIP on this host. `held` says whether this node may hold the VIP now. If it may not,
+ * the packets of services are dropped, because the address may still be configured and the host would reject
+ * them. */
+static __always_inline int handle_packet_for_vip(struct __sk_buff *skb, struct work *work,
+                                                 const struct place *place, bool held)
 {
-    if (is_icmp(work)) {
-        return work->has_transport ? icmp(skb, work, place, held) : TC_ACT_UNSPEC;
+    if (is_icmp_packet(work)) {
+        if (work->has_transport) {
+            return handle_icmp_packet(skb, work, place, held);
+        }
+        return TC_ACT_UNSPEC;
     }
     if (!work->has_ports) {
         return TC_ACT_UNSPEC;
     }
-    struct service_value *service = find_service(work);
-    int done = !service ? NOT_TAKEN : held ? to_backend(skb, work, service) : TC_ACT_SHOT;
-    if (done != NOT_TAKEN) {
-        return done;
+    struct service_value *service = lookup_service(work);
+    int action = NOT_HANDLED;
+    if (service) {
+        if (!held) {
+            return TC_ACT_SHOT;
+        }
+        action = forward_to_backend(skb, work, service);
+    }
+    if (action != NOT_HANDLED) {
+        return action;
     }
     struct origin *origin = bpf_map_lookup_elem(&replies, &work->packet);
     if (origin) {
         if (!held) {
             return TC_ACT_SHOT;
         }
-        return give_answer(skb, work, place, origin);
+        return forward_reply_to_client(skb, work, place, origin);
     }
-    if (!is_from_backend(work) || has_socket(skb, work, false)) {
+    if (!is_from_backend(work) || has_local_socket(skb, work, false)) {
         return TC_ACT_UNSPEC;
     }
-    return drop(COUNT_UNKNOWN);
+    return drop_packet(COUNT_UNKNOWN);
 }
 
-/* The VIP is elsewhere, or on its way: what its owner sends on is for a backend here. NOT_TAKEN: it is not. */
-static __always_inline int for_backend(struct __sk_buff *skb, struct work *work, const struct place *place)
+/* Handles a packet that another node has forwarded to a backend on this host, while this node does not hold
+ * the VIP. Returns NOT_HANDLED for any other packet. */
+static __always_inline int handle_packet_for_local_backend(struct __sk_buff *skb, struct work *work,
+                                                           const struct place *place)
 {
-    if (!is_from_node(work)) {
-        return NOT_TAKEN;
+    if (!is_source_mac_of_node(work)) {
+        return NOT_HANDLED;
     }
-    if (is_icmp(work)) {
-        return place->state == PLACE_ELSEWHERE ? icmp(skb, work, place, true) : NOT_TAKEN;
+    if (is_icmp_packet(work)) {
+        if (place->state == PLACE_ELSEWHERE) {
+            return handle_icmp_packet(skb, work, place, true);
+        }
+        return NOT_HANDLED;
     }
-    struct service_value *service = work->has_ports ? find_service(work) : NULL;
-    return service && service->local ? from_owner(skb, work, service, place) : NOT_TAKEN;
+    struct service_value *service = NULL;
+    if (work->has_ports) {
+        service = lookup_service(work);
+    }
+    if (service && service->local) {
+        return handle_packet_from_owner(skb, work, service, place);
+    }
+    return NOT_HANDLED;
 }
 
-/* A client that talks to a backend of this host at its own address, from a port from which it came through a VIP before: the answers are not
- * the VIP's any more. */
-static __always_inline void forget_vip(struct work *work)
+/* A client may contact a local backend at its own address, from a port that it has used for the VIP before.
+ * This deletes the old flow, so that the replies do not get the VIP as their source. */
+static __always_inline void drop_flow_on_direct_access(struct work *work)
 {
     bool udp = work->packet.protocol == IPPROTO_UDP;
     if (!udp && (work->tcp_flags & (TCP_SYN | TCP_ACK)) != TCP_SYN) {
         return;
     }
-    turn_round(work);
+    build_reversed_tuple(work);
     struct origin *origin = bpf_map_lookup_elem(&replies, &work->reply);
     if (!origin) {
         return;
     }
     work->next = work->reply;
-    original(work, origin);
+    build_flow_key_from_reply(work, origin);
     struct flow_value *flow = bpf_map_lookup_elem(&flows, &work->reply);
-    if (udp || !flow || flow_flags(flow) & (FLOW_RESET | FLOW_FIN_CLIENT | FLOW_FIN_BACKEND)) {
+    if (udp || !flow || flow_get_flags(flow) & (FLOW_RESET | FLOW_FIN_CLIENT | FLOW_FIN_BACKEND)) {
         bpf_map_delete_elem(&replies, &work->next);
         bpf_map_delete_elem(&flows, &work->reply);
     }
 }
 
-/* An answer as the VIP to this host: of a backend that has the VIP, too, about its health (balance_probe()); or to a client behind this host, by such
- * a backend or by the node that has the VIP now. */
-static __always_inline int answer_to_host(struct __sk_buff *skb, struct work *work, const struct place *place, struct origin *origin)
+/* Handles a reply from a VIP to an address of this host. It is either for a health check of a backend in mode
+ * direct (balance_probe()), or for a transit client, from such a backend or from the VIP's new owner. */
+static __always_inline int handle_reply_to_host(struct __sk_buff *skb, struct work *work,
+                                                const struct place *place, struct origin *origin)
 {
-    bool own = origin->client[0] == work->packet.target[0] && origin->client[1] == work->packet.target[1];
-    if (own) {
-        answer_as_vip(work, origin); /* as the backend, in this case */
-        return rewrite(skb, work) == 0 ? TC_ACT_UNSPEC : drop(COUNT_UNREADABLE);
+    bool is_health_check =
+        origin->client[0] == work->packet.target[0] && origin->client[1] == work->packet.target[1];
+    if (is_health_check) {
+        /* For a health check, the new source is the backend's own address. */
+        prepare_reply_rewrite(work, origin);
+        if (rewrite_packet(skb, work) == 0) {
+            return TC_ACT_UNSPEC;
+        }
+        return drop_packet(COUNT_UNREADABLE);
     }
-    if (has_socket(skb, work, false)) { /* the port has become a process's own */
+    if (has_local_socket(skb, work, false)) { /* A process of this host uses the port by now. */
         return TC_ACT_UNSPEC;
     }
-    bool running = leased(work);
-    if (place->state == PLACE_HERE && (!running || !is_here(work))) {
+    bool has_lease = is_lease_running(work);
+    if (place->state == PLACE_HERE && (!has_lease || !is_vip_on_this_host(work))) {
         return TC_ACT_SHOT;
     }
-    return give_answer(skb, work, place, origin);
+    return forward_reply_to_client(skb, work, place, origin);
 }
 
-/* A backend has answered a client itself, as the VIP, which is here: the kernel would take such a packet neither for a process of this host nor for a
- * container. */
-static __always_inline int answer_from_link(struct __sk_buff *skb, struct work *work)
+/* Forwards a reply that a backend in mode direct has sent from the VIP to a process or container of this
+ * host. The kernel would drop it, because its source is a local address. */
+static __always_inline int forward_direct_reply(struct __sk_buff *skb, struct work *work)
 {
-    turn_round(work);
+    build_reversed_tuple(work);
     struct flow_value *flow = bpf_map_lookup_elem(&flows, &work->reply);
     if (!flow || flow->kind != FLOW_LINK) {
         return TC_ACT_UNSPEC;
     }
-    CHECKED();
-    if (!leased(work) || !is_here(work)) {
+    COMPILER_BARRIER();
+    if (!is_lease_running(work) || !is_vip_on_this_host(work)) {
         return TC_ACT_SHOT;
     }
     work->next = work->packet;
-    __u32 to = flow->ifindex ? flow->ifindex : find_near(work, work->next.target);
-    return to ? send_on(skb, work, to, 0) : TC_ACT_UNSPEC;
-}
-
-/* To an address that is no VIP of services. */
-static __always_inline int for_host(struct __sk_buff *skb, struct work *work, const struct balance_settings *setting)
-{
-    if (!(setting->local_ports || setting->answer_ports) || !(work->has_ports || work->is_fragment)) {
-        return TC_ACT_UNSPEC;
+    __u32 to;
+    if (flow->ifindex) {
+        to = flow->ifindex;
+    } else {
+        to = find_client_interface(work, work->next.target);
     }
-    keep_ports(work);
-    work->vip.addr[0] = work->packet.source[0];
-    work->vip.addr[1] = work->packet.source[1];
-    int ordered = work->is_fragment && bpf_map_lookup_elem(&places, &work->vip) ? in_order(skb, work) : NOT_TAKEN;
-    if (ordered != NOT_TAKEN) {
-        return ordered;
-    }
-    if (!work->has_ports) {
-        return TC_ACT_UNSPEC;
-    }
-    if (setting->answer_ports & BALANCE_PORT_BIT(work->packet.source_port)) {
-        struct place *place = bpf_map_lookup_elem(&places, &work->vip);
-        struct origin *origin = place ? bpf_map_lookup_elem(&replies, &work->packet) : NULL;
-        if (origin) {
-            return answer_to_host(skb, work, place, origin);
-        }
-        if (place && place->state == PLACE_HERE) {
-            return answer_from_link(skb, work);
-        }
-    }
-    if (setting->local_ports & BALANCE_PORT_BIT(work->packet.target_port)) {
-        forget_vip(work);
+    if (to) {
+        return rewrite_and_forward(skb, work, to, 0);
     }
     return TC_ACT_UNSPEC;
 }
 
-/* A tag without a VLAN, which has the frame's priority (IEEE 802.1Q, 9.6), is taken off, as the host does later. False: it is a VLAN's. */
-static __always_inline bool take_priority_off(struct __sk_buff *skb)
+/* Handles a packet whose destination is not a VIP with services. */
+static __always_inline int handle_packet_for_host(struct __sk_buff *skb, struct work *work,
+                                                  const struct balance_settings *setting)
+{
+    if (!(setting->local_ports || setting->service_ports) || !(work->has_ports || work->is_fragment)) {
+        return TC_ACT_UNSPEC;
+    }
+    store_fragment_ports(work);
+    work->vip.addr[0] = work->packet.source[0];
+    work->vip.addr[1] = work->packet.source[1];
+    int reorder_action = NOT_HANDLED;
+    if (work->is_fragment && bpf_map_lookup_elem(&places, &work->vip)) {
+        reorder_action = reorder_fragments(skb, work);
+    }
+    if (reorder_action != NOT_HANDLED) {
+        return reorder_action;
+    }
+    if (!work->has_ports) {
+        return TC_ACT_UNSPEC;
+    }
+    if (setting->service_ports & BALANCE_PORT_BIT(work->packet.source_port)) {
+        struct place *place = bpf_map_lookup_elem(&places, &work->vip);
+        struct origin *origin = NULL;
+        if (place) {
+            origin = bpf_map_lookup_elem(&replies, &work->packet);
+        }
+        if (origin) {
+            return handle_reply_to_host(skb, work, place, origin);
+        }
+        if (place && place->state == PLACE_HERE) {
+            return forward_direct_reply(skb, work);
+        }
+    }
+    if (setting->local_ports & BALANCE_PORT_BIT(work->packet.target_port)) {
+        drop_flow_on_direct_access(work);
+    }
+    return TC_ACT_UNSPEC;
+}
+
+/* Removes a priority tag, which has VLAN id 0 (IEEE 802.1Q, 9.6), as the host would do later. Returns false
+ * if the frame belongs to a VLAN. */
+static __always_inline bool strip_priority_tag(struct __sk_buff *skb)
 {
     return !(skb->vlan_tci & 0xfff) && bpf_skb_vlan_pop(skb) == 0;
 }
@@ -220,62 +275,74 @@ static __always_inline bool take_priority_off(struct __sk_buff *skb)
 SEC("tc")
 int vipd_balance_in(struct __sk_buff *skb)
 {
-    __u32 zero = 0, changes = FENCE_LEASE_CHANGES;
+    __u32 zero = 0;
+    __u32 changes = FENCE_LEASE_CHANGES;
     struct work *work = bpf_map_lookup_elem(&memory, &zero);
-    if (!work || (skb->pkt_type != PACKET_HOST && skb->tc_index != OWN_MARK) || (skb->vlan_present && !take_priority_off(skb)) || !read_addresses(skb, work)) {
+    if (!work || (skb->pkt_type != PACKET_HOST && skb->tc_index != LOCAL_ORIGIN_MARK) ||
+        (skb->vlan_present && !strip_priority_tag(skb)) || !read_ip_header(skb, work)) {
         return TC_ACT_UNSPEC;
     }
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
     volatile __u64 *vips_changes = bpf_map_lookup_elem(&lease, &changes);
-    if (!setting || !vips_changes || has_yielded()) {
+    if (!setting || !vips_changes || has_fence_yielded()) {
         return TC_ACT_UNSPEC;
     }
-    work->vips_changes = *vips_changes; /* before the set is asked */
+    work->vips_changes = *vips_changes; /* This must be read before the set of VIPs is looked up. */
     work->vip.family = work->packet.family;
     work->vip.addr[0] = work->packet.target[0];
     work->vip.addr[1] = work->packet.target[1];
     work->changes = setting->changes;
     work->has_ports = read_ports(skb, work);
-    work->is_large = skb->len > setting->narrow && !skb->gso_size;
-    struct path *path = work->has_ports && !work->is_large && is_ordinary(work) ? find_path(work) : NULL;
-    if (path && is_known(path, work, skb->ifindex)) {
-        return follow(skb, work, path);
+    work->is_large = skb->len > setting->safe_frame_size && !skb->gso_size;
+    struct path *path = NULL;
+    if (work->has_ports && !work->is_large && may_use_fast_path(work)) {
+        path = find_fast_path_entry(work);
     }
-    struct place *place = find_place(work);
+    if (path && is_fast_path_valid(path, work, skb->ifindex)) {
+        return forward_by_fast_path(skb, work, path);
+    }
+    struct place *place = lookup_vip_state(work);
     if (!place) {
-        return for_host(skb, work, setting);
+        return handle_packet_for_host(skb, work, setting);
     }
-    CHECKED();
-    keep_ports(work);
-    work->from = skb->tc_index == OWN_MARK ? LOOPBACK : skb->ifindex;
+    COMPILER_BARRIER();
+    store_fragment_ports(work);
+    work->from = skb->tc_index == LOCAL_ORIGIN_MARK ? LOOPBACK_IFINDEX : skb->ifindex;
     work->is_transit = place->ifindex && place->ifindex != skb->ifindex;
-    bool running = leased(work);
-    int ordered = work->is_fragment ? in_order(skb, work) : NOT_TAKEN;
-    if (ordered != NOT_TAKEN) {
-        return ordered;
+    bool has_lease = is_lease_running(work);
+    int reorder_action = NOT_HANDLED;
+    if (work->is_fragment) {
+        reorder_action = reorder_fragments(skb, work);
+    }
+    if (reorder_action != NOT_HANDLED) {
+        return reorder_action;
     }
     if (work->is_transit && place->state != PLACE_HERE) {
-        int done = from_transit(skb, work, place);
-        if (done != NOT_TAKEN) {
-            return done;
+        int action = handle_transit_packet(skb, work, place);
+        if (action != NOT_HANDLED) {
+            return action;
         }
     }
-    if (running && place->state != PLACE_HERE) {
-        int done = for_backend(skb, work, place);
-        done = done == NOT_TAKEN && !(place->state == PLACE_ALONG && is_direct(work)) ? pass_on(skb, work, place) : done;
-        if (done != NOT_TAKEN) {
-            return done;
+    if (has_lease && place->state != PLACE_HERE) {
+        int action = handle_packet_for_local_backend(skb, work, place);
+        if (action == NOT_HANDLED && !(place->state == PLACE_ALONG && is_for_direct_service(work))) {
+            action = forward_to_vip_owner(skb, work, place);
+        }
+        if (action != NOT_HANDLED) {
+            return action;
         }
     }
     if (place->state == PLACE_ELSEWHERE || (place->state == PLACE_ALONG && work->is_transit)) {
         return TC_ACT_UNSPEC;
     }
-    bool here = place->until_s || place->state == PLACE_ALONG || is_here(work); /* until_s: it has left, and its connections are ended yet */
-    return for_vip(skb, work, place, running && place->state != PLACE_BETWEEN && here);
+    /* If until_s is set, the VIP has left, but its connections are still being reset. */
+    bool here = place->until_s || place->state == PLACE_ALONG || is_vip_on_this_host(work);
+    return handle_packet_for_vip(skb, work, place, has_lease && place->state != PLACE_BETWEEN && here);
 }
 
-/* Linux lets a socket use its route of IPv6 even though the address has come to this host since. */
-static __always_inline bool is_old_route(struct work *work)
+/* Returns whether an outgoing packet is for a VIP that this node holds. Linux lets an IPv6 socket keep its
+ * cached route after the destination has moved to this host. */
+static __always_inline bool is_sent_by_stale_route(struct work *work)
 {
     work->vip.family = work->packet.family;
     work->vip.addr[0] = work->packet.target[0];
@@ -288,7 +355,7 @@ SEC("tc")
 int vipd_balance_out(struct __sk_buff *skb)
 {
     __u32 zero = 0;
-    if (skb->tc_index == SENT_MARK) {
+    if (skb->tc_index == FORWARDED_MARK) {
         return TC_ACT_UNSPEC;
     }
     struct work *work = bpf_map_lookup_elem(&memory, &zero);
@@ -296,19 +363,21 @@ int vipd_balance_out(struct __sk_buff *skb)
         return TC_ACT_UNSPEC;
     }
     if (skb->tc_index == NEW_HOP_MARK) {
-        learn_hop(skb, work);
+        learn_next_hop(skb, work);
         return TC_ACT_UNSPEC;
     }
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
     bool ipv6 = skb->protocol == bpf_htons(ETH_P_IPV6);
-    if (!setting || has_yielded() || !(setting->local_ports || setting->has_direct || (ipv6 && setting->ports6)) || !read_addresses(skb, work) ||
-        !read_ports(skb, work)) {
+    if (!setting || has_fence_yielded() ||
+        !(setting->local_ports || setting->has_direct || (ipv6 && setting->ports6)) ||
+        !read_ip_header(skb, work) || !read_ports(skb, work)) {
         return TC_ACT_UNSPEC;
     }
     work->changes = setting->changes;
-    keep_ports(work);
-    if (ipv6 && setting->ports6 & BALANCE_PORT_BIT(work->packet.target_port) && !skb->ingress_ifindex && is_old_route(work)) {
-        skb->tc_index = OWN_MARK;
+    store_fragment_ports(work);
+    if (ipv6 && setting->ports6 & BALANCE_PORT_BIT(work->packet.target_port) && !skb->ingress_ifindex &&
+        is_sent_by_stale_route(work)) {
+        skb->tc_index = LOCAL_ORIGIN_MARK;
         return (int)bpf_redirect(skb->ifindex, BPF_F_INGRESS);
     }
     if (!setting->has_direct && !(setting->local_ports & BALANCE_PORT_BIT(work->packet.source_port))) {
@@ -316,31 +385,37 @@ int vipd_balance_out(struct __sk_buff *skb)
     }
     struct origin *origin = bpf_map_lookup_elem(&replies, &work->packet);
     if (!origin || (origin->vip[0] == work->packet.target[0] && origin->vip[1] == work->packet.target[1])) {
-        return TC_ACT_UNSPEC; /* or the backend answers the VIP, which is elsewhere */
+        return TC_ACT_UNSPEC; /* The packet is of no flow, or is a NAT reply to a VIP on another node. */
     }
-    bool own = origin->vip[0] == work->packet.source[0] && origin->vip[1] == work->packet.source[1]; /* balance_probe() */
-    bool running = leased(work);
-    if (!own && !running) {
+    /* The source stays the same only for a health check; see balance_probe(). */
+    bool is_health_check =
+        origin->vip[0] == work->packet.source[0] && origin->vip[1] == work->packet.source[1];
+    bool has_lease = is_lease_running(work);
+    if (!is_health_check && !has_lease) {
         return TC_ACT_SHOT;
     }
-    answer_as_vip(work, origin);
-    return rewrite(skb, work) == 0 ? TC_ACT_UNSPEC : drop(COUNT_UNREADABLE);
+    prepare_reply_rewrite(work, origin);
+    if (rewrite_packet(skb, work) == 0) {
+        return TC_ACT_UNSPEC;
+    }
+    return drop_packet(COUNT_UNREADABLE);
 }
 
-/* At the ingress of `lo`: this host's own processes, whose connections began when the VIP was elsewhere, and backends here that are to answer the
- * VIP. They are treated as if they came from outside. And what the daemon says as a VIP: the host's packet filter does not see it. */
+/* The program at the ingress of `lo`. It redirects the packets that this host's processes send to a VIP, as
+ * clients or as backends, to the VIP's interface, as if they had come from outside. It also sends out the
+ * packets that the daemon injects, which so bypass the host's packet filter. */
 SEC("tc")
 int vipd_balance_lo(struct __sk_buff *skb)
 {
     __u32 zero = 0;
     struct work *work = bpf_map_lookup_elem(&memory, &zero);
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
-    if (!work || !setting || !read_addresses(skb, work)) {
+    if (!work || !setting || !read_ip_header(skb, work)) {
         return TC_ACT_UNSPEC;
     }
-    if (read_mac(work, ETH_ALEN) == SAID_MAC) {
-        __u32 to = (__u32)read_mac(work, 0);
-        skb->tc_index = to == LOOPBACK ? 0 : SENT_MARK;
+    if (read_mac_address(work, ETH_ALEN) == INJECTED_MAC) {
+        __u32 to = (__u32)read_mac_address(work, 0);
+        skb->tc_index = to == LOOPBACK_IFINDEX ? 0 : FORWARDED_MARK;
         bpf_skb_change_type(skb, PACKET_HOST);
         return (int)bpf_redirect_neigh(to, NULL, 0, 0);
     }
@@ -352,14 +427,16 @@ int vipd_balance_lo(struct __sk_buff *skb)
     if (!place || !read_ports(skb, work)) {
         return TC_ACT_UNSPEC;
     }
-    if (!find_service(work) && !bpf_map_lookup_elem(&replies, &work->packet)) {
+    if (!lookup_service(work) && !bpf_map_lookup_elem(&replies, &work->packet)) {
         return TC_ACT_UNSPEC;
     }
-    if (place->state == PLACE_ELSEWHERE || !place->ifindex) { /* for a moment, while the address comes or goes: the host would answer with a RST */
+    /* This state lasts for a moment while the address is added or removed. The host would reply with a RST.
+     */
+    if (place->state == PLACE_ELSEWHERE || !place->ifindex) {
         bool begins = (work->tcp_flags & (TCP_SYN | TCP_ACK)) == TCP_SYN;
-        return begins || has_socket(skb, work, false) ? TC_ACT_UNSPEC : TC_ACT_SHOT;
+        return begins || has_local_socket(skb, work, false) ? TC_ACT_UNSPEC : TC_ACT_SHOT;
     }
-    skb->tc_index = OWN_MARK;
+    skb->tc_index = LOCAL_ORIGIN_MARK;
     return (int)bpf_redirect(place->ifindex, BPF_F_INGRESS);
 }
 

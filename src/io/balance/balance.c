@@ -1,13 +1,16 @@
-/* The daemon's half of the kernel's part of services: loading, counters. */
+/* Loads and unloads the load balancer's eBPF programs, adopts the maps of a previous daemon, and reads the
+ * counters. */
 
 #include "io/balance/private.h"
 
-/* ----------------------------------------------------------------
- * The tables of an earlier run, by way of its programs, which are still on the interfaces. */
+#define PROGRAM_MAPS_MAX 32
 
-#define MAPS_MAX 32 /* of one program */
+/* Each CPU may keep this many free entries of an LRU map (Linux, kernel/bpf/bpf_lru_list.c). */
+#define LOCAL_FREE_TARGET 128
 
-static const char *const NAMES[BALANCE_TABLES_N] = {[BALANCE_FLOWS] = "flows", [BALANCE_REPLIES] = "replies", [BALANCE_TOTALS] = "totals"};
+static const char *const MAP_NAMES[] = {
+    [BALANCE_FLOWS] = "flows", [BALANCE_REPLIES] = "replies", [BALANCE_TOTALS] = "totals"};
+_Static_assert(LENGTH(MAP_NAMES) == BALANCE_TABLES_N, "every inherited map has a name");
 
 void balance_forget(struct balance_tables *tables)
 {
@@ -16,170 +19,242 @@ void balance_forget(struct balance_tables *tables)
     }
 }
 
-static int find_at(const char *dev, unsigned ifindex, void *ud)
+/* Stores in `ud`, unless it is already set, the id of a load balancer program at the interface's ingress. */
+static int find_program_on_link(const char *dev, unsigned ifindex, void *ud)
 {
     uint32_t *id = ud;
     struct fence_hook hook;
     struct tcx_list list;
-    if (!*id && ifindex != LO_IFINDEX && place_read(dev, ifindex, FENCE_IN, &hook) == 0 && hook.n_ours) {
+
+    if (*id || ifindex == LO_IFINDEX) {
+        return 0;
+    }
+    if (balance_read_filters(dev, ifindex, FENCE_IN, &hook) == 0 && hook.n_ours) {
         *id = hook.ours[0].prog_id;
     }
-    for (unsigned i = 0; !*id && ifindex != LO_IFINDEX && tcx_read((int)ifindex, FENCE_IN, &list) == 0 && i < list.n; i++) {
-        *id = tcx_knows(list.ids[i], TCX_SERVICES) ? list.ids[i] : 0;
+    if (*id || tcx_read((int)ifindex, FENCE_IN, &list) != 0) {
+        return 0;
+    }
+    for (unsigned i = 0; i < list.n; i++) {
+        if (tcx_knows(list.ids[i], TCX_SERVICES)) {
+            *id = list.ids[i];
+            break;
+        }
     }
     return 0;
 }
 
-/* Keeps a map if it is one of those that are looked for. */
-static void sort_in(uint32_t id, struct balance_tables *ret)
+/* Opens the map with this id, and keeps its descriptor in `ret` if its name is in MAP_NAMES. */
+static void inherit_map_by_id(uint32_t id, struct balance_tables *ret)
 {
     struct bpf_map_info info = {0};
     uint32_t len = sizeof info;
     AUTO_CLOSE int fd = bpf_map_get_fd_by_id(id);
-    for (enum balance_table i = 0; i < BALANCE_TABLES_N && fd >= 0 && bpf_obj_get_info_by_fd(fd, &info, &len) == 0; i++) {
-        if (ret->fds[i] < 0 && streq(info.name, NAMES[i])) {
+
+    if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &len) != 0) {
+        return;
+    }
+    for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
+        if (ret->fds[i] < 0 && streq(info.name, MAP_NAMES[i])) {
             ret->fds[i] = fd_take(&fd);
+            return;
         }
     }
 }
 
 void balance_inherit(struct balance_tables *ret)
 {
-    uint32_t maps[MAPS_MAX], id = 0;
-    struct bpf_prog_info info = {.nr_map_ids = MAPS_MAX, .map_ids = (uint64_t)(uintptr_t)maps};
-    uint32_t len = sizeof info;
+    uint32_t program_id = 0;
 
     tcx_inherit();
-    (void)fence_each_link(find_at, &id);
-    *ret = (struct balance_tables){.fds = {-1, -1, -1}, .cgroups = local_open_root()};
-    AUTO_CLOSE int program = id ? bpf_prog_get_fd_by_id(id) : -1;
-    if (program >= 0 && bpf_obj_get_info_by_fd(program, &info, &len) == 0) {
-        FOR_FIRST(map, maps, MIN(info.nr_map_ids, MAPS_MAX)) {
-            sort_in(*map, ret);
-        }
+    /* After an error there is nothing to inherit. */
+    (void)fence_each_link(find_program_on_link, &program_id);
+    *ret = (struct balance_tables){.cgroups = local_open_cgroup_root()};
+    FOR_ALL(fd, ret->fds) {
+        *fd = -1;
+    }
+    if (!program_id) {
+        return;
+    }
+
+    uint32_t map_ids[PROGRAM_MAPS_MAX];
+    struct bpf_prog_info info = {.nr_map_ids = PROGRAM_MAPS_MAX, .map_ids = (uint64_t)(uintptr_t)map_ids};
+    uint32_t len = sizeof info;
+    AUTO_CLOSE int program_fd = bpf_prog_get_fd_by_id(program_id);
+    if (program_fd < 0 || bpf_obj_get_info_by_fd(program_fd, &info, &len) != 0) {
+        return;
+    }
+    FOR_FIRST(map_id, map_ids, MIN(info.nr_map_ids, PROGRAM_MAPS_MAX)) {
+        inherit_map_by_id(*map_id, ret);
     }
 }
 
-/* ---------------------------------------------------------------- loading */
-
-static struct bpf_map *table_map(const struct balance *balance, enum balance_table table)
+static struct bpf_map *find_inheritable_map(const struct balance *balance, enum balance_table table)
 {
-    return bpf_object__find_map_by_name(balance->skeleton->obj, NAMES[table]);
+    return bpf_object__find_map_by_name(balance->skeleton->obj, MAP_NAMES[table]);
 }
 
 void balance_tables(const struct balance *balance, struct balance_tables *ret)
 {
     for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
-        ret->fds[i] = bpf_map__fd(table_map(balance, i));
+        ret->fds[i] = bpf_map__fd(find_inheritable_map(balance, i));
     }
 }
 
-static bool fits(const struct bpf_map *map, int fd)
+static bool map_layout_matches(const struct bpf_map *map, int fd)
 {
     struct bpf_map_info info = {0};
     uint32_t len = sizeof info;
-    return fd >= 0 && bpf_obj_get_info_by_fd(fd, &info, &len) == 0 && info.type == bpf_map__type(map) &&
-           info.key_size == bpf_map__key_size(map) && info.value_size == bpf_map__value_size(map);
+
+    if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &len) != 0) {
+        return false;
+    }
+    return info.type == bpf_map__type(map) && info.key_size == bpf_map__key_size(map) &&
+           info.value_size == bpf_map__value_size(map);
 }
 
-/* All or none: a flow is in two of them. */
-static int take_over(struct balance *balance, const struct balance_tables *earlier)
+/* Reuses all maps of the previous daemon or none of them, because a flow has entries in two maps. */
+static int reuse_inherited_maps(struct balance *balance, const struct balance_tables *earlier)
 {
-    int r = 0;
-    for (enum balance_table i = 0; earlier && i < BALANCE_TABLES_N; i++) {
-        if (!fits(table_map(balance, i), earlier->fds[i])) {
+    if (!earlier) {
+        return 0;
+    }
+    for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
+        if (!map_layout_matches(find_inheritable_map(balance, i), earlier->fds[i])) {
             return 0;
         }
     }
-    for (enum balance_table i = 0; r == 0 && earlier && i < BALANCE_TABLES_N; i++) {
-        r = bpf_map__reuse_fd(table_map(balance, i), earlier->fds[i]);
+    for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
+        int err = bpf_map__reuse_fd(find_inheritable_map(balance, i), earlier->fds[i]);
+        if (err) {
+            return err;
+        }
     }
-    return r;
+    return 0;
 }
 
-/* Of kernel/bpf/bpf_lru_list.c. */
-#define LOCAL_FREE_TARGET 128
-
-uint32_t balance_entries(uint32_t room, int processors)
+uint32_t balance_compute_lru_size(uint32_t capacity, int n_cpus)
 {
-    return room + LOCAL_FREE_TARGET * (uint32_t)(processors > 0 ? processors : 1);
+    return capacity + LOCAL_FREE_TARGET * (uint32_t)MAX(n_cpus, 1);
 }
 
-static int make_room(const struct balance_bpf *skeleton)
+static int resize_lru_maps(const struct balance_bpf *skeleton)
 {
-    struct bpf_map *const all[] = {skeleton->maps.flows, skeleton->maps.replies, skeleton->maps.fragments};
-    int r = 0;
-    for (size_t i = 0; r == 0 && i < LENGTH(all); i++) {
-        r = bpf_map__set_max_entries(all[i], balance_entries(bpf_map__max_entries(all[i]), libbpf_num_possible_cpus()));
+    struct bpf_map *const maps[] = {skeleton->maps.flows, skeleton->maps.replies, skeleton->maps.fragments};
+
+    for (size_t i = 0; i < LENGTH(maps); i++) {
+        uint32_t size = balance_compute_lru_size(bpf_map__max_entries(maps[i]), libbpf_num_possible_cpus());
+        int err = bpf_map__set_max_entries(maps[i], size);
+        if (err) {
+            return err;
+        }
     }
-    return r;
+    return 0;
 }
 
-static int load_once(struct balance *balance, const struct fence *fence, const struct balance_tables *earlier, bool local)
+static int load_programs_once(struct balance *balance, const struct fence *fence,
+                              const struct balance_tables *earlier, bool with_cgroups)
 {
     int vips_fd, lease_fd;
+
     fence_libbpf_listen();
     balance->skeleton = balance_bpf__open();
     if (!balance->skeleton) {
         return -errno;
     }
     fence_share(fence, &vips_fd, &lease_fd);
-    int r = bpf_map__reuse_fd(balance->skeleton->maps.vips, vips_fd);
-    r = r ? r : bpf_map__reuse_fd(balance->skeleton->maps.lease, lease_fd);
-    r = r ? r : make_room(balance->skeleton);
-    r = r ? r : take_over(balance, earlier);
-    local_prepare(balance->skeleton, local);
-    return r ? r : balance_bpf__load(balance->skeleton);
+    int err = bpf_map__reuse_fd(balance->skeleton->maps.vips, vips_fd);
+    if (err) {
+        return err;
+    }
+    err = bpf_map__reuse_fd(balance->skeleton->maps.lease, lease_fd);
+    if (err) {
+        return err;
+    }
+    err = resize_lru_maps(balance->skeleton);
+    if (err) {
+        return err;
+    }
+    err = reuse_inherited_maps(balance, earlier);
+    if (err) {
+        return err;
+    }
+    local_set_autoload(balance->skeleton, with_cgroups);
+    return balance_bpf__load(balance->skeleton);
 }
 
-static int load(struct balance *balance, const struct fence *fence, const struct balance_tables *earlier, bool local)
+static int load_programs_with_retries(struct balance *balance, const struct fence *fence,
+                                      const struct balance_tables *earlier, bool with_cgroups)
 {
-    int r = load_once(balance, fence, earlier, local);
-    for (int i = 1; r == -EAGAIN && i < LOAD_TRIES; i++) {
+    int err = load_programs_once(balance, fence, earlier, with_cgroups);
+
+    for (int i = 1; err == -EAGAIN && i < LOAD_TRIES; i++) {
         balance_bpf__destroy(balance->skeleton);
-        r = load_once(balance, fence, earlier, local);
+        err = load_programs_once(balance, fence, earlier, with_cgroups);
     }
-    return r;
+    return err;
 }
 
-/* A kernel without programs for control groups has services all the same, but not for its own processes. */
-static int load_what_can_be(struct balance *balance, const struct fence *fence, const struct balance_tables *earlier)
+/* If the kernel rejects the cgroup programs, the others are loaded without them. Services then work, except
+ * for this host's own processes. */
+static int load_supported_programs(struct balance *balance, const struct fence *fence,
+                                   const struct balance_tables *earlier)
 {
-    int r = load(balance, fence, earlier, true);
-    if (r < 0 && r != -ENOMEM) {
+    int err = load_programs_with_retries(balance, fence, earlier, true);
+    if (err < 0 && err != -ENOMEM) {
         balance_bpf__destroy(balance->skeleton);
-        r = load(balance, fence, earlier, false);
+        err = load_programs_with_retries(balance, fence, earlier, false);
     }
-    if (r == -ENOMEM) {
-        return fence_fail(r, "cannot load the program of services: out of memory");
+    if (err == -ENOMEM) {
+        return fence_fail(err, "cannot load the program of services: out of memory");
     }
-    if (r < 0 && fence_verifier_has_rejected()) {
-        return fence_fail(-EOPNOTSUPP, "cannot load the program of services: the kernel's verifier rejects %s", fence_libbpf_text());
+    if (err < 0 && fence_verifier_has_rejected()) {
+        return fence_fail(-EOPNOTSUPP,
+                          "cannot load the program of services: the kernel's verifier rejects %s",
+                          fence_libbpf_text());
     }
-    if (r < 0) {
-        return fence_fail(r == -EPERM ? r : -EOPNOTSUPP, "cannot load the program of services (needed: Linux 6.1): %s: %s", strerror(-r),
-                            fence_libbpf_text());
+    if (err < 0) {
+        return fence_fail(err == -EPERM ? err : -EOPNOTSUPP,
+                          "cannot load the program of services (needed: Linux 6.1): %s: %s", strerror(-err),
+                          fence_libbpf_text());
     }
     return 0;
 }
 
-static void begin_mirrors(struct balance *balance)
+static void create_shadow_maps(struct balance *balance)
 {
     const struct balance_bpf *skeleton = balance->skeleton;
-    balance->backends = mirror_of(skeleton->maps.backends);
-    balance->backends.counts[0] = MAP_FD(balance, totals);
-    balance->backends.counts[1] = MAP_FD(balance, traffic);
-    balance->pools = mirror_of(skeleton->maps.pools);
-    balance->allowed = mirror_of(skeleton->maps.allowed);
-    balance->sources = mirror_of(skeleton->maps.sources);
-    balance->services = mirror_of(skeleton->maps.services);
-    balance->places = mirror_of(skeleton->maps.places);
-    balance->places.counts[0] = MAP_FD(balance, moving);
-    balance->forwarders = mirror_of(skeleton->maps.forwarders);
-    balance->node_addrs = mirror_of(skeleton->maps.node_addrs);
-    balance->near = mirror_of(skeleton->maps.near);
-    balance->mtus = mirror_of(skeleton->maps.mtus);
-    balance->greedy = mirror_of(skeleton->maps.greedy);
+    balance->backends = shadow_map_create(skeleton->maps.backends);
+    balance->backends.dependent_fds[0] = MAP_FD(balance, totals);
+    balance->backends.dependent_fds[1] = MAP_FD(balance, traffic);
+    balance->pools = shadow_map_create(skeleton->maps.pools);
+    balance->allowed = shadow_map_create(skeleton->maps.allowed);
+    balance->sources = shadow_map_create(skeleton->maps.sources);
+    balance->services = shadow_map_create(skeleton->maps.services);
+    balance->places = shadow_map_create(skeleton->maps.places);
+    balance->places.dependent_fds[0] = MAP_FD(balance, moving);
+    balance->forwarders = shadow_map_create(skeleton->maps.forwarders);
+    balance->node_addrs = shadow_map_create(skeleton->maps.node_addrs);
+    balance->near = shadow_map_create(skeleton->maps.near);
+    balance->mtus = shadow_map_create(skeleton->maps.mtus);
+    balance->greedy = shadow_map_create(skeleton->maps.greedy);
+}
+
+static int read_program_ids(struct balance *balance)
+{
+    const struct balance_bpf *skeleton = balance->skeleton;
+
+    int err = fence_program_id(skeleton->progs.vipd_balance_in, &balance->prog_fd[FENCE_IN],
+                               &balance->prog_id[FENCE_IN]);
+    if (err) {
+        return err;
+    }
+    err = fence_program_id(skeleton->progs.vipd_balance_out, &balance->prog_fd[FENCE_OUT],
+                           &balance->prog_id[FENCE_OUT]);
+    if (err) {
+        return err;
+    }
+    return fence_program_id(skeleton->progs.vipd_balance_lo, &balance->lo_fd, &balance->lo_id);
 }
 
 int balance_open(struct balance **ret, const struct fence *fence, const struct balance_tables *earlier)
@@ -189,18 +264,23 @@ int balance_open(struct balance **ret, const struct fence *fence, const struct b
         return fence_fail(-ENOMEM, "out of memory");
     }
     balance->fence = fence;
-    balance->ask_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0); /* which receives nothing */
-    int r = load_what_can_be(balance, fence, earlier);
-    r = r ? r : fence_program_id(balance->skeleton->progs.vipd_balance_in, &balance->prog_fd[FENCE_IN], &balance->prog_id[FENCE_IN]);
-    r = r ? r : fence_program_id(balance->skeleton->progs.vipd_balance_out, &balance->prog_fd[FENCE_OUT], &balance->prog_id[FENCE_OUT]);
-    r = r ? r : fence_program_id(balance->skeleton->progs.vipd_balance_lo, &balance->lo_fd, &balance->lo_id);
-    if (r < 0) {
-        balance_close(balance, false);
-        return r;
+    /* With protocol 0 the socket receives no packets. */
+    balance->inject_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int err = load_supported_programs(balance, fence, earlier);
+    if (!err) {
+        err = read_program_ids(balance);
     }
-    begin_mirrors(balance);
-    AUTO_CLOSE int root = earlier ? -1 : local_open_root();
-    local_attach(balance, earlier ? earlier->cgroups : root);
+    if (err < 0) {
+        balance_close(balance, false);
+        return err;
+    }
+    create_shadow_maps(balance);
+    if (earlier) {
+        local_attach_programs(balance, earlier->cgroups);
+    } else {
+        AUTO_CLOSE int root_fd = local_open_cgroup_root();
+        local_attach_programs(balance, root_fd);
+    }
     *ret = balance;
     return 0;
 }
@@ -210,29 +290,32 @@ int balance_close(struct balance *balance, bool remove)
     if (!balance) {
         return 0;
     }
-    int r = remove ? balance_remove_all() : 0;
+    int err = 0;
+    if (remove) {
+        err = balance_remove_all();
+    }
     FOR_ALL(map, balance->maps) {
-        free(map->wanted);
+        free(map->desired);
         free(map->written);
     }
-    FOR_ALL(link, balance->links) {
+    FOR_ALL(link, balance->cgroup_links) {
         if (*link > 0) {
             (void)close(*link);
         }
     }
-    fd_close(&balance->ask_fd);
+    fd_close(&balance->inject_fd);
     ring_buffer__free(balance->ring);
     balance_bpf__destroy(balance->skeleton);
     free(balance);
-    return r;
+    return err;
 }
 
 int balance_stats(const struct balance *balance, struct balance_stats *ret)
 {
     uint64_t sums[COUNTS_N] = {0};
-    int r = 0;
-    for (uint32_t i = 0; r == 0 && i < COUNTS_N; i++) {
-        r = fence_sum(MAP_FD(balance, counters), &i, &sums[i], 1);
+    int err = 0;
+    for (uint32_t i = 0; err == 0 && i < COUNTS_N; i++) {
+        err = fence_sum(MAP_FD(balance, counters), &i, &sums[i], 1);
     }
     *ret = (struct balance_stats){
         .packets = sums[COUNT_PACKETS],
@@ -244,5 +327,5 @@ int balance_stats(const struct balance *balance, struct balance_stats *ret)
         .unknown = sums[COUNT_UNKNOWN],
         .unreadable = sums[COUNT_UNREADABLE],
     };
-    return r;
+    return err;
 }

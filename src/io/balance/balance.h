@@ -1,77 +1,97 @@
 #ifndef VIPD_IO_BALANCE_H
 #define VIPD_IO_BALANCE_H
 
-/* The kernel's part of services: programs at the tc ingress and egress of interfaces, behind the fence, that send the packets of a
- * service's VIP to its backends and their answers back. They act only for VIPs that the fence's set says are held here, only while
- * the fence's lease runs, and only on frames that are addressed to this host.
+/* The load balancer's data plane: eBPF programs at the tc ingress and egress of interfaces, after the packet
+ * fence. They forward the packets for a service's VIP to its backends, and the replies back. They act only on
+ * frames addressed to this host, only for VIPs that the packet fence lists as held here, and only while the
+ * fence's lease runs.
  *
- * Order of a start:
+ * At startup, call balance_open(), which adopts the flows of the previous daemon, whose programs keep
+ * running. Then call balance_set() with all services. Then call balance_attach() for every interface, which
+ * replaces the previous programs atomically. Call balance_hold() before a VIP's address is added and before
+ * it is removed.
  *
- *     balance_open          takes over the flows of an earlier run, whose programs stay in force
- *     balance_set           every service of the table
- *     balance_attach        for every interface, behind the fence: takes the earlier programs' place in one step
- *     balance_hold          before a VIP's address is added, and before it is removed
- *
- * Everything acts on the network namespace of the calling thread. Errors are told by fence_error(). Not thread-safe, but what has to do with interfaces, and
- * balance_count(), may run in another thread than the rest. */
+ * All functions act on the network namespace of the calling thread, and fence_error() describes the last
+ * error. The module is not thread-safe, except that the functions for interfaces and balance_count() may run
+ * on another thread than the rest. See docs/design/services.md. */
 
 #include "io/fence/fence.h"
 #include "wire/flows.h"
 
 #define BALANCE_SERVICES_MAX 256
-#define BALANCE_BACKENDS_MAX 32 /* of one service */
+#define BALANCE_BACKENDS_MAX 32 /* per service */
 
 struct balance;
 
-/* Where a VIP is; as enum place_state of map.h. */
+/* The state of a VIP on this node. The values equal those of enum place_state in map.h. */
 enum balance_state
 {
-    BALANCE_ELSEWHERE = 0,
-    BALANCE_HERE,    /* this node may hold it now */
-    BALANCE_BETWEEN, /* it may be on an interface, but this node may not hold it yet, or any more: its services' packets are dropped */
-    BALANCE_ALONG,   /* another node has it, and this one forwards connections of its services in mode direct all the same */
+    BALANCE_ELSEWHERE = 0, /* This node does not have the VIP. */
+    BALANCE_HERE,          /* This node may hold the VIP now. */
+    /* The address may be on an interface, but this node may not hold it yet, or any more. Packets for its
+     * services are dropped. */
+    BALANCE_BETWEEN,
+    /* Another node holds the VIP, but this node also forwards connections of its services in mode direct. */
+    BALANCE_ALONG,
 };
 
 struct balance_vip
 {
     struct addr addr;
     enum balance_state state;
-    unsigned ifindex; /* the interface that carries it, or would; 0 = unknown */
-    int owner;        /* place in the nodes of balance_nodes() of who holds it, or is to; -1: nobody, or this node */
-    int before;       /* ... of who may still have it, or has just let go of it; -1: nobody, or this node */
-    struct addr own;  /* of this host, on the VIP's link if it has one there; 0.0.0.0: it has none */
-    struct addr beside; /* BALANCE_ALONG: of who holds it, on that link: what else comes for the VIP is passed on to there */
-    uint32_t ends_s;  /* CLOCK_BOOTTIME: it goes to nobody, so its connections are reset until then, also when it has left; 0: it does not */
-    uint32_t since_s; /* CLOCK_BOOTTIME: when another node that had it began to tell of all its flows; older ones that it did not tell of are over */
+    unsigned ifindex; /* interface that carries or would carry the VIP; 0 if unknown */
+    /* The index, in the array of balance_nodes(), of the node that holds the VIP or is about to. It is -1 if
+     * there is none or if it is this node. */
+    int owner;
+    /* The index of the previous owner, which may still hold the VIP; -1 as for `owner`. */
+    int before;
+    /* This host's own address, on the VIP's link if it has one there; 0.0.0.0 if it has none. */
+    struct addr own;
+    /* In state BALANCE_ALONG, the owner's address on the VIP's link. Packets that this node does not forward
+     * itself are passed to that address. */
+    struct addr beside;
+    /* If the VIP is going to no other node, its connections are reset until this time (CLOCK_BOOTTIME), even
+     * after its address is removed. Otherwise the value is 0. */
+    uint32_t ends_s;
+    /* The time (CLOCK_BOOTTIME) at which the VIP's owner began to send all its flows to this node. Older
+     * flows that the owner did not send have ended. */
+    uint32_t since_s;
 };
 
 struct balance_backend
 {
-    struct endpoint at; /* port 0: the one that the client asked for */
-    uint16_t weight;    /* 1.. */
-    uint8_t place;      /* placement/slots.h */
-    bool takes;         /* new flows; one at least of each address family should, or that family's packets are dropped */
-    bool keeps;         /* the flows that it has; else they go to others, which reset them if they are TCP */
-    struct addr own;    /* of this host, on the link to it; 0.0.0.0: unknown. For mode direct */
-    bool node;          /* a node of the cluster, with a lease, that runs this, too: where it can be, it sees the client's address */
+    struct endpoint at; /* Port 0 means the port to which the client has connected. */
+    uint16_t weight;    /* at least 1 */
+    uint8_t place;      /* position in the service's pool; see placement/slots.h */
+    /* The backend accepts new flows. If no backend of an address family does, that family's packets are
+     * dropped. */
+    bool takes;
+    /* The backend keeps its existing flows. Otherwise they go to other backends, which reset TCP connections.
+     */
+    bool keeps;
+    /* For mode direct: this host's address on the link to the backend; 0.0.0.0 if unknown. */
+    struct addr own;
+    /* The backend is a node of the cluster that has a lease and runs these programs. Where possible, such a
+     * backend sees the client's address. */
+    bool node;
 };
 
 struct balance_service
 {
-    uint16_t id; /* its slot in the table, below BALANCE_SERVICES_MAX */
-    bool udp;    /* else TCP */
-    bool direct; /* backends have the VIP, too, and answer clients themselves */
-    bool sticky; /* the client's address alone chooses the backend */
+    uint16_t id; /* the service's slot in the replicated table, below BALANCE_SERVICES_MAX */
+    bool udp;    /* false for TCP */
+    bool direct; /* The backends have the VIP too, and reply to clients directly. */
+    bool sticky; /* The client's address alone, without its port, selects the backend. */
     uint64_t seed;
-    uint64_t clients; /* by which they get their slots; 0: the same */
+    uint64_t clients; /* seed of the hash from client to slot; 0 to use `seed` */
     const struct balance_vip *vips;
     const uint16_t *ports;
-    const struct prefix *allow; /* clients; none: all */
-    const struct balance_backend *backends; /* those of a VIP's address family are for that VIP */
+    const struct prefix *allow;             /* allowed clients; an empty list allows all */
+    const struct balance_backend *backends; /* A VIP uses the backends of its own address family. */
     unsigned n_vips, n_ports, n_allow, n_backends;
 };
 
-/* The kernel's tables that outlive a run: descriptors, -1 for none. */
+/* The BPF maps that are handed from one run of the daemon to the next. */
 enum balance_table
 {
     BALANCE_FLOWS = 0,
@@ -81,58 +101,78 @@ enum balance_table
 };
 struct balance_tables
 {
-    int fds[BALANCE_TABLES_N];
-    int cgroups; /* the root of the host's control groups, by which its own processes are served */
+    int fds[BALANCE_TABLES_N]; /* descriptors of the maps; -1 for a missing map */
+    int cgroups;               /* descriptor of the cgroup root, needed to serve this host's own processes */
 };
 
-/* Those of an earlier run's programs, found on the interfaces, for which it takes CAP_SYS_ADMIN: who has not got it finds none. */
+/* Finds the maps of the previous daemon through its programs on the interfaces, and opens the cgroup root.
+ * Without CAP_SYS_ADMIN it finds no maps. The caller owns the descriptors. */
 void balance_inherit(struct balance_tables *ret);
-void balance_forget(struct balance_tables *tables); /* closes them */
+/* Closes the descriptors of the maps in `tables`, but not that of the cgroup root. */
+void balance_forget(struct balance_tables *tables);
 
-/* Takes a tenth of a second, most of it for memory: not for the event loop. Loads the programs, which share the fence's set of VIPs and its lease: the fence must outlive it. Flows go on in the tables of an earlier
- * run, as far as they have the shape of this version's; the descriptors stay the caller's, NULL: none. Errors: -EPERM, -EOPNOTSUPP (the kernel
- * is too old: Linux 6.1 is needed), -ENOMEM, -errno. */
-NODISCARD int balance_open(struct balance **ret, const struct fence *fence, const struct balance_tables *earlier);
+/* Loads the programs. They share the packet fence's set of VIPs and its lease, so `fence` must outlive the
+ * result. Flows continue in the maps of `earlier` if these have this version's layout. `earlier` may be NULL,
+ * and its descriptors remain the caller's.
+ *
+ * Returns 0, -EPERM, -EOPNOTSUPP if the kernel is older than Linux 6.1, -ENOMEM or another negative errno. It
+ * takes about 100 ms, mostly to allocate the maps, so do not call it on the event loop. */
+NODISCARD int balance_open(struct balance **ret, const struct fence *fence,
+                           const struct balance_tables *earlier);
 
-/* To be kept for the next run; the descriptors are this one's. */
+/* Gets the descriptors of the maps to keep for the next run of the daemon. `balance` still owns them. */
 void balance_tables(const struct balance *balance, struct balance_tables *ret);
 
-/* Whether connections of this host's own processes outlive a move of their VIP. It needs Linux 5.14 and version 2 of control groups. */
+/* Returns whether connections of this host's own processes survive a move of their VIP. That needs Linux 5.14
+ * and cgroup v2. */
 bool balance_serves_host(const struct balance *balance);
 
-/* Lets go of it. With `remove`: takes the programs off every interface; returns what failed, -errno. Without: they stay in force
- * until the lease's end, and the next run takes over the flows. NULL is fine. */
+/* Frees `balance`, which may be NULL. With `remove` it detaches the programs from every interface. Otherwise
+ * they keep running until the lease ends, and the next daemon adopts the flows. Returns 0, or a negative
+ * errno if detaching failed. */
 int balance_close(struct balance *balance, bool remove);
 
-/* Takes the programs of any run off every interface of this network namespace (uninstall). */
+/* Detaches the programs of any run of the daemon from every interface, for an uninstall. Returns 0 or a
+ * negative errno. */
 NODISCARD int balance_remove_all(void);
 
-/* Puts the programs on both sides of dev, behind the fence, which must be there already. Where another's filter is between the two, they come
- * before the fence: attach that again. Cheap when they are there: call it on every link event. A port of a bridge or bond has none: they are on that one. 0; -ENODEV, -errno. */
+/* Attaches the programs to the ingress and egress of `dev`, after the packet fence, which must already be
+ * attached. If a foreign filter is between the two, the programs are put before the fence, and the caller
+ * must attach the fence again. A port of a bridge or bond gets no programs, because its master has them. The
+ * call is cheap if the programs are in place, so make it on every link event.
+ *
+ * Returns 0, -ENODEV or another negative errno. */
 NODISCARD int balance_attach(struct balance *balance, const char *dev);
-/* Whether the programs of this run are on both sides of dev, right behind the fence: 0, FENCE_ABSENT, FENCE_BEHIND, -ENODEV, -errno. */
+/* Checks that this daemon's programs directly follow the packet fence at the ingress and egress of `dev`.
+ * Returns 0 if they do, else FENCE_ABSENT, FENCE_BEHIND, -ENODEV or another negative errno. */
 NODISCARD int balance_check(const struct balance *balance, const char *dev);
 
-/* Once a second: open connections of this host's own processes find IPv6 VIPs that have come here. */
+/* Makes open sockets of this host look up their routes again after IPv6 VIPs have moved here. Call it once a
+ * second. */
 void balance_renew(struct balance *balance);
 
-/* When a VIP has come here, balance_has_arrivals(): open connections of clients behind this host, whose address netfilter translates, go on. Waits for
- * the kernel's list of connections: not for the event loop. -errno. */
+/* Returns whether a VIP has moved here since the last balance_adopt(). */
 bool balance_has_arrivals(const struct balance *balance);
+/* Takes over the open connections of masqueraded clients behind this host, such as containers, to VIPs that
+ * have just moved here. Returns 0 or a negative errno. It waits for a conntrack dump, so do not call it on
+ * the event loop. */
 NODISCARD int balance_adopt(struct balance *balance);
 
-/* A node of the cluster, this one included: what it sends on as the owner of a VIP is known by its interfaces' MAC addresses. */
+/* A node of the cluster, possibly this one. The packets that it forwards as a VIP's owner are recognised by
+ * the MAC addresses of its interfaces. */
 struct balance_node
 {
-    const struct addr *addrs;      /* its own */
+    const struct addr *addrs; /* the node's own addresses */
     const uint8_t (*macs)[MAC_SIZE];
     unsigned n_addrs, n_macs;
 };
 
-/* At most NODES_MAX, one that is not there has neither. Before balance_set(), which depends on it. Outcomes as there. */
+/* Sets the nodes of the cluster, at most NODES_MAX. An unused entry has no addresses and no MAC addresses.
+ * Call it before balance_set(), which depends on the nodes. Returns the same results as balance_set(). */
 NODISCARD int balance_nodes(struct balance *balance, const struct balance_node *nodes, size_t n);
 
-/* An address of this host that is no VIP, with the length of its subnet: clients that have not spoken since a VIP came here are found by them. */
+/* An address of this host that is not a VIP, with its prefix length. The subnets give the interface to a
+ * client that has sent nothing since its VIP moved here. */
 struct subnet
 {
     struct prefix address;
@@ -140,89 +180,112 @@ struct subnet
 };
 
 #define BALANCE_SUBNETS_MAX 2048
+/* Sets this host's subnets, and reads the MTUs of their interfaces. Returns 0 or a negative errno. */
 NODISCARD int balance_subnets(struct balance *balance, const struct subnet *subnets, size_t n);
 
-/* What was set and is not any more goes after so many seconds: clients are asked once a second, by what both ends of their connections are reset. */
+/* A removed VIP, port or backend stays in the maps for this long. Meanwhile its clients are probed once a
+ * second, so that both ends of their connections can be reset. */
 #define BALANCE_ENDS_S 5
 
-/* Replaces all services by these, and writes the difference only; flows that are open stay where they are, as far as their backend
- * keeps them. A VIP's port can have one service of a protocol: the first one given has it. -EINVAL, -ENOSPC, -ENOMEM, -errno: then the
- * services are in between, and are to be set again. */
+/* Replaces all services, and writes only the difference to the maps. An open flow stays with its backend if
+ * that backend keeps flows. If several services have the same VIP, port and protocol, the first one gets the
+ * packets.
+ *
+ * Returns 0, -EINVAL, -ENOSPC, -ENOMEM or another negative errno. After an error the maps are partly updated,
+ * and the caller must set the services again. */
 NODISCARD int balance_set(struct balance *balance, const struct balance_service *services, size_t n);
 
-/* Whether there are such: the sooner balance_count() is called, the sooner both ends hear of it. */
+/* Returns whether connections of a removed VIP, port or backend are being reset. If so, call balance_count()
+ * soon, because it triggers the resets. */
 bool balance_ends(const struct balance *balance);
 
-/* Another state of one VIP, at once; of one that no service has, nothing. -errno. */
+/* Changes the state of one VIP immediately. A VIP without services is ignored. Returns 0 or a negative errno.
+ */
 NODISCARD int balance_hold(struct balance *balance, const struct addr *vip, enum balance_state state);
 /* Returns the interface of a VIP that has services, or 0. */
 unsigned balance_vip_ifindex(const struct balance *balance, const struct addr *vip);
-/* A VIP that is here goes to another node: BALANCE_BETWEEN, and for a second, as long as the lease runs, what still comes for it here is passed on
- * to who has it by then. The caller first deletes the VIP's neighbour entry on balance_vip_ifindex(), which may name an earlier owner. -errno. */
+/* Begins a planned move of a VIP from this node to another. The state becomes BALANCE_BETWEEN, and for one
+ * second, if the lease lasts, packets that still arrive for the VIP are passed to its new owner. The caller
+ * first deletes the VIP's neighbour entry on balance_vip_ifindex(), which may name an earlier owner. Returns
+ * 0 or a negative errno. */
 NODISCARD int balance_leave(struct balance *balance, const struct addr *vip);
 
-/* A TCP connection from `own`, an address and port of this host, to a backend is going to reach it as the VIP and its port: so a health check
- * finds whether a backend in mode direct has the VIP. Before the first packet. -EADDRINUSE: another port, please; -errno. */
-NODISCARD int balance_probe(struct balance *balance, const struct endpoint *own, const struct endpoint *backend, const struct endpoint *vip);
+/* Arranges that a TCP connection from `own`, an address and port of this host, to `backend` arrives there
+ * addressed to `vip`. A health check uses this to test that a backend in mode direct has the VIP. Call it
+ * before the first packet is sent. Returns 0, -EADDRINUSE if the caller must try another port, or another
+ * negative errno. */
+NODISCARD int balance_probe(struct balance *balance, const struct endpoint *own,
+                            const struct endpoint *backend, const struct endpoint *vip);
 
-/* The flows of one backend on this node. Counters begin with the kernel's maps, which outlive the daemon's run. */
+/* The statistics of one backend on this node. The counters are as old as the BPF maps, which survive a
+ * restart of the daemon. */
 struct balance_count
 {
-    uint16_t service; /* these three say which: as they were set */
+    /* The caller sets `service`, `at` and `seed`, as in balance_set(), to identify the backend. */
+    uint16_t service;
     struct endpoint at;
     uint64_t seed;
-    bool drains;    /* likewise: its clients are asked soon (struct balance_silent) */
-    uint32_t open;  /* TCP connections that are not closed, and what was heard of within the last two minutes of UDP */
-    uint32_t unanswered; /* of the open TCP connections: the client has waited for seconds, and not heard of the backend yet */
-    uint32_t awaiting;   /* open TCP connections without an answer, also those whose client has just sent a SYN */
-    uint64_t total; /* new ones ever */
-    uint64_t packets, bytes; /* that clients sent to it through this node */
+    bool drains;         /* Set by the caller: the backend drains, so its idle clients are probed sooner. */
+    uint32_t open;       /* TCP connections that are not closed, and UDP flows seen in the last two minutes */
+    uint32_t unanswered; /* open TCP connections whose client has waited for seconds without any reply */
+    uint32_t awaiting;   /* open TCP connections without a reply, including those that have just sent a SYN */
+    uint64_t total;      /* number of flows that were ever started */
+    uint64_t packets, bytes; /* traffic from clients to the backend through this node */
 };
 
-/* Of a connection whose backend answers the client directly, this host sees the client alone, which says nothing more when the backend has reset
- * the connection. So balance_count() asks clients that are silent, as a server with keepalive does, and what they answer is seen here. These did
- * not answer several times, or cannot go on: balance_end() takes them. */
+/* If a backend replies to clients directly, this host does not see it reset a connection. So balance_count()
+ * sends keepalive probes to idle clients. It lists here the flows whose clients ignored several probes or
+ * that cannot continue, and the caller passes them to balance_end(). */
 #define BALANCE_SILENT_MAX 1024
 struct balance_silent
 {
     struct flow_copy flows[BALANCE_SILENT_MAX];
     size_t n;
-    size_t ending; /* connections that are to be reset, and are not yet */
+    size_t ending; /* number of connections that still have to be reset */
 };
 
-/* Fills in all of that. Reads the whole flow table, which takes 35 ms for 100,000 flows: not for the event loop. silent: NULL: nobody is asked.
- * ret_known: entries of the table, of which there can be BALANCE_FLOWS_MAX (map.h). Where room is scarce, clients with more than their share of it
- * give way to others until the next call. -ENOMEM, -errno. */
-NODISCARD int balance_count(struct balance *balance, struct balance_count *backends, size_t n, struct balance_silent *silent,
-                            size_t *ret_known);
+/* Fills in the statistics of `n` backends, and probes idle clients unless `silent` is NULL. If ports or flow
+ * entries are scarce, clients above their fair share give way to others until the next call. `ret_known`
+ * receives the number of entries in the flow map.
+ *
+ * Returns 0, -ENOMEM or another negative errno. It reads the whole flow map, which takes 35 ms for 100,000
+ * flows, so do not call it on the event loop. */
+NODISCARD int balance_count(struct balance *balance, struct balance_count *backends, size_t n,
+                            struct balance_silent *silent, size_t *ret_known);
 
-/* ---- flows on other nodes */
+/* The following functions synchronise flows with other nodes. */
 
 typedef void balance_flow(void *ud, const struct flow_copy *flow);
 
-/* Each flow that has begun or ended since the last call, but for no longer than given: 1: there may be more. -errno. */
+/* Calls `each` for every flow that has begun or ended since the last call, for at most `within_us`. Returns
+ * 0, 1 if the time ran out and more events may be waiting, or a negative errno. */
 NODISCARD int balance_news(struct balance *balance, balance_flow *each, void *ud, uint32_t within_us);
-/* Each open flow, as balance_count() finds them: not for the event loop. -ENOMEM, -errno. */
+/* Calls `each` for every open flow. Returns 0, -ENOMEM or another negative errno. It reads the whole flow
+ * map, so do not call it on the event loop. */
 NODISCARD int balance_each(const struct balance *balance, balance_flow *each, void *ud);
-/* Flows that another node has told of: they go on here when the VIP arrives. At most FLOWS_MAX; of unknown backends: nothing. -errno. */
+/* Stores at most FLOWS_MAX flows received from another node, so that they continue here if their VIP moves
+ * here. Flows of unknown backends are ignored. Returns 0 or a negative errno. */
 NODISCARD int balance_learn(struct balance *balance, const struct flow_copy *flows, size_t n);
-/* n flows of VIPs that are here, which ended as the nodes of their backends say: this one does not see their answers; or as balance_count() says. Leaves
- * those in `flows` that were open. -errno. */
+/* Marks `*n` flows of VIPs held here as ended. They come from balance_count(), or from the nodes of their
+ * backends, whose replies this node does not see. Afterwards `flows` and `*n` contain only the flows that
+ * were still open. Returns 0 or a negative errno. */
 NODISCARD int balance_end(struct balance *balance, struct flow_copy *flows, size_t *n);
 
-#define BALANCE_ROOM 131072 /* flows that a node knows; more, and those that were idle for longest are forgotten */
+/* A node remembers this many flows. Beyond that it evicts those that have been idle longest. */
+#define BALANCE_ROOM 131072
 
 struct balance_stats
 {
-    uint64_t packets;       /* sent to backends, or back */
-    uint64_t flows;         /* new ones */
-    uint64_t moved;         /* flows that their backend did not keep */
-    uint64_t no_backend;    /* packets dropped: no backend takes flows */
-    uint64_t no_port;       /* ...: too many connections of this VIP to one port of a backend */
-    uint64_t not_allowed;   /* ...: the client is not in the service's allow list */
-    uint64_t unknown;       /* ...: from a backend, of a flow that is not known here */
-    uint64_t unreadable;    /* ...: cut short, or nothing that can be sent on */
+    uint64_t packets;     /* packets forwarded to backends or back to clients */
+    uint64_t flows;       /* new flows */
+    uint64_t moved;       /* flows that their backend did not keep */
+    uint64_t no_backend;  /* packets dropped because no backend accepts flows */
+    uint64_t no_port;     /* packets dropped because no source port to the backend was free */
+    uint64_t not_allowed; /* packets dropped because the client is not in the allow list */
+    uint64_t unknown;     /* packets dropped because they belong to no known flow */
+    uint64_t unreadable;  /* packets dropped because they were truncated or could not be forwarded */
 };
+/* Reads the counters of the programs. Returns 0 or a negative errno. */
 NODISCARD int balance_stats(const struct balance *balance, struct balance_stats *ret);
 
 #endif

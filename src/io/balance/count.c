@@ -1,4 +1,5 @@
-/* How many flows each backend has, and which clients have more than their share. */
+/* Scans the flow map: counts the flows of each backend, probes idle clients, and finds the clients that use
+ * more than their fair share of ports or flow entries. */
 
 #include "io/balance/private.h"
 
@@ -7,345 +8,478 @@
 #include "io/balance/flow_open.h"
 #include "placement/slots.h"
 
-#define BATCH 4096
+#define LOOKUP_BATCH_SIZE 4096
+#define PORT_CACHE_SIZE 64
 
-struct numbered
+/* time for a removed UDP backend to reply to the datagrams that it has received */
+#define UDP_REPLY_GRACE_S 5
+
+/* A healthy backend replies to a SYN sooner than this. */
+#define TCP_REPLY_TIMEOUT_S 2
+#define NAT_PORTS_N (65536 - 1024) /* source ports that distinguish a VIP's clients at one backend */
+#define SCARCITY_THRESHOLD(capacity) ((capacity) / 4 * 3)
+
+struct counted_backend
 {
-    uint64_t number;
+    uint64_t id;
     struct balance_count *count;
-    bool keeps; /* its flows */
+    bool keeps_flows;
 };
 
-struct batch
+struct lookup_batch
 {
-    struct tuple keys[BATCH];
-    struct flow_value values[BATCH];
+    struct tuple keys[LOOKUP_BATCH_SIZE];
+    struct flow_value values[LOOKUP_BATCH_SIZE];
 };
 
-static int order(uint64_t a, uint64_t b)
+static int compare_u64(uint64_t a, uint64_t b)
 {
-    return a < b ? -1 : a > b;
+    if (a == b) {
+        return 0;
+    }
+    return a < b ? -1 : 1;
 }
 
-static int compare(const void *a, const void *b)
+static int compare_backend_ids(const void *a, const void *b)
 {
-    return order(((const struct numbered *)a)->number, ((const struct numbered *)b)->number);
+    return compare_u64(((const struct counted_backend *)a)->id, ((const struct counted_backend *)b)->id);
 }
 
-#define SEEN_MAX 64
-
-/* How it stands with a port of a VIP. */
-struct seen_port
+/* The entries of the maps `places` and `services` for one port of a VIP. */
+struct port_info
 {
     struct service_key port;
     struct place place;
-    struct service_value service; /* no table: it has none */
+    struct service_value service; /* zero if `served` is false */
     bool served;
 };
 
-/* The first ones, so that not each flow takes a system call. */
-struct seen_ports
+/* Caches the first ports that a scan meets, so that not every flow needs two system calls. */
+struct port_cache
 {
-    int places, services;
-    struct seen_port all[SEEN_MAX], other;
+    int places_fd, services_fd;
+    struct port_info entries[PORT_CACHE_SIZE];
+    struct port_info overflow; /* holds the last result when the cache is full */
     size_t n;
 };
 
-static const struct seen_port *look_at(struct seen_ports *seen, const struct tuple *key)
+static const struct port_info *lookup_port_info(struct port_cache *cache, const struct tuple *key)
 {
-    const struct service_key port = {.vip = {key->target[0], key->target[1]}, .port = key->target_port, .protocol = key->protocol, .family = key->family};
-    const struct fence_key vip = tuple_vip(key);
-    for (size_t i = 0; i < seen->n; i++) {
-        if (memcmp(&seen->all[i].port, &port, sizeof port) == 0) {
-            return &seen->all[i];
+    const struct service_key port = {.vip = {key->target[0], key->target[1]},
+                                     .port = key->target_port,
+                                     .protocol = key->protocol,
+                                     .family = key->family};
+    const struct fence_key vip = tuple_get_vip(key);
+    for (size_t i = 0; i < cache->n; i++) {
+        if (memcmp(&cache->entries[i].port, &port, sizeof port) == 0) {
+            return &cache->entries[i];
         }
     }
-    struct seen_port *now = seen->n < SEEN_MAX ? &seen->all[seen->n++] : &seen->other;
-    *now = (struct seen_port){.port = port};
-    now->served = bpf_map_lookup_elem(seen->services, &port, &now->service) == 0;
-    if (bpf_map_lookup_elem(seen->places, &vip, &now->place) != 0) {
-        now->place = (struct place){0};
+    struct port_info *info = &cache->overflow;
+    if (cache->n < PORT_CACHE_SIZE) {
+        info = &cache->entries[cache->n];
+        cache->n++;
     }
-    return now;
+    *info = (struct port_info){.port = port};
+    info->served = bpf_map_lookup_elem(cache->services_fd, &port, &info->service) == 0;
+    if (bpf_map_lookup_elem(cache->places_fd, &vip, &info->place) != 0) {
+        info->place = (struct place){0};
+    }
+    return info;
 }
 
-/* Flows of VIPs elsewhere are what this host was told of, or has the backend of. */
-typedef void visit_fn(void *ud, const struct tuple *key, const struct flow_value *flow, const struct seen_port *port);
+/* Is called for each open flow. That includes flows of VIPs on other nodes, which were received from their
+ * owner or have their backend on this host. */
+typedef void flow_visitor(void *ud, const struct tuple *key, const struct flow_value *flow,
+                          const struct port_info *port);
 
-/* Nobody told of its end when it ended while another node had the VIP and this one was not heard. What goes to a backend here was seen here. */
-static bool is_forgotten(const struct flow_value *flow, const struct place *place)
+/* Returns whether the VIP's owner has since sent all its flows without this one. The flow then ended while
+ * this node missed the owner's updates. A flow to a local backend is never stale, because this host sees its
+ * packets. */
+static bool is_stale_flow(const struct flow_value *flow, const struct place *place)
 {
     return flow->kind != FLOW_LOCAL && flow->seen_s < place->since_s;
 }
 
-/* The open ones. */
-static int walk(const struct balance *balance, visit_fn *visit, void *ud, size_t *ret_known)
+/* Calls `visit` for every open flow. `ret_known` receives the number of all entries, open or not. */
+static int scan_open_flows(const struct balance *balance, flow_visitor *visit, void *ud, size_t *ret_known)
 {
-    AUTO_FREE struct batch *batch = malloc(sizeof *batch);
-    struct seen_ports seen = {.places = MAP_FD(balance, places), .services = MAP_FD(balance, services)};
-    const uint32_t now_s = boottime_s();
+    AUTO_FREE struct lookup_batch *batch = malloc(sizeof *batch);
+    struct port_cache cache = {.places_fd = MAP_FD(balance, places),
+                               .services_fd = MAP_FD(balance, services)};
+    const uint32_t now_s = read_boottime_s();
+    const int fd = MAP_FD(balance, flows);
     uint32_t cursor = 0;
-    int fd = MAP_FD(balance, flows), r = batch ? 0 : -ENOMEM;
+
     *ret_known = 0;
-    for (bool first = true; r == 0; first = false) {
-        uint32_t n = BATCH;
-        r = bpf_map_lookup_batch(fd, first ? NULL : &cursor, &cursor, batch->keys, batch->values, &n, NULL);
-        for (uint32_t i = 0; (r == 0 || r == -ENOENT) && i < n; i++) { /* which says: that was all */
-            const struct seen_port *port = look_at(&seen, &batch->keys[i]);
+    if (!batch) {
+        return fence_if_failed(-ENOMEM, "cannot read the flows of services");
+    }
+    for (uint32_t *start = NULL;; start = &cursor) {
+        uint32_t n = LOOKUP_BATCH_SIZE;
+        int err = bpf_map_lookup_batch(fd, start, &cursor, batch->keys, batch->values, &n, NULL);
+        bool is_last_batch = err == -ENOENT;
+        if (err && !is_last_batch) {
+            return fence_if_failed(err, "cannot read the flows of services");
+        }
+        for (uint32_t i = 0; i < n; i++) {
+            const struct port_info *port = lookup_port_info(&cache, &batch->keys[i]);
             const struct flow_value *flow = &batch->values[i];
-            if (flow_is_open(batch->keys[i].protocol, flow, now_s) && !is_forgotten(flow, &port->place)) {
+            if (flow_is_open(batch->keys[i].protocol, flow, now_s) && !is_stale_flow(flow, &port->place)) {
                 visit(ud, &batch->keys[i], flow, port);
             }
-            ++*ret_known;
+        }
+        *ret_known += n;
+        if (is_last_batch) {
+            return 0;
         }
     }
-    return r == -ENOENT ? 0 : fence_if_failed(r, "cannot read the flows of services");
 }
 
 _Static_assert(BALANCE_ROOM == BALANCE_FLOWS_MAX, "one limit");
 
-struct tally
+struct flow_tally
 {
-    struct numbered *all;
+    struct counted_backend *backends; /* sorted by id */
     size_t n;
-    size_t open; /* flows, of any VIP */
-    struct asking asking;
+    size_t n_open_flows; /* of all VIPs, wherever they are */
+    struct keepalive_pass keepalive;
 };
 
-static struct numbered *find_backend(const struct tally *tally, uint64_t number)
+static struct counted_backend *find_backend_by_id(const struct flow_tally *tally, uint64_t id)
 {
-    const struct numbered wanted = {.number = number};
-    return bsearch(&wanted, tally->all, tally->n, sizeof wanted, compare);
+    const struct counted_backend key = {.id = id};
+    return bsearch(&key, tally->backends, tally->n, sizeof key, compare_backend_ids);
 }
 
-#define ANSWERS_S 5 /* a UDP server that gets nothing new may have so long for what it got */
-#define WAITS_S 2 /* longer than a good answer takes */
-
-static bool awaits_answer(const struct tuple *key, const struct flow_value *flow)
+static bool awaits_backend_reply(const struct tuple *key, const struct flow_value *flow)
 {
-    return key->protocol == IPPROTO_TCP && !(flow_flags(flow) & FLOW_ANSWERED);
+    return key->protocol == IPPROTO_TCP && !(flow_get_flags(flow) & FLOW_ANSWERED);
 }
 
-static bool is_unanswered(const struct tuple *key, const struct flow_value *flow, uint32_t now_s)
+static bool is_backend_reply_overdue(const struct tuple *key, const struct flow_value *flow, uint32_t now_s)
 {
-    return awaits_answer(key, flow) && now_s >= flow->seen_s + WAITS_S;
+    return awaits_backend_reply(key, flow) && now_s >= flow->seen_s + TCP_REPLY_TIMEOUT_S;
 }
 
-/* As the kernel's program finds it when the client speaks (has_ended()). */
-static bool has_ended(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, const struct seen_port *port,
-                      const struct numbered *backend)
+/* Returns whether a flow cannot continue. The eBPF program makes the same decision in flow_must_end() when
+ * the client sends a packet. */
+static bool flow_must_end(const struct balance *balance, const struct tuple *key,
+                          const struct flow_value *flow, const struct port_info *port,
+                          const struct counted_backend *backend)
 {
-    struct allow_key client = {.bits = key->family == 4 ? 64 : 160, .table = port->service.table, .client = {key->source[0], key->source[1]}};
-    uint32_t any;
-    return flow->flags & FLOW_OVER || !port->served || port->service.flags & SERVICE_ENDS || !backend || !backend->keeps ||
-           (port->service.flags & SERVICE_ALLOW && bpf_map_lookup_elem(MAP_FD(balance, allowed), &client, &any) != 0);
+    if (flow->flags & FLOW_MUST_RESET || !port->served || port->service.flags & SERVICE_RESETTING) {
+        return true;
+    }
+    if (!backend || !backend->keeps_flows) {
+        return true;
+    }
+    if (!(port->service.flags & SERVICE_ALLOW)) {
+        return false;
+    }
+    const struct allow_key client = {.bits = TRIE_KEY_HEADER_BITS + (key->family == 4 ? 32 : 128),
+                                     .table = port->service.table,
+                                     .client = {key->source[0], key->source[1]}};
+    uint32_t unused;
+    return bpf_map_lookup_elem(MAP_FD(balance, allowed), &client, &unused) != 0;
 }
 
-/* What its backend says yet goes to nobody. The port of one that is over is another client's. */
-static void forget(const struct balance *balance, const struct tuple *key, const struct flow_value *flow)
+/* Deletes a flow and its reply entry, so that later replies of the backend reach nobody. The reply entry of a
+ * FLOW_MUST_RESET flow stays, because its port may belong to another client by now. Errors are ignored, as
+ * the entries may have been evicted. */
+static void delete_flow(const struct balance *balance, const struct tuple *key, const struct flow_value *flow)
 {
     struct backend_value backend;
-    if (!(flow->flags & FLOW_OVER) && bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0) {
-        const struct tuple answer = answer_tuple(key, &backend, flow->port);
-        (void)bpf_map_delete_elem(MAP_FD(balance, replies), &answer);
+    if (!(flow->flags & FLOW_MUST_RESET) &&
+        bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0) {
+        const struct tuple reply = make_reply_tuple(key, &backend, flow->port);
+        (void)bpf_map_delete_elem(MAP_FD(balance, replies), &reply);
     }
     (void)bpf_map_delete_elem(MAP_FD(balance, flows), key);
 }
 
-static void count_one(void *ud, const struct tuple *key, const struct flow_value *flow, const struct seen_port *port)
+static void count_open_flow(void *ud, const struct tuple *key, const struct flow_value *flow,
+                            const struct port_info *port)
 {
-    struct tally *tally = ud;
-    const struct numbered *found = find_backend(tally, flow->backend);
-    tally->open++;
+    struct flow_tally *tally = ud;
+    const struct counted_backend *backend = find_backend_by_id(tally, flow->backend);
+    const struct balance *balance = tally->keepalive.balance;
+    const uint32_t now_s = tally->keepalive.now_s;
+
+    tally->n_open_flows++;
     if (port->place.state != PLACE_HERE) {
         return;
     }
-    bool ends = tally->asking.ret && has_ended(tally->asking.balance, key, flow, port, found);
-    if (ends && key->protocol == IPPROTO_UDP && !(found && !found->keeps)) { /* those of a backend that fails go elsewhere, when the client speaks */
-        forget(tally->asking.balance, key, flow);
+    bool must_end = tally->keepalive.dead_flows && flow_must_end(balance, key, flow, port, backend);
+    if (key->protocol == IPPROTO_UDP) {
+        /* If the backend does not keep its flows, the client's next datagram goes to another one. */
+        bool will_move = backend && !backend->keeps_flows;
+        if (must_end && !will_move) {
+            delete_flow(balance, key, flow);
+            return;
+        }
+        if (will_move && now_s >= flow->seen_s + UDP_REPLY_GRACE_S) {
+            return;
+        }
+    }
+    if (must_end && flow->flags & FLOW_ANSWERED) {
+        tally->keepalive.dead_flows->ending++;
+    }
+
+    enum keepalive_reason reason = KEEPALIVE_IDLE;
+    if (must_end) {
+        reason = KEEPALIVE_RESET;
+    } else if (backend && backend->count->drains) {
+        reason = KEEPALIVE_DRAINING;
+    }
+    inject_keepalive_if_due(&tally->keepalive, key, flow, reason);
+
+    if (!backend) {
         return;
     }
-    if (key->protocol == IPPROTO_UDP && found && !found->keeps && tally->asking.now_s >= flow->seen_s + ANSWERS_S) {
-        return; /* its next datagram goes elsewhere */
+    backend->count->open++;
+    if (is_backend_reply_overdue(key, flow, now_s)) {
+        backend->count->unanswered++;
     }
-    if (ends && flow->flags & FLOW_ANSWERED) {
-        tally->asking.ret->ending++;
-    }
-    ask_client(&tally->asking, key, flow, ends ? ASK_ENDS : found && found->count->drains ? ASK_DRAINS : ASK_OPEN);
-    if (found) {
-        found->count->open++;
-        found->count->unanswered += is_unanswered(key, flow, tally->asking.now_s);
-        found->count->awaiting += awaits_answer(key, flow);
+    if (awaits_backend_reply(key, flow)) {
+        backend->count->awaiting++;
     }
 }
 
-/* ---------------------------------------------------------------- fair shares */
-
-#define PORTS_N (65536 - 1024) /* by which a backend tells the clients of a VIP apart */
-#define SCARCE(room) ((room) / 4 * 3)
-
-/* A client's flows at a backend; 0: in the whole table. */
-struct holder
+/* The number of flows that a client has at a backend, or in the whole flow map if `backend` is 0. */
+struct client_usage
 {
     uint64_t backend, client;
     uint32_t n;
 };
 
-struct holders
+struct usage_list
 {
-    const struct tally *tally;
-    struct holder *all;
-    size_t n, room;
+    const struct flow_tally *tally;
+    struct client_usage *entries;
+    size_t n, capacity;
 };
 
-static bool is_scarce(const struct tally *tally, const struct numbered *backend)
+static bool are_flow_entries_scarce(const struct flow_tally *tally)
 {
-    return backend ? backend->count->open >= SCARCE(PORTS_N) : tally->open >= SCARCE(BALANCE_FLOWS_MAX);
+    return tally->n_open_flows >= SCARCITY_THRESHOLD(BALANCE_FLOWS_MAX);
 }
 
-static void add_holder(struct holders *holders, uint64_t backend, uint64_t client)
+static bool are_backend_ports_scarce(const struct counted_backend *backend)
 {
-    if (holders->n < holders->room) {
-        holders->all[holders->n++] = (struct holder){.backend = backend, .client = client, .n = 1};
+    return backend->count->open >= SCARCITY_THRESHOLD(NAT_PORTS_N);
+}
+
+static void append_client_usage(struct usage_list *usages, uint64_t backend, uint64_t client)
+{
+    if (usages->n < usages->capacity) {
+        usages->entries[usages->n++] = (struct client_usage){.backend = backend, .client = client, .n = 1};
     }
 }
 
-static void hold_one(void *ud, const struct tuple *key, const struct flow_value *flow, const struct seen_port *port)
+static void record_flow_usage(void *ud, const struct tuple *key, const struct flow_value *flow,
+                              const struct port_info *port)
 {
-    struct holders *holders = ud;
-    const struct numbered *backend = find_backend(holders->tally, flow->backend);
-    if (is_scarce(holders->tally, NULL)) {
-        add_holder(holders, 0, key->source[0]);
+    struct usage_list *usages = ud;
+    const struct counted_backend *backend = find_backend_by_id(usages->tally, flow->backend);
+    if (are_flow_entries_scarce(usages->tally)) {
+        append_client_usage(usages, 0, key->source[0]);
     }
-    if (backend && port->place.state == PLACE_HERE && flow->kind == FLOW_NAT && is_scarce(holders->tally, backend)) {
-        add_holder(holders, flow->backend, key->source[0]);
+    if (backend && port->place.state == PLACE_HERE && flow->kind == FLOW_NAT &&
+        are_backend_ports_scarce(backend)) {
+        append_client_usage(usages, flow->backend, key->source[0]);
     }
 }
 
-static int by_client(const void *a, const void *b)
+static int compare_usage_by_client(const void *a, const void *b)
 {
-    const struct holder *x = a, *y = b;
-    return x->backend != y->backend ? order(x->backend, y->backend) : order(x->client, y->client);
+    const struct client_usage *x = a;
+    const struct client_usage *y = b;
+
+    if (x->backend != y->backend) {
+        return compare_u64(x->backend, y->backend);
+    }
+    return compare_u64(x->client, y->client);
 }
 
-static int by_number(const void *a, const void *b)
+static int compare_usage_by_flow_count(const void *a, const void *b)
 {
-    const struct holder *x = a, *y = b;
-    return x->backend != y->backend ? order(x->backend, y->backend) : order(x->n, y->n);
+    const struct client_usage *x = a;
+    const struct client_usage *y = b;
+
+    if (x->backend != y->backend) {
+        return compare_u64(x->backend, y->backend);
+    }
+    return compare_u64(x->n, y->n);
 }
 
-/* One for each client and backend. */
-static void join(struct holders *holders)
+/* Merges the entries into one for each backend and client, and sorts them by backend and number of flows. */
+static void sum_usage_by_client(struct usage_list *usages)
 {
     size_t n = 0;
-    qsort(holders->all, holders->n, sizeof *holders->all, by_client);
-    for (size_t i = 0; i < holders->n; i++) {
-        if (n > 0 && by_client(&holders->all[n - 1], &holders->all[i]) == 0) {
-            holders->all[n - 1].n++;
+    qsort(usages->entries, usages->n, sizeof *usages->entries, compare_usage_by_client);
+    for (size_t i = 0; i < usages->n; i++) {
+        if (n > 0 && compare_usage_by_client(&usages->entries[n - 1], &usages->entries[i]) == 0) {
+            usages->entries[n - 1].n++;
         } else {
-            holders->all[n++] = holders->all[i];
+            usages->entries[n++] = usages->entries[i];
         }
     }
-    holders->n = n;
-    qsort(holders->all, n, sizeof *holders->all, by_number);
+    usages->n = n;
+    qsort(usages->entries, n, sizeof *usages->entries, compare_usage_by_flow_count);
 }
 
-/* Those of one backend, the smallest first. What is not scarce is shared out among them: who wants less than an equal part leaves the rest to the others. */
-static int want_greedy(struct mirror *greedy, const struct holder *holders, size_t n)
+/* Adds the clients of one backend that exceed their max-min fair share to the map `greedy`. A client that
+ * uses less than an equal part leaves the rest to the others. `clients` is sorted by the number of flows, the
+ * smallest first. */
+static int add_clients_above_share(struct shadow_map *greedy, const struct client_usage *clients, size_t n)
 {
-    size_t room = holders->backend ? SCARCE(PORTS_N) : SCARCE(BALANCE_FLOWS_MAX), i = 0;
-    int r = 0;
-    for (; i < n && holders[i].n <= room / (n - i); i++) {
-        room -= holders[i].n;
+    size_t available =
+        clients->backend ? SCARCITY_THRESHOLD(NAT_PORTS_N) : SCARCITY_THRESHOLD(BALANCE_FLOWS_MAX);
+    size_t i = 0;
+
+    for (; i < n && clients[i].n <= available / (n - i); i++) {
+        available -= clients[i].n;
     }
-    for (; r == 0 && i < n && greedy->n_wanted < BALANCE_GREEDY_MAX; i++) {
-        const struct share_key key = {.client = holders[i].client, .backend = holders[i].backend};
-        r = mirror_want(greedy, &key, MAP_ANY);
+    for (; i < n && greedy->n_desired < BALANCE_GREEDY_MAX; i++) {
+        const struct share_key key = {.client = clients[i].client, .backend = clients[i].backend};
+        int err = shadow_map_add(greedy, &key, MAP_SET_VALUE);
+        if (err) {
+            return err;
+        }
     }
-    return r;
+    return 0;
 }
 
-static int find_greedy(struct balance *balance, const struct tally *tally)
+static int find_clients_above_share(struct balance *balance, const struct flow_tally *tally)
 {
-    struct holders holders = {.tally = tally, .room = 2 * BALANCE_FLOWS_MAX};
-    size_t known;
-    holders.all = calloc(holders.room, sizeof *holders.all);
-    if (!holders.all) {
+    /* A flow may count for its backend and for the whole map. */
+    const size_t capacity = 2 * BALANCE_FLOWS_MAX;
+    AUTO_FREE struct client_usage *entries = calloc(capacity, sizeof *entries);
+    struct usage_list usages = {.tally = tally, .entries = entries, .capacity = capacity};
+    size_t n_known;
+
+    if (!entries) {
         return fence_fail(-ENOMEM, "cannot share out flows: out of memory");
     }
-    int r = walk(balance, hold_one, &holders, &known);
-    if (r == 0) {
-        join(&holders);
+    int err = scan_open_flows(balance, record_flow_usage, &usages, &n_known);
+    if (err) {
+        return err;
     }
-    for (size_t i = 0, end; r == 0 && i < holders.n; i = end) {
-        for (end = i + 1; end < holders.n && holders.all[end].backend == holders.all[i].backend;) {
+    sum_usage_by_client(&usages);
+
+    size_t first = 0;
+    while (first < usages.n) {
+        size_t end = first + 1;
+        while (end < usages.n && entries[end].backend == entries[first].backend) {
             end++;
         }
-        r = want_greedy(&balance->greedy, &holders.all[i], end - i);
+        err = add_clients_above_share(&balance->greedy, &entries[first], end - first);
+        if (err) {
+            return err;
+        }
+        first = end;
     }
-    free(holders.all);
-    return r;
+    return 0;
 }
 
-static int share_out(struct balance *balance, const struct tally *tally)
+static bool are_ports_or_entries_scarce(const struct flow_tally *tally)
 {
-    bool scarce = is_scarce(tally, NULL);
     for (size_t i = 0; i < tally->n; i++) {
-        scarce = scarce || is_scarce(tally, &tally->all[i]);
+        if (are_backend_ports_scarce(&tally->backends[i])) {
+            return true;
+        }
     }
-    return mirror_sync(&balance->greedy, scarce ? find_greedy(balance, tally) : 0);
+    return are_flow_entries_scarce(tally);
 }
 
-/* ---------------------------------------------------------------- all of it */
-
-int balance_count(struct balance *balance, struct balance_count *backends, size_t n, struct balance_silent *silent, size_t *ret_known)
+/* Rewrites the map `greedy`, which is empty unless ports or flow entries are scarce. */
+static int update_fair_shares(struct balance *balance, const struct flow_tally *tally)
 {
-    AUTO_FREE struct numbered *all = HEAP_NEW(struct numbered, n + 1);
-    struct tally tally = {.all = all, .n = n, .asking = {.balance = balance, .now_s = boottime_s(), .ret = silent}};
-    int r = all ? 0 : fence_fail(-ENOMEM, "cannot count the flows of services: out of memory");
-
-    for (size_t i = 0; r == 0 && i < n; i++) {
-        const uint64_t number = slots_backend_id(&backends[i].at, backends[i].seed);
-        struct backend_value backend;
-        uint64_t traffic[2] = {0}; /* as struct traffic */
-        all[i] = (struct numbered){.number = number, .count = &backends[i]};
-        all[i].keeps = bpf_map_lookup_elem(MAP_FD(balance, backends), &number, &backend) == 0 && backend.flags & BACKEND_KEEPS;
-        backends[i].total = backends[i].open = backends[i].unanswered = backends[i].awaiting = 0;
-        (void)bpf_map_lookup_elem(MAP_FD(balance, totals), &number, &backends[i].total); /* not there: it has had none */
-        r = fence_sum(MAP_FD(balance, traffic), &number, traffic, LENGTH(traffic));
-        backends[i].packets = traffic[0];
-        backends[i].bytes = traffic[1];
+    if (are_ports_or_entries_scarce(tally)) {
+        int err = find_clients_above_share(balance, tally);
+        if (err) {
+            shadow_map_discard(&balance->greedy);
+            return err;
+        }
     }
-    if (silent) {
-        silent->n = silent->ending = 0;
-    }
-    if (r < 0) {
-        return r;
-    }
-    qsort(all, n, sizeof *all, compare);
-    r = walk(balance, count_one, &tally, ret_known);
-    return r ? r : share_out(balance, &tally);
+    return shadow_map_commit(&balance->greedy);
 }
 
-struct teller
+/* Reads the kernel's counters of a backend into `count`, and zeroes the fields that the scan adds up. */
+static int read_backend_counters(const struct balance *balance, struct balance_count *count,
+                                 struct counted_backend *ret)
+{
+    const uint64_t id = slots_backend_id(&count->at, count->seed);
+    struct backend_value backend;
+    uint64_t traffic[2] = {0}; /* the two fields of struct traffic */
+
+    *ret = (struct counted_backend){.id = id, .count = count};
+    if (bpf_map_lookup_elem(MAP_FD(balance, backends), &id, &backend) == 0) {
+        ret->keeps_flows = backend.flags & BACKEND_KEEPS_FLOWS;
+    }
+    count->total = 0;
+    count->open = 0;
+    count->unanswered = 0;
+    count->awaiting = 0;
+    /* A backend without an entry has had no flows. */
+    (void)bpf_map_lookup_elem(MAP_FD(balance, totals), &id, &count->total);
+    int err = fence_sum(MAP_FD(balance, traffic), &id, traffic, LENGTH(traffic));
+    count->packets = traffic[0];
+    count->bytes = traffic[1];
+    return err;
+}
+
+int balance_count(struct balance *balance, struct balance_count *backends, size_t n,
+                  struct balance_silent *silent, size_t *ret_known)
+{
+    AUTO_FREE struct counted_backend *counted = HEAP_NEW(struct counted_backend, n + 1);
+    struct flow_tally tally = {
+        .backends = counted,
+        .n = n,
+        .keepalive = {.balance = balance, .now_s = read_boottime_s(), .dead_flows = silent}};
+
+    if (silent) {
+        silent->n = 0;
+        silent->ending = 0;
+    }
+    if (!counted) {
+        return fence_fail(-ENOMEM, "cannot count the flows of services: out of memory");
+    }
+    for (size_t i = 0; i < n; i++) {
+        int err = read_backend_counters(balance, &backends[i], &counted[i]);
+        if (err) {
+            return err;
+        }
+    }
+    qsort(counted, n, sizeof *counted, compare_backend_ids);
+    int err = scan_open_flows(balance, count_open_flow, &tally, ret_known);
+    if (err) {
+        return err;
+    }
+    return update_fair_shares(balance, &tally);
+}
+
+struct flow_exporter
 {
     const struct balance *balance;
     balance_flow *each;
     void *ud;
 };
 
-static void tell_one(void *ud, const struct tuple *key, const struct flow_value *value, const struct seen_port *port)
+static void export_open_flow(void *ud, const struct tuple *key, const struct flow_value *value,
+                             const struct port_info *port)
 {
-    const struct teller *teller = ud;
+    const struct flow_exporter *exporter = ud;
     struct flow_copy flow;
-    copy_make(key, value, &flow);
-    transit_tell(teller->balance, key, value, &port->place, &flow);
-    teller->each(teller->ud, &flow);
+    make_flow_copy(key, value, &flow);
+    transit_export_flow(exporter->balance, key, value, &port->place, &flow);
+    exporter->each(exporter->ud, &flow);
 }
 
 int balance_each(const struct balance *balance, balance_flow *each, void *ud)
 {
-    struct teller teller = {.balance = balance, .each = each, .ud = ud};
-    size_t known;
-    return walk(balance, tell_one, &teller, &known);
+    struct flow_exporter exporter = {.balance = balance, .each = each, .ud = ud};
+    size_t n_known;
+    return scan_open_flows(balance, export_open_flow, &exporter, &n_known);
 }

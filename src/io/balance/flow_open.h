@@ -1,32 +1,39 @@
 #ifndef VIPD_IO_BALANCE_FLOW_OPEN_H
 #define VIPD_IO_BALANCE_FLOW_OPEN_H
 
-/* Whether a flow is still open: asked by the daemon, which counts them, and by the kernel's program, which uses the ports of others again. */
+/* Decides whether a flow is still open. The daemon uses this to count flows, and the eBPF program to reuse
+ * the ports of closed ones. */
 
 #include "io/balance/map.h"
 
-#define IDLE_TCP_S 7200 /* when TCP itself asks whether the other end is there (tcp_keepalive_time) */
-#define IDLE_BEGINNING_S 60 /* a TCP client that never acknowledged anything */
+#define IDLE_TCP_S 7200     /* TCP's default keepalive time (tcp_keepalive_time) */
+#define IDLE_HANDSHAKE_S 60 /* idle timeout for a TCP client that has never acknowledged anything */
 #define PROTOCOL_UDP 17
 
-static inline __attribute__((always_inline)) __u32 flow_flags(const struct flow_value *flow)
+static inline __attribute__((always_inline)) __u32 flow_get_flags(const struct flow_value *flow)
 {
     return flow->flags | flow->answer_flags;
 }
 
-/* Of what is sent on as it is, this host sees the client's half only. */
-static inline __attribute__((always_inline)) int flow_is_open(__u16 protocol, const struct flow_value *flow, __u32 now_s)
+/* Returns whether a flow is neither closed nor timed out. Of a FLOW_LINK this host sees only the client's
+ * packets, so the client's FIN closes it. */
+static inline __attribute__((always_inline)) int flow_is_open(__u16 protocol, const struct flow_value *flow,
+                                                              __u32 now_s)
 {
     __u32 idle_s = now_s > flow->seen_s ? now_s - flow->seen_s : 0;
-    __u32 flags = flow_flags(flow), ends = flow->kind == FLOW_LINK ? FLOW_FIN_CLIENT : FLOW_FIN_CLIENT | FLOW_FIN_BACKEND;
+    __u32 flags = flow_get_flags(flow);
+    __u32 ends = flow->kind == FLOW_LINK ? FLOW_FIN_CLIENT : FLOW_FIN_CLIENT | FLOW_FIN_BACKEND;
     if (protocol == PROTOCOL_UDP) {
         return idle_s < BALANCE_IDLE_UDP_S;
     }
-    return !(flags & FLOW_RESET) && (flags & ends) != ends && idle_s < (flags & FLOW_ANSWERED ? IDLE_TCP_S : IDLE_BEGINNING_S);
+    return !(flags & FLOW_RESET) && (flags & ends) != ends &&
+           idle_s < (flags & FLOW_ANSWERED ? IDLE_TCP_S : IDLE_HANDSHAKE_S);
 }
 
-/* Whether the other nodes are to be told again that it is in use, as it has been seen after a while: each flow at a time of its own. */
-static inline __attribute__((always_inline)) int flow_is_due(const struct tuple *key, const struct flow_value *flow, __u32 now_s)
+/* Returns whether it is time to report to the other nodes that a flow is still in use. The client's port
+ * spreads the reports of different flows over time. */
+static inline __attribute__((always_inline)) int
+flow_refresh_is_due(const struct tuple *key, const struct flow_value *flow, __u32 now_s)
 {
     __u32 every_s = (key->protocol == PROTOCOL_UDP ? BALANCE_IDLE_UDP_S : IDLE_TCP_S) / 4;
     return (flow->seen_s + key->source_port) / every_s != (now_s + key->source_port) / every_s;

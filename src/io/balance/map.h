@@ -1,60 +1,64 @@
 #ifndef VIPD_IO_BALANCE_MAP_H
 #define VIPD_IO_BALANCE_MAP_H
 
-/* What the kernel's program (balance.bpf.c) and the daemon's side share: the shapes in the maps. Addresses are 16 bytes in network order,
- * an IPv4 address in the first four of them and zero behind. No shape has a hole: keys are compared as bytes. */
+/* The keys and values of the BPF maps, shared by the eBPF program (balance.bpf.c) and the daemon. An address
+ * is 16 bytes in network order; an IPv4 address is in the first four, followed by zeros. No struct has
+ * padding, because keys are compared as bytes. */
 
 #include <linux/types.h>
 
-#define BALANCE_TABLES_MAX 512 /* of slots: two a service, for IPv4 and IPv6 */
-#define BALANCE_POOL_MAX 32    /* backends of one such table */
-#define BALANCE_WORDS 2048     /* of eight slots each: SLOTS_N, rounded up */
-#define BALANCE_NOBODY 0xff    /* in a slot: no backend */
-#define BALANCE_IDLE_UDP_S 120 /* a UDP flow has ended, and the next datagram begins another one */
+#define BALANCE_TABLES_MAX 512  /* slot tables: one for IPv4 and one for IPv6 per service */
+#define BALANCE_POOL_MAX 32     /* backends per slot table */
+#define BALANCE_SLOT_WORDS 2048 /* words of eight slots in a slot table: SLOTS_N / 8, rounded up */
+#define BALANCE_NO_BACKEND 0xff /* value of a slot without a backend */
+#define BALANCE_IDLE_UDP_S 120  /* After this idle time a UDP flow has ended. */
 #define BALANCE_FLOWS_MAX 131072
-#define BALANCE_PLACES_MAX 4096 /* VIPs of services: 256 services with 16 each */
+#define BALANCE_PLACES_MAX 4096 /* VIPs with services: 256 services with 16 VIPs each */
 #define BALANCE_ALLOW_MAX 8192
 #define BALANCE_FRAGMENTS_MAX 4096
-#define BALANCE_FORWARDERS_MAX 4096 /* two for each distinct hardware address of a node: with and without the node */
+#define BALANCE_FORWARDERS_MAX 4096 /* two entries per MAC address of a node; see FORWARDER() */
 #define BALANCE_NODE_ADDRS_MAX 16384
 #define BALANCE_LINKS_MAX 4096
-#define BALANCE_NEAR_MAX 4096 /* own addresses, and their subnets */
+#define BALANCE_NEAR_MAX 4096 /* this host's own addresses, and their subnets */
 #define BALANCE_GREEDY_MAX 4096
-#define BALANCE_PORTS_MAX 65536 /* ... and 16 ports of each of those */
+#define BALANCE_PORTS_MAX 65536 /* service ports: 16 for each of BALANCE_PLACES_MAX VIPs */
 
 /* A packet's addresses and ports. */
 struct tuple
 {
     __u64 source[2];
     __u64 target[2];
-    __u16 source_port; /* these two: network order */
+    __u16 source_port; /* Both ports are in network order. */
     __u16 target_port;
     __u16 protocol;
     __u16 family; /* 4 or 6 */
 };
 
-/* A VIP that services use. Key: struct fence_key. */
+/* The state of a VIP on this node. See enum balance_state in balance.h. */
 enum place_state
 {
     PLACE_ELSEWHERE = 0,
-    PLACE_HERE,    /* this node may hold it */
-    PLACE_BETWEEN, /* it may be on an interface, but this node may not hold it: yet, or any more */
-    PLACE_ALONG,   /* another node has it, and this one forwards what is for SERVICE_ANY_NODE */
+    PLACE_HERE,    /* This node may hold the VIP. */
+    PLACE_BETWEEN, /* The address may be on an interface, but this node may not hold it. */
+    PLACE_ALONG,   /* Another node holds the VIP; this one forwards for SERVICE_ANY_NODE. */
 };
 
+/* The value of the map `places`: where a VIP with services is. The key is struct fence_key. */
 struct place
 {
     __u32 state;
-    __u32 ifindex; /* by which clients are reached that were not heard of yet */
-    __u32 owner;   /* node slot + 1 of who holds it, or is to; 0: nobody, or this node */
-    __u32 before;  /* likewise, who may still have it, or has just let go of it */
-    __u32 since_s; /* CLOCK_BOOTTIME: when another node began to tell of all flows of this VIP */
-    __u32 until_s; /* CLOCK_BOOTTIME: no service has it any more, and it stays so long for its connections' ends; 0: one has it */
-    __u64 own[2]; /* this host's address, on the VIP's link if it has one there; 0: it has none */
-    __u64 beside[2]; /* PLACE_ALONG: that of who has it, on the same link */
+    __u32 ifindex; /* the VIP's interface, and the default interface to its clients */
+    __u32 owner;   /* node slot + 1 of the present or next owner; 0 for none or this node */
+    __u32 before;  /* node slot + 1 of the previous owner; 0 for none or this node */
+    __u32 since_s; /* when the owner began to send all flows of the VIP (CLOCK_BOOTTIME) */
+    /* If no service has the VIP any more, the entry stays until this time (CLOCK_BOOTTIME), so that the VIP's
+     * connections can be reset. Otherwise the value is 0. */
+    __u32 until_s;
+    __u64 own[2];    /* this host's address, preferably on the VIP's link; 0 if it has none */
+    __u64 beside[2]; /* in state PLACE_ALONG, the owner's address on the VIP's link */
 };
 
-/* Key of the services: where clients send to. */
+/* The key of the maps `services` and `sources`: an address, a port and a protocol. */
 struct service_key
 {
     __u64 vip[2];
@@ -66,67 +70,69 @@ struct service_key
 enum service_flag
 {
     SERVICE_STICKY = 1,
-    SERVICE_ALLOW = 2, /* only clients of its list */
-    SERVICE_ENDS = 4,  /* its connections are ended */
-    SERVICE_GONE = 8,  /* ... and all else is the host's */
-    SERVICE_ANY_NODE = 16, /* backends answer clients themselves, so any node can forward */
+    SERVICE_ALLOW = 2,     /* Only clients in the service's allow list may connect. */
+    SERVICE_RESETTING = 4, /* The service's connections are being reset. */
+    SERVICE_GONE = 8,      /* The service is removed: packets of unknown flows go to the host's stack. */
+    SERVICE_ANY_NODE = 16, /* Backends reply to clients directly, so any node can forward. */
 };
 
 struct service_value
 {
     __u64 seed;
-    __u64 local; /* number of the first backend on this host; 0: there is none */
-    __u32 table; /* of slots, and of its pool */
+    __u64 local; /* id of the first backend on this host; 0 if there is none */
+    __u32 table; /* index of the slot table and of its pool of backends */
     __u32 flags;
-    __u32 until_s; /* as in struct place */
+    __u32 until_s; /* when the entry of a removed service is deleted (CLOCK_BOOTTIME); else 0 */
     __u32 reserved;
 };
 
 enum backend_flag
 {
-    BACKEND_TAKES = 1,
-    BACKEND_KEEPS = 2,
-    BACKEND_LOCAL = 4, /* the address is this host's own */
-    BACKEND_LINK = 8,  /* it is sent the client's packets as they are */
-    BACKEND_NODE = 16, /* ... as it is a node of the cluster: not those of clients that are nodes, too */
+    BACKEND_ACCEPTS_NEW = 1, /* The backend accepts new flows. */
+    BACKEND_KEEPS_FLOWS = 2, /* The backend keeps its existing flows. */
+    BACKEND_LOCAL = 4,       /* The backend's address belongs to this host. */
+    BACKEND_LINK = 8,        /* The backend gets the client's packets unchanged. */
+    BACKEND_NODE = 16,       /* The backend is a node, so clients that are nodes need NAT. */
 };
 
-/* Key: its number, which is the same on every node (slots_backend_id()). */
+/* The value of the map `backends`. The key is slots_backend_id(), which is the same on every node. */
 struct backend_value
 {
     __u64 addr[2];
-    __u64 own[2]; /* this host's address on the link to a BACKEND_LINK; 0: unknown */
+    __u64 own[2]; /* this host's address on the link to a BACKEND_LINK; 0 if unknown */
     __u32 ifindex;
-    __u16 port; /* network order; 0: the client's */
+    __u16 port; /* network order; 0 keeps the port to which the client has connected */
     __u16 flags;
-    __u32 until_s; /* as in struct place */
+    __u32 until_s; /* when the entry of a removed backend is deleted (CLOCK_BOOTTIME); else 0 */
     __u32 reserved;
 };
 
-/* Clients that may use the service of a table of slots, in a trie. */
+/* The key of the trie `allowed`: a prefix of clients that may use the service with this slot table. */
 struct allow_key
 {
-    __u32 bits; /* of what follows: 32 and the prefix's */
+    __u32 bits; /* 32 for `table`, plus the prefix length */
     __u32 table;
     __u64 client[2];
 };
 
-/* Where clients are that have not spoken since a VIP came here, in a trie: this host's own addresses, and its subnets. */
+/* The key of the trie `near`: an address or subnet of this host. The trie gives the interface to a client
+ * that has sent nothing since its VIP moved here. */
 struct near_key
 {
-    __u32 bits; /* of what follows: 32 and the prefix's */
+    __u32 bits; /* 32 for `family`, plus the prefix length */
     __u32 family;
     __u64 client[2];
 };
 
-/* A client of a backend: an IPv4 address, or an IPv6 subnet, as one host may have all of that. */
+/* The key of the map `greedy`: a client of a backend. A client is an IPv4 address or an IPv6 /64, because one
+ * host may use a whole /64. */
 struct share_key
 {
     __u64 client;
     __u64 backend;
 };
 
-/* Of a datagram that comes in fragments, which have no ports but for the first. */
+/* Identifies a fragmented datagram. Only its first fragment contains the ports. */
 struct fragment_key
 {
     __u64 source[2];
@@ -136,36 +142,42 @@ struct fragment_key
     __u16 family;
 };
 
-/* A key of the forwarders: who may send on packets of a VIP. The owner is struct place's; 0 for any. */
+/* A key of the map `forwarders`: the MAC address of a node that may forward a VIP's packets. `owner` is the
+ * node's slot + 1, or 0 to match any node. */
 #define FORWARDER(mac, owner) ((__u64)(mac) | (__u64)(owner) << 48)
 
 struct balance_settings
 {
-    __u64 netns;       /* the daemon's network namespace, as its cookie */
-    __u64 local_ports; /* BALANCE_PORT_BIT of backends on this host: others' packets are not looked at when they leave */
-    __u64 answer_ports; /* BALANCE_PORT_BIT of VIPs, which answer clients on this host and behind it: others' packets are not looked at when they come in */
-    __u64 ports6;       /* ... of services with IPv6 */
-    __u32 has_direct;   /* backends in mode direct, which this host checks */
-    __u32 mtu;         /* of the narrowest interface by which backends are reached */
-    __u32 changes;     /* another number after each change of any table */
-    __u32 narrow;      /* frames of this size pass every interface */
+    __u64 netns; /* cookie of the daemon's network namespace */
+    /* The BALANCE_PORT_BIT()s of backends on this host. The egress program skips other ports. */
+    __u64 local_ports;
+    /* The BALANCE_PORT_BIT()s of all services. Only packets from these ports can be replies to clients on
+     * this host or behind it. */
+    __u64 service_ports;
+    __u64 ports6;          /* BALANCE_PORT_BIT()s of services with an IPv6 VIP */
+    __u32 has_direct;      /* whether there are backends in mode direct, which this host checks */
+    __u32 mtu;             /* smallest MTU of the interfaces that lead to backends */
+    __u32 changes;         /* generation number, incremented after each change of the maps */
+    __u32 safe_frame_size; /* size of the largest frame that fits every interface */
 };
 
-/* One of 64, which several ports share. */
+/* Hashes a port to one of 64 bits. Several ports share each bit. */
 #define BALANCE_PORT_BIT(port) (1ull << (((port) ^ (port) >> 8) & 63))
 
 enum flow_kind
 {
-    FLOW_NAT = 0,
-    FLOW_LOCAL, /* the backend is on this host, and sees the client's address */
-    FLOW_LINK,  /* it is sent on as it is */
-    FLOW_TRANSIT, /* ... but for the client's address, to which backends have no way: they see this host's own */
+    FLOW_NAT = 0, /* The backend sees the VIP as the source. */
+    FLOW_LOCAL,   /* The backend is on this host and sees the client's address. */
+    FLOW_LINK,    /* Packets are forwarded unchanged. */
+    FLOW_TRANSIT, /* The backend has no route to the client, so it sees this host's address. */
 };
 
-/* The port of this host by which others know a connection of a client behind it: below those that the host's processes and netfilter choose. */
-#define TRANSIT_PORT(port) (((port) & 0x3fff) | 0x4000)
+/* The port of this host by which other nodes know the connection of a client behind this host. It is below
+ * the ephemeral ports that processes and netfilter choose. */
+#define TRANSIT_PORT(port) (((port)&0x3fff) | 0x4000)
 
-/* RFC 7323, 3.2 and appendix A: two empty options, kind, length; and a TCP header with it, in words. */
+/* The first word of the TCP timestamps option (two NOPs, kind and length), and the size in words of a TCP
+ * header with that option. See RFC 7323, 3.2 and appendix A. */
 #define TCP_STAMP_OPTION 0x0101080a
 #define TCP_STAMPED_WORDS 8
 
@@ -174,56 +186,67 @@ enum flow_flag
     FLOW_FIN_CLIENT = 1,
     FLOW_FIN_BACKEND = 2,
     FLOW_RESET = 4,
-    FLOW_ANSWERED = 8, /* the client has heard of the backend */
-    FLOW_OVER = 16,    /* its backend or service has gone, or the client's right: the daemon resets both ends, by the numbers of the client's last packet */
-    FLOW_ASKED = 256,  /* this and above, in answer_flags: how often the client was asked since it spoke last */
+    FLOW_ANSWERED = 8, /* The client has acknowledged something from the backend. */
+    /* The flow's backend or service is gone, or its client is no longer allowed. The daemon resets both ends
+     * with the sequence numbers of the client's last packet. */
+    FLOW_MUST_RESET = 16,
+    /* In answer_flags, the bits from this one up count the keepalive probes that were sent since the client's
+     * last packet. */
+    FLOW_PROBE_UNIT = 256,
 };
 
-/* What clients sent to a backend through this node. Key: its number. */
+/* The traffic from clients to a backend through this node. The key is the backend's id. */
 struct traffic
 {
     __u64 packets;
-    __u64 bytes; /* of Ethernet frames, as they came */
+    __u64 bytes; /* sum of the sizes of the received Ethernet frames */
 };
 
-/* Key: the tuple of the client's packets. */
+/* The value of the map `flows`. The key is the tuple of the client's packets. */
 struct flow_value
 {
     __u64 backend;
-    __u32 ifindex; /* by which the client's packets come */
-    __u32 seen_s;  /* CLOCK_BOOTTIME */
-    __u16 port;    /* the client's, as the backend sees it */
+    __u32 ifindex; /* interface on which the client's packets arrive */
+    __u32 seen_s;  /* time of the last packet (CLOCK_BOOTTIME) */
+    __u16 port;    /* the client's port as the backend sees it */
     __u16 kind;
-    __u16 flags;        /* each is written from its side only, as both may speak at the same time: what the client did */
-    __u16 answer_flags; /* ... and the backend */
-    __u32 sequence, acknowledged; /* TCP: as the client said last, or a second before; network order; 0: unknown */
-    __u32 stamp, echo;            /* ... its timestamps, and what it had of the backend's; 0: it sends none */
+    /* The flags of the client's side and of the backend's side are separate, because packets of both may be
+     * processed concurrently. */
+    __u16 flags;
+    __u16 answer_flags;
+    /* The TCP sequence numbers of a recent packet of the client, in network order; 0 if unknown. */
+    __u32 sequence, acknowledged;
+    __u32 stamp, echo; /* TSval and TSecr of that packet; 0 if the client sends no timestamps */
 };
 
-/* What is told of a flow: when it begins, when it ends, and from time to time while it is in use. */
+/* An event in the ring buffer `news`. It is sent when a flow begins, when it ends, and periodically while it
+ * is in use. */
 struct flow_news
 {
     struct tuple key;
     struct flow_value value;
 };
 
-/* What the daemon says as a VIP takes its way by `lo` (ask.c), with this as the sender's MAC address, and the interface in the receiver's. */
-#define SAID_MAC 0x027669706400ull
+/* The daemon injects packets from a VIP through `lo` (inject.c). Their source MAC address is this value, and
+ * their destination MAC address contains the outgoing interface. */
+#define INJECTED_MAC 0x027669706400ull
 
-/* A packet that the next interface cannot take. Its sender is to send smaller ones, as a router would say. */
+/* An event in the ring buffer `news`: a packet exceeds the MTU of the outgoing interface. The daemon sends an
+ * ICMP error to the packet's sender, as a router would. */
 struct too_big
 {
     struct tuple packet;
-    __u32 sequence; /* behind the ports; network order */
-    __u32 from;     /* interface */
+    __u32 sequence; /* the four bytes after the ports, in network order */
+    __u32 from;     /* interface that leads to the sender */
     __u32 mtu;
-    __u32 size; /* of the frame */
+    __u32 size; /* size of the frame in bytes */
 };
 
-#define BALANCE_NEWS_SIZE (1u << 20) /* bytes of them that wait for the daemon */
+#define BALANCE_NEWS_SIZE (1u << 20) /* size of the ring buffer `news` in bytes */
 
-/* What a packet is sent on as: from the VIP to the client. Key: the tuple of the packet as it comes, a backend's answer. Likewise of a client's packets
- * that are sent on as this host's own (transit.c). */
+/* The value of the map `replies`: the addresses to which a packet is rewritten, `vip` as its source and
+ * `client` as its destination. The key is the tuple of a backend's reply, or of a client's packet that is
+ * forwarded with this host's address (transit.c). */
 struct origin
 {
     __u64 client[2];
@@ -231,7 +254,7 @@ struct origin
     __u16 client_port;
     __u16 vip_port;
     __u32 ifindex;
-    __u32 seen_s; /* when the backend answered last, CLOCK_BOOTTIME */
+    __u32 seen_s; /* time of the backend's last reply (CLOCK_BOOTTIME) */
     __u32 reserved;
 };
 

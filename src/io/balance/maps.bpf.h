@@ -1,12 +1,14 @@
-/* Part of balance.bpf.c: the tables, and what a program works with. */
+/* Part of balance.bpf.c: the BPF maps, the per-CPU scratch memory, and cached lookups of a VIP's state. */
 
-#define PACKET_HOST 0 /* <linux/if_packet.h> */
+#define PACKET_HOST 0 /* from <linux/if_packet.h> */
 #define FAMILY_INET 2
 #define FAMILY_INET6 10
-#define PORT_TRIES 8
-#define GREEDY_TRIES 4 /* after those: a client above its share gives up its port */
-#define PORT_REST_S 60
-#define PORT_TURN_S 8 /* a client sends its SYN several times meanwhile */
+#define PORT_TRIES 8         /* attempts to find a free source port for a new flow */
+#define PORT_STEAL_TRIES 4   /* further attempts, which may take the port of a client above its fair share */
+#define PORT_QUARANTINE_S 60 /* A backend may keep a closed connection in TIME_WAIT for this long. */
+
+/* The later attempts try other ports after this time, during which a client repeats its SYN. */
+#define PORT_ROTATION_S 8
 #define PORT_FIRST 1024
 
 #define TCP_FIN 1
@@ -14,22 +16,32 @@
 #define TCP_RST 4
 #define TCP_ACK 16
 
-/* In tc_index, as the fence's: sent on from here, so there is nothing to do when it leaves, or only its MAC addresses are noted */
-#define SENT_MARK 0x7680
+/* The programs mark packets in skb->tc_index, as the packet fence does. */
+#define FORWARDED_MARK 0x7680 /* The packet was forwarded here, so the egress program skips it. */
+
+/* The packet was forwarded here, and the egress program caches its MAC addresses. */
 #define NEW_HOP_MARK 0x76a0
-/* ... and on its way in: this host's own process sent it, and it comes from `lo` */
-#define OWN_MARK 0x76c0
-#define LOOPBACK 1 /* the interface `lo` of every network namespace */
 
-#define EARLY_NS 1000000000 /* what came before its datagram's first fragment waits for so long */
+/* A process of this host sent the packet, and it was redirected to the ingress. */
+#define LOCAL_ORIGIN_MARK 0x76c0
+
+#define LOOPBACK_IFINDEX 1 /* the index of `lo` in every network namespace */
+
+/* A fragment that arrives before its datagram's first one is kept for this long. */
+#define EARLY_TIMEOUT_NS 1000000000
+
+/* hash buckets of clients in the map `early` */
 #define EARLY_CLIENTS 16
-#define EARLY_OFFSETS 67 /* a prime number, so that fragments of usual sizes have a place each */
-#define EARLY_WORDS 188  /* 1504 bytes */
+#define EARLY_OFFSETS 67 /* entries per bucket; a prime, so that usual fragment offsets do not collide */
+#define EARLY_WORDS 188  /* maximum size of a kept fragment: 1504 bytes */
 
-#define NOT_TAKEN (-2) /* beside the actions of tc, which begin with -1: somebody else has to decide */
+/* A handler returns this instead of a tc action, which is -1 or more, if the next handler must decide. */
+#define NOT_HANDLED (-2)
 
-#define CHECKSUM_IPV6 (1ull << 7) /* BPF_F_IPV6: kernels that do not know it are asked without */
+/* This is BPF_F_IPV6. If the kernel rejects the flag, the call is repeated without it. */
+#define CHECKSUM_IPV6 (1ull << 7)
 
+/* The VIPs that have services. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -39,8 +51,9 @@ struct
     __type(value, struct place);
 } places SEC(".maps");
 
-/* Those that have just left: until when what still comes for them is passed on, CLOCK_BOOTTIME in ns; or that have just come: until when connections
- * of clients behind this host may not be known yet. */
+/* The VIPs that are moving, each with a deadline (CLOCK_BOOTTIME in ns). Until then, packets for a VIP that
+ * has left are passed to its new owner. For a VIP that has arrived, the connections of transit clients may
+ * not be adopted until then. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -50,6 +63,7 @@ struct
     __type(value, __u64);
 } moving SEC(".maps");
 
+/* The service at each VIP, port and protocol. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -59,18 +73,20 @@ struct
     __type(value, struct service_value);
 } services SEC(".maps");
 
+/* The slot tables. Each byte is one slot and holds a backend's position in the table's pool. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_ARRAY);
-    __uint(max_entries, BALANCE_TABLES_MAX * BALANCE_WORDS);
+    __uint(max_entries, BALANCE_TABLES_MAX *BALANCE_SLOT_WORDS);
     __type(key, __u32);
     __type(value, __u64);
 } slots SEC(".maps");
 
+/* The id of the backend at each position of each slot table's pool. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_ARRAY);
-    __uint(max_entries, BALANCE_TABLES_MAX * BALANCE_POOL_MAX);
+    __uint(max_entries, BALANCE_TABLES_MAX *BALANCE_POOL_MAX);
     __type(key, __u32);
     __type(value, __u64);
 } pools SEC(".maps");
@@ -79,12 +95,12 @@ struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
     __uint(map_flags, BPF_F_NO_PREALLOC);
-    __uint(max_entries, BALANCE_TABLES_MAX * BALANCE_POOL_MAX);
+    __uint(max_entries, BALANCE_TABLES_MAX *BALANCE_POOL_MAX);
     __type(key, __u64);
     __type(value, struct backend_value);
 } backends SEC(".maps");
 
-/* Where backends answer from; value unused. */
+/* The set of addresses and ports from which backends reply. The value is unused. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -103,7 +119,7 @@ struct
     __type(value, __u32);
 } allowed SEC(".maps");
 
-/* Value: the interface. */
+/* This host's addresses and subnets. The value is the interface that leads there. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_LPM_TRIE);
@@ -113,7 +129,8 @@ struct
     __type(value, __u32);
 } near SEC(".maps");
 
-/* Clients with more than their share of a backend's ports, or of this table's room for flows (backend 0); value unused. */
+/* The set of clients with more than their fair share of a backend's ports or, with backend 0, of the flow
+ * map. The value is unused. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -123,7 +140,7 @@ struct
     __type(value, __u32);
 } greedy SEC(".maps");
 
-/* The MTU of interfaces. */
+/* The MTU of each interface, by its index. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -133,6 +150,7 @@ struct
     __type(value, __u32);
 } mtus SEC(".maps");
 
+/* The set of MAC addresses of the cluster's nodes. See FORWARDER(). */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -142,7 +160,7 @@ struct
     __type(value, __u32);
 } forwarders SEC(".maps");
 
-/* Own addresses of the cluster's nodes. */
+/* The set of the nodes' own addresses. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -152,7 +170,7 @@ struct
     __type(value, __u32);
 } node_addrs SEC(".maps");
 
-/* Both ports of the first fragment. */
+/* The two ports of each fragmented datagram, taken from its first fragment. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_LRU_HASH);
@@ -161,22 +179,23 @@ struct
     __type(value, __u32);
 } fragments SEC(".maps");
 
-/* A later fragment that came before the first one, without its frame's header. */
+/* An IP fragment, without its Ethernet header, that arrived before the first fragment of its datagram. */
 struct early
 {
     struct bpf_spin_lock lock;
-    __u16 offset; /* of its data in the datagram */
+    __u16 offset; /* offset of the fragment's data in the datagram */
     __u16 size;
     struct fragment_key datagram;
     __u64 until_ns; /* CLOCK_BOOTTIME */
     __u64 packet[EARLY_WORDS];
 };
 
-/* By the client, who can only overwrite what it shares with a few others, and by the offset. */
+/* The fragments that wait for their first one, indexed by a hash of the client and by the offset. So one
+ * client can overwrite only the fragments of the few clients in its bucket. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_ARRAY);
-    __uint(max_entries, EARLY_CLIENTS * EARLY_OFFSETS);
+    __uint(max_entries, EARLY_CLIENTS *EARLY_OFFSETS);
     __type(key, __u32);
     __type(value, struct early);
 } early SEC(".maps");
@@ -197,7 +216,8 @@ struct
     __type(value, struct origin);
 } replies SEC(".maps");
 
-/* The daemon looks from time to time; what it is too late for is lost, and copied with all the others. */
+/* Events for the daemon, which polls this ring buffer. If it overflows, the lost flows reach other nodes with
+ * the next full synchronisation. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_RINGBUF);
@@ -212,12 +232,12 @@ struct
     __type(value, __u64);
 } counters SEC(".maps");
 
-/* New flows of each backend, by its number. */
+/* The number of flows ever started to each backend, by the backend's id. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
     __uint(map_flags, BPF_F_NO_PREALLOC);
-    __uint(max_entries, BALANCE_TABLES_MAX * BALANCE_POOL_MAX);
+    __uint(max_entries, BALANCE_TABLES_MAX *BALANCE_POOL_MAX);
     __type(key, __u64);
     __type(value, __u64);
 } totals SEC(".maps");
@@ -226,7 +246,7 @@ struct
 {
     __uint(type, BPF_MAP_TYPE_PERCPU_HASH);
     __uint(map_flags, BPF_F_NO_PREALLOC);
-    __uint(max_entries, BALANCE_TABLES_MAX * BALANCE_POOL_MAX);
+    __uint(max_entries, BALANCE_TABLES_MAX *BALANCE_POOL_MAX);
     __type(key, __u64);
     __type(value, struct traffic);
 } traffic SEC(".maps");
@@ -239,23 +259,24 @@ struct
     __type(value, struct balance_settings);
 } settings SEC(".maps");
 
-/* What became of a packet like this one a moment ago, with the MAC addresses that the kernel found, so that flow, backend, route and neighbour
- * need not be searched for each. For a short time only: another host may have the next address by then. Each processor has its own. */
+/* An entry of the per-CPU fast path: how a recent packet with the same tuple was forwarded, including the MAC
+ * addresses. It saves the lookups of flow, backend, route and neighbour. It expires quickly, because the next
+ * hop's address may move to another host. */
 struct path
 {
     struct tuple packet;
     struct tuple next;
-    __u64 backend;  /* its number; 0: an answer */
+    __u64 backend;  /* the backend's id; 0 for a reply */
     __u64 until_ns; /* CLOCK_BOOTTIME */
-    __u32 now_s;   /* flows are looked at once a second */
-    __u32 changes; /* balance_settings, when it was searched */
-    __u32 from, to; /* interfaces; to 0: this host */
-    __u8 macs[2 * ETH_ALEN]; /* as they begin a frame */
+    __u32 now_s;    /* The entry is valid only in this second, so that its flow is updated once a second. */
+    __u32 changes;  /* balance_settings.changes when the entry was made */
+    __u32 from, to; /* incoming and outgoing interface; `to` is 0 for a backend on this host */
+    __u8 macs[2 * ETH_ALEN]; /* destination and source MAC address, as in the Ethernet header */
     __u32 reserved;
-    __u64 vips_changes; /* of the fence's set of VIPs, likewise */
+    __u64 vips_changes; /* FENCE_LEASE_CHANGES when the entry was made */
 };
 #define PATHS_N 1024
-#define PATH_NS 50000000
+#define PATH_LIFETIME_NS 50000000
 
 struct
 {
@@ -265,21 +286,24 @@ struct
     __type(value, struct path);
 } paths SEC(".maps");
 
-/* Where packets from one address to another one went a moment ago. Likewise. */
+/* An entry of the per-CPU next-hop cache: the MAC addresses with which the kernel has recently sent packets
+ * from `source` to `target`. It expires as quickly as a struct path. */
 struct hop
 {
     __u64 source[2];
     __u64 target[2];
     __u64 until_ns;
-    __u32 to; /* interface */
+    __u32 to; /* outgoing interface */
     __u32 changes;
     __u16 protocol;
     __u16 family;
     __u8 macs[2 * ETH_ALEN];
 };
 #define HOPS_N 1024
-#define TOO_BIG_NS 1000000 /* between two answers to packets that are too big */
-#define HOP_SENT_NS 1000000 /* what leaves later has waited for its neighbour */
+#define TOO_BIG_INTERVAL_NS 1000000 /* minimum time between two reports of packets that are too big */
+
+/* A packet that leaves later than this was queued for neighbour resolution. */
+#define HOP_LEARN_WINDOW_NS 1000000
 
 struct
 {
@@ -289,7 +313,7 @@ struct
     __type(value, struct hop);
 } hops SEC(".maps");
 
-/* RFC 9293, 3.1, as far as it is read; a UDP header begins with the ports, too. */
+/* The start of a TCP header (RFC 9293, 3.1). A UDP header begins with the same two ports. */
 struct tcp_head
 {
     __u16 source, target;
@@ -297,13 +321,15 @@ struct tcp_head
     __u8 offset, flags;
     __u16 window;
 };
-#define TCP_HEAD_SIZE 14 /* to the flags */
+#define TCP_HEAD_SIZE 14 /* bytes up to and including the flags */
 #define TCP_OPTIONS_OFFSET 20
 
+/* Per-CPU scratch memory for the packet that is being processed. The fields at the end cache lookups from one
+ * packet to the next. */
 struct work
 {
-    struct tuple packet; /* as it came */
-    struct tuple next;   /* as it goes on */
+    struct tuple packet; /* the packet's tuple as received */
+    struct tuple next;   /* the packet's tuple after rewriting */
     struct tuple reply;
     struct flow_value flow;
     struct origin origin;
@@ -311,36 +337,37 @@ struct work
     struct too_big too_big;
     struct
     {
-        __u32 lock; /* as struct early, which may be in tables only that all processors share */
+        /* This is a struct early without its spin lock, which a per-CPU map must not contain. */
+        __u32 lock;
         __u16 offset, size;
         struct fragment_key datagram;
         __u64 until_ns;
         __u64 packet[EARLY_WORDS];
     } early;
     struct share_key share;
-    __u64 told_ns; /* of the last one */
+    __u64 too_big_reported_ns; /* time of the last report of a packet that was too big */
     struct traffic traffic;
     struct fence_key vip;
     struct fence_key client;
     struct service_key service;
-    struct tuple inner;      /* of the packet that an ICMP error is about, turned round: as its answers would be */
-    struct tuple inner_next; /* ... and as its sender knows it */
+    struct tuple inner;      /* reversed tuple of the packet that an ICMP error quotes */
+    struct tuple inner_next; /* `inner` after rewriting */
     struct allow_key allow;
     struct near_key near_client;
     struct fragment_key fragment;
     __u64 now_ns;
-    __u8 unused[2]; /* so that the IP header is aligned */
+    __u8 unused[2]; /* aligns the IP header */
     __u8 frame[ETH_HLEN];
     union
     {
         struct iphdr ip4;
         __u8 ip6[40];    /* RFC 8200, 3 */
-        __u32 words[14]; /* either, and what comes behind it, if has_more */
+        __u32 words[14]; /* either IP header, and the bytes after it if `has_more` is set */
     };
     __u8 unused_too[2];
-    __u8 sent[ETH_HLEN]; /* likewise, as the kernel sends it */
+    __u8 sent[ETH_HLEN]; /* the Ethernet header of an outgoing packet, as the kernel has built it */
     __u32 sent_ip[10];
-    __u8 fragment_header[8]; /* ... 4.5 */
+    __u8 fragment_header[8]; /* RFC 8200, 4.5 */
     struct iphdr inner_ip4;
     __u8 inner_ip6[40];
     __u32 inner_transport;
@@ -352,42 +379,46 @@ struct work
     struct bpf_sock_tuple socket;
     __u64 forwarder;
     __u64 pass_to[2];
-    __u32 transport; /* offset of its header */
-    __u32 offset;    /* of a fragment's data in the datagram */
-    __u32 from;      /* the interface by which its sender is reached */
+    __u32 transport; /* offset of the transport header in the frame */
+    __u32 offset;    /* offset of a fragment's data in the datagram */
+    __u32 from;      /* interface that leads to the packet's sender */
     __u32 now_s;
     __u64 hop_until_ns;
-    __u32 hop_at; /* in the table, of what was sent last */
-    __u32 path_at;
-    struct fence_key place_of; /* what was looked up last, as good as the table as long as balance_settings.changes stays */
+    __u32 hop_index; /* index in `hops` for the last forwarded packet */
+    __u32 path_index;
+    /* The last lookups in `places` and `services` are cached while balance_settings.changes is the same. */
+    struct fence_key cached_place_key;
     struct place place;
-    struct service_key service_of;
+    struct service_key cached_service_key;
     struct service_value service_value;
     __u32 place_changes, service_changes;
-    struct fence_key no_place_of; /* likewise: no VIP, as this host's own address */
+    /* the last address that was not found in `places`, usually this host's own */
+    struct fence_key missing_place_key;
     __u32 no_place_changes;
-    struct fence_key here_of; /* likewise, of the fence's set, as long as vips_changes stays */
+    /* key of the last lookup in `vips`, valid while vips_changes is the same */
+    struct fence_key cached_here_key;
     __u64 here_changes;
     bool here;
     __u32 changes;
     __u64 vips_changes;
     __u32 both_ports;
     __u8 tcp_flags;
-    bool is_transit;      /* it comes by another interface than the VIP's: from a container on this host, or another link */
-    bool comes_anew;    /* a known flow's client, by another interface than before, or after a pause */
-    bool has_transport; /* it is in this packet: not in a later fragment */
+    bool is_transit; /* The packet did not arrive on the VIP's interface; it may be from a container. */
+    bool needs_reply_refresh; /* The flow's client uses another interface than before, or has paused. */
+    bool has_transport;       /* The packet contains the transport header, so it is not a later fragment. */
     bool has_ports;
-    bool has_more; /* `words` goes on behind the IP header */
-    bool is_fragment; /* of TCP or UDP */
-    bool is_first; /* ... of several */
-    bool is_large; /* some interface cannot take it */
+    bool has_more;          /* `words` also holds the bytes after the IP header. */
+    bool is_fragment;       /* The packet is a fragment of TCP or UDP. */
+    bool is_first_fragment; /* The packet is the first of several fragments. */
+    bool is_large;          /* The packet exceeds the MTU of at least one interface. */
 };
 
-/* After a check of a pointer for NULL. The compiler would join it with the condition that follows, and ask for NULL twice; without CAP_PERFMON
- * the verifier of 6.1 then follows a path on which the answers differ. */
-#define CHECKED() __asm__ volatile("" ::: "memory")
+/* Put this barrier after a NULL check. Otherwise the compiler merges the check with the next condition and
+ * tests for NULL twice. Without CAP_PERFMON, the verifier of Linux 6.1 then follows a path on which the two
+ * tests differ. */
+#define COMPILER_BARRIER() __asm__ volatile("" ::: "memory")
 
-/* A program is not interrupted by another one on its processor. */
+/* One instance per CPU is enough, because a tc program is not interrupted by another one on the same CPU. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
@@ -396,58 +427,62 @@ struct
     __type(value, struct work);
 } memory SEC(".maps");
 
-static __always_inline void count(__u32 what)
+static __always_inline void increment_counter(__u32 counter)
 {
-    __u64 *n = bpf_map_lookup_elem(&counters, &what);
+    __u64 *n = bpf_map_lookup_elem(&counters, &counter);
     if (n) {
         *n += 1;
     }
 }
 
-static __always_inline int drop(__u32 why)
+static __always_inline int drop_packet(__u32 counter)
 {
-    count(why);
+    increment_counter(counter);
     return TC_ACT_SHOT;
 }
 
-/* Of work->vip. */
-static __always_inline struct place *find_place(struct work *work)
+/* Returns the entry of the map `places` for work->vip, or NULL. The last hit and the last miss are cached. */
+static __always_inline struct place *lookup_vip_state(struct work *work)
 {
-    if (work->place_changes == work->changes && work->place_of.addr[0] == work->vip.addr[0] && work->place_of.addr[1] == work->vip.addr[1] &&
-        work->place_of.family == work->vip.family) {
+    if (work->place_changes == work->changes && work->cached_place_key.addr[0] == work->vip.addr[0] &&
+        work->cached_place_key.addr[1] == work->vip.addr[1] &&
+        work->cached_place_key.family == work->vip.family) {
         return &work->place;
     }
-    if (work->no_place_changes == work->changes && work->no_place_of.addr[0] == work->vip.addr[0] &&
-        work->no_place_of.addr[1] == work->vip.addr[1] && work->no_place_of.family == work->vip.family) {
+    if (work->no_place_changes == work->changes && work->missing_place_key.addr[0] == work->vip.addr[0] &&
+        work->missing_place_key.addr[1] == work->vip.addr[1] &&
+        work->missing_place_key.family == work->vip.family) {
         return NULL;
     }
     struct place *found = bpf_map_lookup_elem(&places, &work->vip);
     if (!found) {
-        work->no_place_of = work->vip;
+        work->missing_place_key = work->vip;
         work->no_place_changes = work->changes;
         return NULL;
     }
     work->place = *found;
-    work->place_of = work->vip;
+    work->cached_place_key = work->vip;
     work->place_changes = work->changes;
     return &work->place;
 }
 
-/* Whether the fence's set says that work->vip is on this host. */
-static __always_inline bool is_here(struct work *work)
+/* Returns whether the packet fence's set of VIPs lists work->vip as being on this host. */
+static __always_inline bool is_vip_on_this_host(struct work *work)
 {
-    if (work->here_changes != work->vips_changes || work->here_of.family != work->vip.family || work->here_of.addr[0] != work->vip.addr[0] ||
-        work->here_of.addr[1] != work->vip.addr[1]) {
+    if (work->here_changes != work->vips_changes || work->cached_here_key.family != work->vip.family ||
+        work->cached_here_key.addr[0] != work->vip.addr[0] ||
+        work->cached_here_key.addr[1] != work->vip.addr[1]) {
         __u8 *here = bpf_map_lookup_elem(&vips, &work->vip);
         work->here = here && *here;
-        work->here_of = work->vip;
+        work->cached_here_key = work->vip;
         work->here_changes = work->vips_changes;
     }
     return work->here;
 }
 
-/* As the fence does it: the lease is read before the clock, never after it. */
-static __always_inline bool leased(struct work *work)
+/* Returns whether the lease still runs, and stores the current time in `work`. As in the packet fence, the
+ * lease must be read before the clock. */
+static __always_inline bool is_lease_running(struct work *work)
 {
     __u32 zero = 0;
     volatile __u64 *end = bpf_map_lookup_elem(&lease, &zero);
@@ -461,10 +496,11 @@ static __always_inline bool leased(struct work *work)
     return now < until;
 }
 
-/* The fence before this program has left all to the tc filters, among which an older version's program of services may be. */
-static __always_inline bool has_yielded(void)
+/* Returns whether the packet fence at the tcx hook has handed control to the tc filters, which may include an
+ * older version's load balancer. */
+static __always_inline bool has_fence_yielded(void)
 {
     __u32 yielded = FENCE_LEASE_YIELDED;
-    volatile __u64 *told = bpf_map_lookup_elem(&lease, &yielded);
-    return told && *told;
+    volatile __u64 *has_yielded_flag = bpf_map_lookup_elem(&lease, &yielded);
+    return has_yielded_flag && *has_yielded_flag;
 }

@@ -1,62 +1,122 @@
-/* The cluster's nodes, and what is beside this one, as the kernel's program knows them. */
+/* Writes the cluster's nodes and this host's subnets to the BPF maps. */
 
 #include "base/big_endian.h"
 #include "io/balance/private.h"
 
 #include <net/ethernet.h>
 
-static int want_node(struct balance *balance, const struct balance_node *node, size_t place)
+/* Adds a node's MAC address to the map `forwarders` twice: for any owner, and for this node as the owner. */
+static int add_forwarder_mac(struct balance *balance, uint64_t mac, size_t node_slot)
 {
-    int r = 0;
-    for (unsigned i = 0; r == 0 && i < node->n_macs; i++) {
-        uint64_t mac = big_endian_get(node->macs[i], MAC_SIZE);
-        uint64_t any = FORWARDER(mac, 0), own = FORWARDER(mac, place + 1);
-        r = mac ? mirror_want(&balance->forwarders, &any, MAP_ANY) : 0;
-        r = r || !mac ? r : mirror_want(&balance->forwarders, &own, MAP_ANY);
+    const uint64_t any_owner = FORWARDER(mac, 0);
+    const uint64_t this_owner = FORWARDER(mac, node_slot + 1);
+
+    if (mac == 0) {
+        return 0;
     }
-    for (unsigned i = 0; r == 0 && i < node->n_addrs; i++) {
-        const struct fence_key key = fence_key_of(&node->addrs[i]);
-        r = mirror_want(&balance->node_addrs, &key, MAP_ANY);
+    int err = shadow_map_add(&balance->forwarders, &any_owner, MAP_SET_VALUE);
+    if (err) {
+        return err;
     }
-    return r;
+    return shadow_map_add(&balance->forwarders, &this_owner, MAP_SET_VALUE);
+}
+
+static int add_node_entries(struct balance *balance, const struct balance_node *nodes, size_t n)
+{
+    for (size_t slot = 0; slot < n; slot++) {
+        const struct balance_node *node = &nodes[slot];
+        for (unsigned i = 0; i < node->n_macs; i++) {
+            int err = add_forwarder_mac(balance, big_endian_get(node->macs[i], MAC_SIZE), slot);
+            if (err) {
+                return err;
+            }
+        }
+        for (unsigned i = 0; i < node->n_addrs; i++) {
+            const struct fence_key key = fence_key_of(&node->addrs[i]);
+            int err = shadow_map_add(&balance->node_addrs, &key, MAP_SET_VALUE);
+            if (err) {
+                return err;
+            }
+        }
+    }
+    return 0;
+}
+
+static int commit_two_maps(struct shadow_map *first, struct shadow_map *second)
+{
+    int err = shadow_map_commit(first);
+    if (err) {
+        shadow_map_discard(second);
+        return err;
+    }
+    return shadow_map_commit(second);
 }
 
 int balance_nodes(struct balance *balance, const struct balance_node *nodes, size_t n)
 {
-    int r = 0;
-    for (size_t i = 0; r == 0 && i < n; i++) {
-        r = want_node(balance, &nodes[i], i);
+    int err = add_node_entries(balance, nodes, n);
+    if (err) {
+        shadow_map_discard(&balance->forwarders);
+        shadow_map_discard(&balance->node_addrs);
+        return err;
     }
-    return mirror_sync(&balance->node_addrs, mirror_sync(&balance->forwarders, r));
+    return commit_two_maps(&balance->forwarders, &balance->node_addrs);
 }
 
-static int want_mtu(struct balance *balance, uint32_t ifindex)
+static int add_interface_mtu(struct balance *balance, uint32_t ifindex)
 {
-    uint32_t mtu = route_mtu(ifindex);
-    if (mtu && mtu + ETH_HLEN < balance->narrow) {
-        balance->narrow = mtu + ETH_HLEN;
+    uint32_t mtu = interface_read_mtu(ifindex);
+
+    if (mtu == 0) {
+        return 0;
     }
-    return mtu ? mirror_want(&balance->mtus, &ifindex, &mtu) : 0;
+    balance->safe_frame_size = MIN(balance->safe_frame_size, mtu + ETH_HLEN);
+    return shadow_map_add(&balance->mtus, &ifindex, &mtu);
+}
+
+static int add_subnet_entries(struct balance *balance, const struct subnet *subnets, size_t n)
+{
+    /* The host's own addresses are added first, so that they win over a subnet of full length. */
+    for (size_t i = 0; i < n; i++) {
+        if (i == 0 || subnets[i].ifindex != subnets[i - 1].ifindex) {
+            int err = add_interface_mtu(balance, subnets[i].ifindex);
+            if (err) {
+                return err;
+            }
+        }
+        const struct addr *addr = &subnets[i].address.addr;
+        const struct near_key own = make_near_key(addr, addr_bits(addr));
+        int err = shadow_map_add(&balance->near, &own, &(uint32_t){LO_IFINDEX});
+        if (err) {
+            return err;
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        const struct near_key subnet = make_near_key(&subnets[i].address.addr, subnets[i].address.len);
+        int err = shadow_map_add(&balance->near, &subnet, &subnets[i].ifindex);
+        if (err) {
+            return err;
+        }
+    }
+    return 0;
 }
 
 int balance_subnets(struct balance *balance, const struct subnet *subnets, size_t n)
 {
-    int r = 0;
-    balance->narrow = UINT32_MAX;
-    for (size_t i = 0; r == 0 && i < n; i++) {
-        const struct near_key own = near_key(&subnets[i].address.addr, addr_bits(&subnets[i].address.addr));
-        r = i > 0 && subnets[i].ifindex == subnets[i - 1].ifindex ? 0 : want_mtu(balance, subnets[i].ifindex);
-        r = r ? r : mirror_want(&balance->near, &own, &(uint32_t){LO_IFINDEX});
+    balance->safe_frame_size = UINT32_MAX;
+    int err = add_subnet_entries(balance, subnets, n);
+    if (err) {
+        shadow_map_discard(&balance->mtus);
+        shadow_map_discard(&balance->near);
+        return err;
     }
-    for (size_t i = 0; r == 0 && i < n; i++) {
-        const struct near_key subnet = near_key(&subnets[i].address.addr, subnets[i].address.len);
-        r = mirror_want(&balance->near, &subnet, &subnets[i].ifindex);
-    }
-    return mirror_sync(&balance->near, mirror_sync(&balance->mtus, r));
+    return commit_two_maps(&balance->mtus, &balance->near);
 }
 
-bool nodes_know(const struct balance *balance, unsigned ifindex)
+bool nodes_accept_interface(const struct balance *balance, unsigned ifindex)
 {
-    uint64_t mac = route_mac(ifindex), any = FORWARDER(mac, 0);
-    return mac && mirror_written(&balance->forwarders, &any);
+    const uint64_t mac = interface_read_mac(ifindex);
+    const uint64_t key = FORWARDER(mac, 0);
+
+    return mac && shadow_map_lookup(&balance->forwarders, &key);
 }

@@ -1,7 +1,7 @@
 #ifndef VIPD_IO_BALANCE_PRIVATE_H
 #define VIPD_IO_BALANCE_PRIVATE_H
 
-/* What the files of io/balance share: balance.c loads, place.c puts the programs on interfaces, set.c writes the services, mirror.c a map. */
+/* Declarations shared by the files of io/balance. */
 
 #include <stdatomic.h>
 
@@ -11,156 +11,236 @@
 #include "io/fence/programs.h"
 #include "io/process/clock.h"
 
-#define LOCAL_PROGRAMS_N 4
+#define LOCAL_PROGRAMS_N 4 /* cgroup programs: connect and sendmsg, for IPv4 and IPv6 */
+#define SHADOW_MAPS_N 11
+#define SHADOW_KEY_MAX 24
+#define SHADOW_VALUE_MAX 56
+#define TRIE_KEY_HEADER_BITS 32u /* In a trie's key, one word precedes the address. */
 
 struct map_entry
 {
-    _Alignas(8) uint8_t key[24], value[56]; /* with zeros behind */
-    uint32_t order;             /* in which it was wanted */
+    _Alignas(8) uint8_t key[SHADOW_KEY_MAX];     /* padded with zeros */
+    _Alignas(8) uint8_t value[SHADOW_VALUE_MAX]; /* padded with zeros */
+    uint32_t order;                              /* insertion order, which decides between equal keys */
 };
 
-/* The content of a map as it is wanted, and as it was written last. */
-struct mirror
+/* The daemon's copy of a BPF map: the desired entries, and those that were written last. */
+struct shadow_map
 {
     int fd;
-    int counts[2]; /* other maps with the same keys, like counters: what is taken out here goes there, too; 0: none */
+    /* Other maps with the same keys, such as counters; 0 if unused. A key that is deleted from this map is
+     * deleted from them too. */
+    int dependent_fds[2];
     uint32_t key_size, value_size;
-    struct map_entry *wanted, *written;
-    uint32_t n_wanted, n_written;
-    bool known; /* what was written is all that there is */
-    bool array; /* nothing can be taken out of it */
+    struct map_entry *desired, *written;
+    uint32_t n_desired, n_written;
+    bool in_sync;  /* The BPF map contains exactly the entries of `written`. */
+    bool is_array; /* Entries of an array map cannot be deleted. */
 };
 
 struct balance
 {
     struct balance_bpf *skeleton;
-    const struct fence *fence; /* behind which its programs stand */
+    const struct fence *fence; /* the packet fence, which the programs are attached after */
     int prog_fd[FENCE_SIDES_N];
     uint32_t prog_id[FENCE_SIDES_N];
-    int lo_fd; /* the program for `lo` */
+    int lo_fd; /* descriptor of the program for `lo` */
     uint32_t lo_id;
     union
     {
         struct
         {
-            struct mirror backends, pools, allowed, sources, services, places; /* balance_set()'s, in the order in which they are written */
-            struct mirror forwarders, node_addrs, near, mtus, greedy;
+            /* balance_set() writes these six maps, in this order. */
+            struct shadow_map backends, pools, allowed, sources, services, places;
+            struct shadow_map forwarders, node_addrs, near, mtus, greedy;
         };
-        struct mirror maps[11];
+        struct shadow_map maps[SHADOW_MAPS_N];
     };
-    uint64_t tables[BALANCE_TABLES_MAX]; /* what the slots were made of; 0: of nothing, nobody has them */
-    uint64_t local_ports, answer_ports, ports6; /* balance_settings */
-    bool has_direct, ends; /* ends: balance_ends() */
+    /* For each slot table, a hash of the pool from which it was computed; 0 if it is not written. */
+    uint64_t pool_hashes[BALANCE_TABLES_MAX];
+
+    /* These fields are copied to struct balance_settings, which describes them. */
+    uint64_t local_ports, service_ports, ports6;
+    bool has_direct;
     uint32_t changes;
-    uint64_t here6; /* a sum of the IPv6 VIPs that are here */
-    atomic_uint renewals; /* local.c */
-    atomic_bool arrivals; /* transit.c */
-    uint32_t mtu; /* of the narrowest interface to a backend; 0: unknown */
-    uint32_t narrow; /* balance_settings */
+    uint32_t mtu;
+    uint32_t safe_frame_size;
     uint64_t netns;
-    struct ring_buffer *ring; /* copy.c */
+
+    bool has_pending_resets;       /* the result of balance_ends() */
+    uint64_t held_ipv6_hash;       /* hash of the IPv6 VIPs that this node holds */
+    atomic_uint n_route_refreshes; /* remaining rounds of balance_renew() */
+    atomic_bool has_arrivals;      /* the result of balance_has_arrivals() */
+
+    /* The ring buffer of flow events, and the arguments of the running balance_news(). */
+    struct ring_buffer *ring;
     balance_flow *listener;
     void *listener_ud;
-    uint64_t listens_until_ns; /* CLOCK_MONOTONIC */
-    int links[LOCAL_PROGRAMS_N]; /* descriptors: they hold the programs for this host's own clients, which go with the daemon */
-    int ask_fd; /* ask.c; -1: nobody can be asked or told */
+    uint64_t poll_deadline_ns; /* CLOCK_MONOTONIC */
+
+    /* The cgroup programs stay attached while these BPF links are open. */
+    int cgroup_links[LOCAL_PROGRAMS_N];
+    int inject_fd; /* packet socket for probes, resets and ICMP errors; -1 if it could not be opened */
 };
 
-/* Of a table that has room for so many before it forgets one, as each processor may keep free entries for itself. */
-uint32_t balance_entries(uint32_t room, int processors);
+_Static_assert(offsetof(struct balance, greedy) == offsetof(struct balance, maps[SHADOW_MAPS_N - 1]) &&
+                   offsetof(struct balance, pool_hashes) ==
+                       offsetof(struct balance, greedy) + sizeof(struct shadow_map),
+               "SHADOW_MAPS_N counts the shadow maps");
 
-struct mirror mirror_of(const struct bpf_map *map);
-NODISCARD int mirror_want(struct mirror *mirror, const void *key, const void *value); /* -ENOMEM */
-/* Writes what is wanted and was not there; of a key that is wanted twice, what was first. -errno: what is written is not known. */
-NODISCARD int mirror_write(struct mirror *mirror);
-/* What was written and is not wanted stays, as long as `ends` says so, which may change its value: how many entries. -errno. Before mirror_write(). */
-NODISCARD int mirror_let_end(struct mirror *mirror, bool (*ends)(void *value, uint32_t now_s), uint32_t now_s);
-/* Takes away what is not wanted; then nothing is wanted. After mirror_write(). */
-NODISCARD int mirror_prune(struct mirror *mirror);
+#define MAP_SET_VALUE (&(const uint32_t){1}) /* the value of every entry in a map that is used as a set */
 
-/* Both, if r is 0; else it returns that. */
-NODISCARD int mirror_sync(struct mirror *mirror, int r);
-/* The value that was written last; NULL: none. */
-void *mirror_written(const struct mirror *mirror, const void *key);
-
-#define MAP_ANY (&(const uint32_t){1}) /* value of a map that is a set */
-
-static inline uint32_t boottime_s(void)
+static inline uint32_t read_boottime_s(void)
 {
     return (uint32_t)(clock_ns(CLOCK_BOOTTIME) / 1000000000);
 }
 
-/* How packets to an address leave this host. */
+/* Returns the max_entries that an LRU map needs to hold `capacity` entries without evicting one. Each CPU may
+ * keep free entries for itself. */
+uint32_t balance_compute_lru_size(uint32_t capacity, int n_cpus);
+
+/* Returns an empty shadow copy of a loaded BPF map. */
+struct shadow_map shadow_map_create(const struct bpf_map *map);
+
+/* Adds an entry to the desired content of the map. Returns 0 or -ENOMEM. */
+NODISCARD int shadow_map_add(struct shadow_map *map, const void *key, const void *value);
+
+/* Keeps written entries that are no longer desired for as long as `retain` returns true. `retain` may change
+ * the value. Call this before shadow_map_write(). Returns the number of kept entries, or -ENOMEM. */
+NODISCARD int shadow_map_retain_removed(struct shadow_map *map, bool (*retain)(void *value, uint32_t now_s),
+                                        uint32_t now_s);
+
+/* Writes the desired entries that are new or changed. If a key was added twice, the first value counts.
+ * Returns 0 or a negative errno, after which the content of the BPF map is unknown. */
+NODISCARD int shadow_map_write(struct shadow_map *map);
+
+/* Deletes the entries that are not desired from the BPF map, and empties the desired content. Call this after
+ * shadow_map_write(). Returns 0 or a negative errno. */
+NODISCARD int shadow_map_delete_stale(struct shadow_map *map);
+
+/* Calls shadow_map_write() and shadow_map_delete_stale(). The desired content is empty afterwards, even after
+ * an error. Returns 0 or a negative errno. */
+NODISCARD int shadow_map_commit(struct shadow_map *map);
+
+/* Empties the desired content without writing it. */
+void shadow_map_discard(struct shadow_map *map);
+
+/* Returns the value that was last written for `key`, or NULL. The shadow map owns the memory. */
+void *shadow_map_lookup(const struct shadow_map *map, const void *key);
+
+/* The result of a route lookup. */
 struct route
 {
-    unsigned ifindex; /* 0: there is no route */
-    bool local;       /* it is an address of this host */
-    bool on_link;     /* without a gateway */
+    unsigned ifindex; /* 0 if there is no route */
+    bool local;       /* The destination is an address of this host. */
+    bool on_link;     /* The route has no gateway. */
 };
+
+/* Looks up the kernel's route to an address. Returns 0, even if there is no route, or a negative errno. */
 NODISCARD int route_find(const struct addr *to, struct route *ret);
-/* Whether it is a port of a bridge, a bond or the like: packets come in by that one, which has the addresses. */
-bool route_is_port(unsigned ifindex);
-/* Open sockets look for their route to an IPv6 address anew. */
-void route_renew(const struct addr *to, unsigned ifindex);
-uint32_t route_mtu(unsigned ifindex); /* 0: unknown */
-/* The interface's MAC address, as a number; 0: it has none, or is gone. */
-uint64_t route_mac(unsigned ifindex);
 
-/* IPv6 VIPs have come: balance_renew() has something to do. */
-void renew_later(struct balance *balance);
+/* Makes open sockets look up their route to an IPv6 address again. */
+void route_invalidate_cached(const struct addr *to, unsigned ifindex);
 
-/* Whether the other nodes know what this one sends on by this interface. */
-bool nodes_know(const struct balance *balance, unsigned ifindex);
-/* The bits of the prefix alone; and as a key of `near`. */
-void prefix_words(const struct prefix *prefix, __u64 ret[2]);
-struct near_key near_key(const struct addr *addr, unsigned len);
-struct fence_key tuple_vip(const struct tuple *key);
-struct endpoint endpoint_of(const __u64 addr[2], uint16_t port, unsigned family);
-struct tuple packet_tuple(const struct endpoint *from, const struct endpoint *to, uint8_t protocol);
-/* A packet is to be sent on as one from `from` to `to`. */
-struct origin packet_shown(const struct endpoint *from, const struct endpoint *to);
+/* Returns whether an interface is a port of a bridge, bond or similar master. The master has the addresses
+ * and receives the packets. */
+bool interface_is_port(unsigned ifindex);
 
-/* A backend's answers to a flow; port: the client's, as the backend sees it, in network order. */
-struct tuple answer_tuple(const struct tuple *key, const struct backend_value *backend, uint16_t port);
+/* Returns the MTU of an interface, or 0 if it is unknown. */
+uint32_t interface_read_mtu(unsigned ifindex);
 
-/* transit.c. Of a client behind this host: as others are to know its connection. */
-void transit_tell(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, const struct place *place, struct flow_copy *ret);
-/* ... and back, of what others tell: the interface by which that client is reached; 0: it is no such client. */
-uint32_t transit_learn(const struct balance *balance, struct flow_copy *flow);
-/* The interface by which a client is reached; 0: unknown, until it speaks. */
-uint32_t client_ifindex(const struct balance *balance, const struct addr *client);
-/* A VIP is going to be here: balance_adopt() has something to do. */
-void transit_later(struct balance *balance, const struct fence_key *vip);
+/* Returns the MAC address of an interface as a number, or 0 if the interface has none or is gone. */
+uint64_t interface_read_mac(unsigned ifindex);
 
-void copy_make(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret);
+/* Returns whether the MAC address of a local interface is in the map `forwarders`, so that other nodes accept
+ * the packets that this node forwards through it. */
+bool nodes_accept_interface(const struct balance *balance, unsigned ifindex);
 
-enum ask_why
+/* Copies the network bits of a prefix into `ret`, which must be zeroed. */
+void prefix_to_words(const struct prefix *prefix, __u64 ret[2]);
+
+/* Returns the key of the trie `near` for the first `len` bits of an address. */
+struct near_key make_near_key(const struct addr *addr, unsigned len);
+
+/* Returns the destination address of a tuple as a key of the map `places`. */
+struct fence_key tuple_get_vip(const struct tuple *key);
+
+/* Converts an address and a port in network order, as the maps store them, to an endpoint. */
+struct endpoint make_endpoint(const __u64 addr[2], uint16_t port, unsigned family);
+
+/* Returns the tuple of a packet from `from` to `to`. */
+struct tuple make_tuple(const struct endpoint *from, const struct endpoint *to, uint8_t protocol);
+
+/* Returns a value for the map `replies` that rewrites a packet's source to `from` and its destination to
+ * `to`. */
+struct origin make_rewrite_entry(const struct endpoint *from, const struct endpoint *to);
+
+/* Returns the tuple of a backend's replies to a NAT flow. `port` is the client's port as the backend sees it,
+ * in network order. */
+struct tuple make_reply_tuple(const struct tuple *key, const struct backend_value *backend, uint16_t port);
+
+/* Converts an entry of the map `flows` to the form in which it is sent to other nodes. */
+void make_flow_copy(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret);
+
+/* If the flow's client is behind this host, replaces ret->client with the address and port of this host by
+ * which other nodes know the connection. */
+void transit_export_flow(const struct balance *balance, const struct tuple *key,
+                         const struct flow_value *flow, const struct place *place, struct flow_copy *ret);
+
+/* Reverses transit_export_flow() for a flow received from another node. Returns the interface that leads to
+ * the client, or 0 if the client is not behind this host. */
+uint32_t transit_import_flow(const struct balance *balance, struct flow_copy *flow);
+
+/* Records that a VIP is moving here, for the next balance_adopt(). */
+void transit_schedule_adoption(struct balance *balance, const struct fence_key *vip);
+
+/* Returns the interface that leads to a client in one of this host's subnets, or 0 for any other client. */
+uint32_t find_client_ifindex(const struct balance *balance, const struct addr *client);
+
+enum keepalive_reason
 {
-    ASK_OPEN,   /* whether it is still there */
-    ASK_DRAINS, /* likewise, and somebody may wait for its end */
-    ASK_ENDS,   /* its connection is to be reset */
+    KEEPALIVE_IDLE,     /* The client is idle and may be gone. */
+    KEEPALIVE_DRAINING, /* The backend drains, so an administrator may be waiting for the flow to end. */
+    KEEPALIVE_RESET,    /* The connection must be reset, which needs its sequence numbers. */
 };
-/* Asks the client of an open flow, if that is due. One that did not answer several questions, or that is to be reset, is added to ret. */
-struct asking
+
+/* The state of the keepalive probes during one pass over the flow map. */
+struct keepalive_pass
 {
     const struct balance *balance;
     uint32_t now_s;
-    unsigned asked; /* by this walk */
-    struct balance_silent *ret;
+    unsigned n_probes_sent;
+    struct balance_silent *dead_flows; /* NULL if no probes are to be sent */
 };
-void ask_client(struct asking *asking, const struct tuple *key, const struct flow_value *flow, enum ask_why why);
-/* Tells the sender of a packet that it was too big. */
-void ask_smaller(const struct balance *balance, const struct too_big *packet);
-/* Resets both ends of a TCP connection. */
-void ask_reset(const struct balance *balance, const struct tuple *key, const struct flow_value *flow);
 
-/* Processes on this host as clients: before the programs are loaded, and after. Where the kernel cannot do it, they are not served. */
-void local_prepare(struct balance_bpf *skeleton, bool wanted);
-void local_attach(struct balance *balance, int root);
-int local_open_root(void); /* -1: there is none */
+/* Sends a keepalive probe to the client of an open flow, if one is due. A flow that is ready to be reset, or
+ * whose client has ignored several probes, is added to pass->dead_flows. */
+void inject_keepalive_if_due(struct keepalive_pass *pass, const struct tuple *key,
+                             const struct flow_value *flow, enum keepalive_reason reason);
 
-#define PLACE_HANDLE_BASE 0x76697100u
-/* Which programs of services, of any run, are there. */
-NODISCARD int place_read(const char *dev, unsigned ifindex, enum fence_side side, struct fence_hook *ret);
+/* Sends an ICMP "packet too big" error to the sender of a packet. */
+void inject_packet_too_big(const struct balance *balance, const struct too_big *packet);
+
+/* Sends a RST to both ends of a TCP connection. */
+void inject_tcp_resets(const struct balance *balance, const struct tuple *key, const struct flow_value *flow);
+
+/* Selects whether the cgroup programs, which serve this host's own processes, are loaded with the skeleton.
+ */
+void local_set_autoload(struct balance_bpf *skeleton, bool enabled);
+
+/* Attaches the loaded cgroup programs to the cgroup `root_fd`. After a failure, balance_serves_host() is
+ * false. */
+void local_attach_programs(struct balance *balance, int root_fd);
+
+/* Opens the root of the cgroup v2 hierarchy. Returns a descriptor that the caller owns, or -1. */
+int local_open_cgroup_root(void);
+
+/* Makes the next calls of balance_renew() refresh the routes to the IPv6 VIPs that this node holds. */
+void local_schedule_route_refresh(struct balance *balance);
+
+/* Reads the load balancer's tc filters, of any run of the daemon, on one side of an interface. Returns 0 or a
+ * negative errno. */
+NODISCARD int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side,
+                                   struct fence_hook *ret);
 
 #endif

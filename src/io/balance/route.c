@@ -1,4 +1,5 @@
-/* Where the kernel would send a packet to an address: bpf_redirect_neigh() wants the interface. */
+/* Queries routes and interfaces. The eBPF program needs the outgoing interface to each backend for
+ * bpf_redirect_neigh(). */
 
 #include "base/big_endian.h"
 #include "io/balance/private.h"
@@ -23,7 +24,7 @@ static struct nl_msg *build_route_request(int type, int flags, struct rtmsg head
     return request;
 }
 
-static bool store_route(void *ud, const struct nlmsghdr *message)
+static bool store_route_reply(void *ud, const struct nlmsghdr *message)
 {
     struct route *route = ud;
     struct parsed_route parsed;
@@ -50,31 +51,36 @@ int route_find(const struct addr *to, struct route *ret)
     if (err < 0) {
         return fence_if_failed(err, "cannot ask for a route");
     }
-    (void)!nlsock_request(sock, request, store_route, ret); /* An error means that there is no route. */
+    (void)!nlsock_request(sock, request, store_route_reply, ret); /* An error means that there is no route. */
     return 0;
 }
 
-static bool ask_link(unsigned ifindex, unsigned long what, struct ifreq *ret)
+static bool query_interface(unsigned ifindex, unsigned long request, struct ifreq *ret)
 {
     AUTO_CLOSE int fd = socket_open(AF_INET, SOCK_DGRAM, 0);
     memset(ret, 0, sizeof *ret);
-    return fd >= 0 && if_indextoname(ifindex, ret->ifr_name) && ioctl(fd, what, ret) == 0;
+    return fd >= 0 && if_indextoname(ifindex, ret->ifr_name) && ioctl(fd, request, ret) == 0;
 }
 
-uint32_t route_mtu(unsigned ifindex)
+uint32_t interface_read_mtu(unsigned ifindex)
 {
     struct ifreq link;
-    return ask_link(ifindex, SIOCGIFMTU, &link) && link.ifr_mtu > 0 ? (uint32_t)link.ifr_mtu : 0;
+    if (!query_interface(ifindex, SIOCGIFMTU, &link) || link.ifr_mtu <= 0) {
+        return 0;
+    }
+    return (uint32_t)link.ifr_mtu;
 }
 
-uint64_t route_mac(unsigned ifindex)
+uint64_t interface_read_mac(unsigned ifindex)
 {
     struct ifreq link;
-    bool found = ask_link(ifindex, SIOCGIFHWADDR, &link) && link.ifr_hwaddr.sa_family == ARPHRD_ETHER;
-    return found ? big_endian_get((const uint8_t *)link.ifr_hwaddr.sa_data, MAC_SIZE) : 0;
+    if (!query_interface(ifindex, SIOCGIFHWADDR, &link) || link.ifr_hwaddr.sa_family != ARPHRD_ETHER) {
+        return 0;
+    }
+    return big_endian_get((const uint8_t *)link.ifr_hwaddr.sa_data, MAC_SIZE);
 }
 
-static bool store_is_port(void *ud, const struct nlmsghdr *message)
+static bool store_link_is_port(void *ud, const struct nlmsghdr *message)
 {
     bool *is_port = ud;
     struct parsed_link link;
@@ -83,18 +89,19 @@ static bool store_is_port(void *ud, const struct nlmsghdr *message)
     return false;
 }
 
-bool route_is_port(unsigned ifindex)
+bool interface_is_port(unsigned ifindex)
 {
     const struct ifinfomsg header = {.ifi_index = (int)ifindex};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETLINK, 0, &header, sizeof header);
     bool is_port = false;
 
-    return nlsock_query(NETLINK_ROUTE, request, store_is_port, &is_port) == 0 && is_port;
+    return nlsock_query(NETLINK_ROUTE, request, store_link_is_port, &is_port) == 0 && is_port;
 }
 
-static bool change_route(uint16_t type, uint16_t flags, const struct addr *to, unsigned ifindex)
+static bool change_host_route(uint16_t type, uint16_t flags, const struct addr *to, unsigned ifindex)
 {
-    const struct rtmsg header = {.rtm_table = RT_TABLE_MAIN, .rtm_protocol = RTPROT_STATIC, .rtm_type = RTN_UNICAST};
+    const struct rtmsg header = {
+        .rtm_table = RT_TABLE_MAIN, .rtm_protocol = RTPROT_STATIC, .rtm_type = RTN_UNICAST};
     AUTO_NLMSG struct nl_msg *request = build_route_request(type, flags, header, to);
 
     if (request == NULL || nla_put_u32(request, RTA_OIF, ifindex) < 0) {
@@ -103,9 +110,10 @@ static bool change_route(uint16_t type, uint16_t flags, const struct addr *to, u
     return nlsock_change(request, NULL) == 0;
 }
 
-void route_renew(const struct addr *to, unsigned ifindex)
+void route_invalidate_cached(const struct addr *to, unsigned ifindex)
 {
-    if (change_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, to, ifindex)) { /* else there is one, which is not ours to remove */
-        (void)change_route(RTM_DELROUTE, 0, to, ifindex);
+    /* If adding fails, a host route may already exist, and vipd must not delete that one. */
+    if (change_host_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, to, ifindex)) {
+        (void)change_host_route(RTM_DELROUTE, 0, to, ifindex);
     }
 }

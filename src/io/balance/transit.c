@@ -1,10 +1,14 @@
-/* Clients behind this host, like containers. Other nodes know their connections through a VIP as this host's own, by a port of it.
+/* Transit clients: clients behind this host, such as containers. Other nodes know their connections to a VIP
+ * by an address and port of this host.
  *
- * Happy path: the VIP is elsewhere, and netfilter translates the client's address (MASQUERADE). The VIP comes: the connections take over what the other
- * nodes told of those of this host, and pass netfilter no more. One that begins now gets a port of this host, by which the others are told of it. The VIP
- * leaves: the program sends the client's packets to the next owner from that port, and gives the answers back.
+ * While the VIP is on another node, netfilter translates the client's address (MASQUERADE). When the VIP
+ * moves here, each connection takes over the flow that the previous owner had reported, and bypasses
+ * netfilter from then on. A connection that begins while the VIP is here gets a port of this host, under
+ * which it is reported to the other nodes. When the VIP moves away, the eBPF program sends the client's
+ * packets to the new owner from that port, and returns the replies to the client.
  *
- * Failure modes: no port is free: the others know the client's own address, and the connection goes on if they reach that. */
+ * If no port is free, the other nodes get the client's own address. The connection then survives a move only
+ * if they have a route to that address. */
 
 #include "io/balance/private.h"
 
@@ -14,150 +18,201 @@
 #include "io/net/masquerade.h"
 
 #define PORT_TRIES 16
-#define ARRIVING_NS 1000000000ull /* until the kernel must have listed its connections */
-#define PORT_STEP 2029 /* a prime: the tries are far from each other */
+#define ADOPTION_TIMEOUT_NS 1000000000ull /* time allowed for the conntrack dump after a VIP has arrived */
+#define PORT_STEP 2029                    /* A prime step spreads the tried ports over the range. */
 
-/* Its packets come by another interface than the VIP's. */
-static bool is_transit(const struct flow_value *flow, const struct place *place)
+/* Returns whether the client's packets arrive on another interface than the VIP's, for a remote backend. */
+static bool is_transit_flow(const struct flow_value *flow, const struct place *place)
 {
-    return place->ifindex && flow->ifindex && flow->ifindex != place->ifindex && flow->ifindex != LO_IFINDEX && flow->kind != FLOW_LOCAL;
+    return place->ifindex && flow->ifindex && flow->ifindex != place->ifindex &&
+           flow->ifindex != LO_IFINDEX && flow->kind != FLOW_LOCAL;
 }
 
-/* Answers of the VIP to an address and port of this host are the client's from now on; false: they are another one's. */
-static bool take(int fd, const struct endpoint *own, const struct endpoint *vip, const struct endpoint *client, uint8_t protocol, uint32_t ifindex)
+/* Makes replies from `vip` to `own`, an address and port of this host, go to `client`. Returns false if
+ * another client has that port. */
+static bool claim_transit_port(int fd, const struct endpoint *own, const struct endpoint *vip,
+                               const struct endpoint *client, uint8_t protocol, uint32_t ifindex)
 {
-    const struct tuple answer = packet_tuple(vip, own, protocol);
-    struct origin origin = packet_shown(vip, client), taken;
+    const struct tuple reply = make_tuple(vip, own, protocol);
+    struct origin origin = make_rewrite_entry(vip, client);
+    struct origin existing;
+
     origin.ifindex = ifindex;
-    if (bpf_map_update_elem(fd, &answer, &origin, BPF_NOEXIST) == 0) {
+    if (bpf_map_update_elem(fd, &reply, &origin, BPF_NOEXIST) == 0) {
         return true;
     }
-    return bpf_map_lookup_elem(fd, &answer, &taken) == 0 && memcmp(taken.client, origin.client, sizeof taken.client) == 0 &&
-           taken.client_port == origin.client_port;
+    return bpf_map_lookup_elem(fd, &reply, &existing) == 0 &&
+           memcmp(existing.client, origin.client, sizeof existing.client) == 0 &&
+           existing.client_port == origin.client_port;
 }
 
-/* The address and port of this host by which others are to know the client; port 0: none is free. */
-static struct endpoint lend(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, const struct place *place)
+/* Chooses the address and port of this host by which other nodes will know a transit client, and installs the
+ * rewrite entries. The returned port is 0 if none is free. */
+static struct endpoint allocate_transit_endpoint(const struct balance *balance, const struct tuple *key,
+                                                 const struct flow_value *flow, const struct place *place)
 {
-    const struct endpoint client = endpoint_of(key->source, key->source_port, key->family), vip = endpoint_of(key->target, key->target_port, key->family);
+    const struct endpoint client = make_endpoint(key->source, key->source_port, key->family);
+    const struct endpoint vip = make_endpoint(key->target, key->target_port, key->family);
+    const struct endpoint none = {.port = 0};
+    const int fd = MAP_FD(balance, replies);
+    struct endpoint own = make_endpoint(place->own, 0, key->family);
     struct backend_value backend;
-    struct endpoint own = endpoint_of(place->own, 0, key->family);
-    int fd = MAP_FD(balance, replies);
-    if (flow->kind == FLOW_TRANSIT && bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0) { /* the backend sees it already */
-        own = endpoint_of(backend.own, flow->port, key->family);
+
+    /* The backend of a FLOW_TRANSIT already sees an address and port of this host. */
+    if (flow->kind == FLOW_TRANSIT &&
+        bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0) {
+        own = make_endpoint(backend.own, flow->port, key->family);
     }
-    for (unsigned i = 0; i < PORT_TRIES && !own.port && (place->own[0] || place->own[1]); i++) {
+    if (!own.port && !place->own[0] && !place->own[1]) {
+        return none;
+    }
+    for (unsigned i = 0; i < PORT_TRIES && !own.port; i++) {
         own.port = (uint16_t)TRANSIT_PORT(client.port + i * PORT_STEP);
-        own.port = take(fd, &own, &vip, &client, (uint8_t)key->protocol, flow->ifindex) ? own.port : 0;
+        if (!claim_transit_port(fd, &own, &vip, &client, (uint8_t)key->protocol, flow->ifindex)) {
+            own.port = 0;
+        }
     }
-    struct origin as = packet_shown(&own, &vip);
-    return own.port && bpf_map_update_elem(fd, key, &as, BPF_ANY) == 0 ? own : (struct endpoint){.port = 0};
+    if (!own.port) {
+        return none;
+    }
+    const struct origin rewrite = make_rewrite_entry(&own, &vip);
+    if (bpf_map_update_elem(fd, key, &rewrite, BPF_ANY) != 0) {
+        return none;
+    }
+    return own;
 }
 
-void transit_tell(const struct balance *balance, const struct tuple *key, const struct flow_value *flow, const struct place *place, struct flow_copy *ret)
+void transit_export_flow(const struct balance *balance, const struct tuple *key,
+                         const struct flow_value *flow, const struct place *place, struct flow_copy *ret)
 {
-    struct origin as;
-    if (!is_transit(flow, place)) {
+    struct origin rewrite;
+    if (!is_transit_flow(flow, place)) {
         return;
     }
-    if (bpf_map_lookup_elem(MAP_FD(balance, replies), key, &as) == 0) {
-        ret->client = endpoint_of(as.vip, as.vip_port, key->family);
+    if (bpf_map_lookup_elem(MAP_FD(balance, replies), key, &rewrite) == 0) {
+        ret->client = make_endpoint(rewrite.vip, rewrite.vip_port, key->family);
     } else if (place->state == PLACE_HERE && ret->begins) {
-        struct endpoint own = lend(balance, key, flow, place);
-        ret->client = own.port ? own : ret->client;
+        struct endpoint own = allocate_transit_endpoint(balance, key, flow, place);
+        if (own.port) {
+            ret->client = own;
+        }
     }
 }
 
-uint32_t client_ifindex(const struct balance *balance, const struct addr *client)
+uint32_t find_client_ifindex(const struct balance *balance, const struct addr *client)
 {
-    const struct near_key key = near_key(client, addr_bits(client));
+    const struct near_key key = make_near_key(client, addr_bits(client));
     uint32_t ifindex = 0;
-    return bpf_map_lookup_elem(MAP_FD(balance, near), &key, &ifindex) == 0 ? ifindex : 0;
-}
 
-uint32_t transit_learn(const struct balance *balance, struct flow_copy *flow)
-{
-    const struct near_key key = near_key(&flow->client.addr, addr_bits(&flow->client.addr));
-    const uint32_t *ifindex = mirror_written(&balance->near, &key);
-    struct origin origin;
-    if (!ifindex || *ifindex != LO_IFINDEX) {
-        return 0; /* most are no clients of this host */
-    }
-    const struct tuple answer = packet_tuple(&flow->vip, &flow->client, flow->udp ? IPPROTO_UDP : IPPROTO_TCP);
-    if (bpf_map_lookup_elem(MAP_FD(balance, replies), &answer, &origin) != 0) {
+    if (bpf_map_lookup_elem(MAP_FD(balance, near), &key, &ifindex) != 0) {
         return 0;
     }
-    const struct endpoint client = endpoint_of(origin.client, origin.client_port, flow->client.addr.family);
+    return ifindex;
+}
+
+uint32_t transit_import_flow(const struct balance *balance, struct flow_copy *flow)
+{
+    const struct near_key key = make_near_key(&flow->client.addr, addr_bits(&flow->client.addr));
+    const uint32_t *ifindex = shadow_map_lookup(&balance->near, &key);
+    struct origin origin;
+    if (!ifindex || *ifindex != LO_IFINDEX) {
+        return 0; /* This is the usual case: the client's address is not one of this host's. */
+    }
+    const struct tuple reply = make_tuple(&flow->vip, &flow->client, flow->udp ? IPPROTO_UDP : IPPROTO_TCP);
+    if (bpf_map_lookup_elem(MAP_FD(balance, replies), &reply, &origin) != 0) {
+        return 0;
+    }
+    const struct endpoint client = make_endpoint(origin.client, origin.client_port, flow->client.addr.family);
     if (addr_equal(&client.addr, &flow->client.addr)) {
-        return 0; /* balance_probe() */
+        return 0; /* The entry belongs to a health check; see balance_probe(). */
     }
     flow->client = client;
-    return client_ifindex(balance, &client.addr);
+    return find_client_ifindex(balance, &client.addr);
 }
 
-/* ---------------------------------------------------------------- a VIP has come */
-
-/* Others took the client for this host. */
-static void adopt(void *ud, const struct masquerade *one)
+/* Moves a flow that the previous owner knew by this host's masqueraded address to the tuple of the real
+ * client. If a map cannot be updated, the flow stays under its old key. */
+static void adopt_masqueraded_flow(void *ud, const struct masquerade *connection)
 {
     const struct balance *balance = ud;
-    const uint8_t protocol = one->udp ? IPPROTO_UDP : IPPROTO_TCP;
-    const struct tuple told = packet_tuple(&one->seen, &one->server, protocol), key = packet_tuple(&one->client, &one->server, protocol);
-    const struct tuple answer = packet_tuple(&one->server, &one->seen, protocol);
-    const struct origin as = packet_shown(&one->seen, &one->server), back = packet_shown(&one->server, &one->client);
-    int flows = MAP_FD(balance, flows), replies = MAP_FD(balance, replies);
+    const uint8_t protocol = connection->udp ? IPPROTO_UDP : IPPROTO_TCP;
+    const struct tuple masqueraded_key = make_tuple(&connection->seen, &connection->server, protocol);
+    const struct tuple client_key = make_tuple(&connection->client, &connection->server, protocol);
+    const struct tuple vip_reply = make_tuple(&connection->server, &connection->seen, protocol);
+    const struct origin to_vip = make_rewrite_entry(&connection->seen, &connection->server);
+    const struct origin to_client = make_rewrite_entry(&connection->server, &connection->client);
+    const int flows_fd = MAP_FD(balance, flows);
+    const int replies_fd = MAP_FD(balance, replies);
     struct flow_value flow;
     struct backend_value backend;
-    const uint32_t way = client_ifindex(balance, &one->client.addr);
-    if (way == LO_IFINDEX) {
-        return; /* a process of this host, whose packets go on passing netfilter */
+
+    const uint32_t ifindex = find_client_ifindex(balance, &connection->client.addr);
+    if (ifindex == LO_IFINDEX) {
+        return; /* The client is a process of this host, whose packets continue to pass netfilter. */
     }
-    if (bpf_map_lookup_elem(flows, &told, &flow) != 0 ||
-        bpf_map_lookup_elem(MAP_FD(balance, backends), &flow.backend, &backend) != 0) {
+    if (bpf_map_lookup_elem(flows_fd, &masqueraded_key, &flow) != 0) {
         return;
     }
-    const struct tuple from_backend = answer_tuple(&key, &backend, flow.port);
-    if (flow.kind != FLOW_NAT) {
+    if (bpf_map_lookup_elem(MAP_FD(balance, backends), &flow.backend, &backend) != 0) {
+        return;
+    }
+
+    if (bpf_map_update_elem(replies_fd, &vip_reply, &to_client, BPF_ANY) != 0) {
+        return;
+    }
+    if (bpf_map_update_elem(replies_fd, &client_key, &to_vip, BPF_ANY) != 0) {
+        return;
+    }
+    if (flow.kind == FLOW_NAT) {
+        const struct tuple backend_reply = make_reply_tuple(&client_key, &backend, flow.port);
+        if (bpf_map_update_elem(replies_fd, &backend_reply, &to_client, BPF_ANY) != 0) {
+            return;
+        }
+    } else {
         flow.kind = FLOW_TRANSIT;
     }
-    flow.ifindex = way;
-    if (bpf_map_update_elem(replies, &answer, &back, BPF_ANY) == 0 && bpf_map_update_elem(replies, &key, &as, BPF_ANY) == 0 &&
-        (flow.kind != FLOW_NAT || bpf_map_update_elem(replies, &from_backend, &back, BPF_ANY) == 0) &&
-        bpf_map_update_elem(flows, &key, &flow, BPF_ANY) == 0) {
-        (void)bpf_map_delete_elem(flows, &told);
+    flow.ifindex = ifindex;
+    if (bpf_map_update_elem(flows_fd, &client_key, &flow, BPF_ANY) != 0) {
+        return;
     }
+    (void)bpf_map_delete_elem(flows_fd, &masqueraded_key); /* The entry may have been evicted. */
 }
 
-void transit_later(struct balance *balance, const struct fence_key *vip)
+void transit_schedule_adoption(struct balance *balance, const struct fence_key *vip)
 {
-    const uint64_t until = clock_ns(CLOCK_BOOTTIME) + ARRIVING_NS;
+    const uint64_t until = clock_ns(CLOCK_BOOTTIME) + ADOPTION_TIMEOUT_NS;
     if (bpf_map_update_elem(MAP_FD(balance, moving), vip, &until, BPF_ANY) == 0) {
-        atomic_store(&balance->arrivals, true);
+        atomic_store(&balance->has_arrivals, true);
     }
 }
 
 bool balance_has_arrivals(const struct balance *balance)
 {
-    return atomic_load(&balance->arrivals);
+    return atomic_load(&balance->has_arrivals);
 }
 
 int balance_adopt(struct balance *balance)
 {
-    const int moving = MAP_FD(balance, moving), places = MAP_FD(balance, places);
+    const int moving_fd = MAP_FD(balance, moving);
+    const int places_fd = MAP_FD(balance, places);
     struct fence_key key, leaving;
-    const struct fence_key *last = NULL;
-    int r = 0;
-    atomic_store(&balance->arrivals, false);
-    for (int i = 0; r == 0 && i < BALANCE_PLACES_MAX && bpf_map_get_next_key(moving, last, &key) == 0; i++) {
+    const struct fence_key *cursor = NULL;
+
+    atomic_store(&balance->has_arrivals, false);
+    for (int i = 0; i < BALANCE_PLACES_MAX && bpf_map_get_next_key(moving_fd, cursor, &key) == 0; i++) {
         struct place place;
-        if (bpf_map_lookup_elem(places, &key, &place) == 0 && place.state != PLACE_HERE) {
+        if (bpf_map_lookup_elem(places_fd, &key, &place) == 0 && place.state != PLACE_HERE) {
+            /* This VIP is leaving. Its entry stays in the map, so it can serve as the cursor. */
             leaving = key;
-            last = &leaving;
+            cursor = &leaving;
             continue;
         }
         const struct addr vip = fence_key_addr(&key);
-        r = masquerade_list(&vip, adopt, balance);
-        (void)bpf_map_delete_elem(moving, &key);
+        int err = masquerade_list(&vip, adopt_masqueraded_flow, balance);
+        (void)bpf_map_delete_elem(moving_fd, &key); /* An entry that remains expires by itself. */
+        if (err) {
+            return fence_if_failed(err, "connections of clients behind this host may be lost");
+        }
     }
-    return fence_if_failed(r, "connections of clients behind this host may be lost");
+    return 0;
 }

@@ -1,0 +1,376 @@
+/* Attaches the load balancer's programs to interfaces, directly after the packet fence. If the fence is at
+ * the tcx hook, the programs are attached there too; otherwise they are tc filters. */
+
+#include "io/balance/private.h"
+
+/* The daemon recognises the filters of its previous run by this name and handle. Do not change them. */
+#define PROGRAM_PREFIX "vipd_balance"
+#define FILTER_HANDLE_BASE 0x76697100u
+
+int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side, struct fence_hook *ret)
+{
+    static const struct fence_hook_kind ours = {.handle_base = FILTER_HANDLE_BASE, .prefix = PROGRAM_PREFIX};
+    int err = fence_hook_read_kind((int)ifindex, side, &ours, ret);
+    return fence_if_failed(err, "%s: cannot read its tc filters", dev);
+}
+
+/* The program at the ingress of `lo` handles what this host's own processes send to a VIP on this host. `lo`
+ * has no packet fence, because these packets do not leave the host; they pass the fence of the VIP's
+ * interface afterwards. The program is a tc filter, and is also attached to the tcx hook if foreign programs
+ * are there. */
+#define LO_FILTER_PRIORITY 1
+#define LO_NAME "lo"
+
+static bool is_other_program_first_on_lo(const struct balance *balance)
+{
+    struct tcx_list list;
+    return tcx_read(LO_IFINDEX, FENCE_IN, &list) == 0 && list.n > 0 && list.ids[0] != balance->lo_id;
+}
+
+static int check_lo_program(const struct balance *balance)
+{
+    struct fence_hook hook;
+    int err = balance_read_filters(LO_NAME, LO_IFINDEX, FENCE_IN, &hook);
+    if (err) {
+        return err;
+    }
+    if (hook.n_ours != 1 || hook.ours[0].prog_id != balance->lo_id || is_other_program_first_on_lo(balance)) {
+        return fence_fail(FENCE_ABSENT, "%s: the program of services is not there", LO_NAME);
+    }
+    return 0;
+}
+
+/* Replaces the load balancer's filter on `lo`, or adds one, with a clsact qdisc if necessary. */
+static int install_lo_filter(const struct balance *balance, const struct fence_hook *hook)
+{
+    if (hook->n_ours > 0) {
+        return fence_filter_add(LO_IFINDEX, FENCE_IN, &hook->ours[0], balance->lo_fd);
+    }
+    struct fence_filter filter = {.handle = FILTER_HANDLE_BASE, .priority = LO_FILTER_PRIORITY};
+    int err = fence_qdisc_make(LO_IFINDEX);
+    if (err == 0) {
+        filter.handle |= FENCE_HANDLE_MADE;
+    } else if (err != -EEXIST) {
+        return err;
+    }
+    return fence_filter_add(LO_IFINDEX, FENCE_IN, &filter, balance->lo_fd);
+}
+
+static int attach_lo_program(const struct balance *balance)
+{
+    struct fence_hook hook;
+    int err = balance_read_filters(LO_NAME, LO_IFINDEX, FENCE_IN, &hook);
+    if (err) {
+        return err;
+    }
+    err = install_lo_filter(balance, &hook);
+    if (err == 0 && is_other_program_first_on_lo(balance)) {
+        err = tcx_put(LO_IFINDEX, FENCE_IN, balance->lo_fd, 0);
+    }
+    return fence_if_failed(err, LO_NAME ": cannot attach the program of services");
+}
+
+/* Also removes the qdisc of `lo`, if vipd has created it and no foreign filter uses it. */
+static int remove_lo_programs(void)
+{
+    struct fence_hook ingress, egress;
+
+    int err = balance_read_filters(LO_NAME, LO_IFINDEX, FENCE_IN, &ingress);
+    if (err) {
+        return err;
+    }
+    err = balance_read_filters(LO_NAME, LO_IFINDEX, FENCE_OUT, &egress);
+    if (err) {
+        return err;
+    }
+    err = tcx_take(LO_IFINDEX, FENCE_IN, TCX_SERVICES);
+    if (err) {
+        return err;
+    }
+    bool owns_qdisc = false;
+    for (unsigned i = 0; i < ingress.n_ours; i++) {
+        if (ingress.ours[i].handle & FENCE_HANDLE_MADE) {
+            owns_qdisc = true;
+        }
+        err = fence_filter_remove(LO_IFINDEX, FENCE_IN, &ingress.ours[i]);
+        if (err) {
+            return err;
+        }
+    }
+    if (owns_qdisc && !ingress.n_others && !egress.n_others) {
+        return fence_qdisc_remove(LO_IFINDEX);
+    }
+    return 0;
+}
+
+static int remove_tc_filter(const char *dev, unsigned ifindex, enum fence_side side,
+                            const struct fence_filter *filter)
+{
+    return fence_if_failed(fence_filter_remove(ifindex, side, filter),
+                           "%s: cannot detach the program of services", dev);
+}
+
+static int add_tc_filter(const struct balance *balance, const char *dev, unsigned ifindex,
+                         enum fence_side side, const struct fence_filter *filter)
+{
+    int err = fence_filter_add(ifindex, side, filter, balance->prog_fd[side]);
+    if (err < 0) {
+        return fence_fail(err, "%s: cannot attach the program of services: %s (%s)", dev, strerror(-err),
+                          fence_libbpf_text());
+    }
+    return 0;
+}
+
+/* Returns whether the load balancer's filter runs directly after the packet fence. A filter between the two
+ * might consume the packets of services. */
+static bool filter_follows_fence(const struct fence_hook *hook, const struct fence_hook *fence)
+{
+    return hook->n_ours > 0 && fence->n_ours > 0 && hook->before == fence->before + 1;
+}
+
+/* Removes the load balancer's filters in `hook`, except the first `n_kept`. */
+static int remove_listed_filters(const char *dev, unsigned ifindex, enum fence_side side,
+                                 const struct fence_hook *hook, unsigned n_kept)
+{
+    for (unsigned i = n_kept; i < hook->n_ours; i++) {
+        int err = remove_tc_filter(dev, ifindex, side, &hook->ours[i]);
+        if (err) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+static int remove_all_filters(const char *dev, unsigned ifindex, enum fence_side side)
+{
+    struct fence_hook hook;
+
+    int err = balance_read_filters(dev, ifindex, side, &hook);
+    if (err) {
+        return err;
+    }
+    return remove_listed_filters(dev, ifindex, side, &hook, 0);
+}
+
+/* Attaches the program as a tc filter. An old filter in the right position is replaced atomically; otherwise
+ * the new filter is added before the old one is removed.
+ *
+ * If a foreign filter is between the packet fence and the old filter, the new one gets the fence's priority.
+ * The newest filter of a priority runs first, so it precedes the fence until the fence is attached again. */
+static int attach_as_filter(const struct balance *balance, const char *dev, unsigned ifindex,
+                            enum fence_side side)
+{
+    struct fence_hook hook = {0};
+    struct fence_hook fence = {0};
+
+    int err = balance_read_filters(dev, ifindex, side, &hook);
+    if (err) {
+        return err;
+    }
+    err = fence_hook_read((int)ifindex, side, &fence);
+    if (err) {
+        return err;
+    }
+    if (fence.n_ours == 0) {
+        return fence_fail(-EINVAL, "%s: the kernel fence is not there", dev);
+    }
+
+    if (filter_follows_fence(&hook, &fence) || (hook.n_ours > 0 && hook.first)) {
+        if (hook.ours[0].prog_id != balance->prog_id[side]) {
+            err = add_tc_filter(balance, dev, ifindex, side, &hook.ours[0]);
+            if (err) {
+                return err;
+            }
+        }
+        return remove_listed_filters(dev, ifindex, side, &hook, 1);
+    }
+
+    struct fence_filter filter = {0};
+    unsigned priority = fence.ours[0].priority + 1u;
+    if (hook.n_ours > 0) {
+        priority = fence.ours[0].priority;
+        hook.priorities_taken = 0; /* The fence's priority holds BPF filters, so this one can join them. */
+    }
+    err = fence_filter_choose(dev, &hook, FILTER_HANDLE_BASE, priority, &filter);
+    if (err) {
+        return err;
+    }
+    err = add_tc_filter(balance, dev, ifindex, side, &filter);
+    if (err) {
+        return err;
+    }
+    return remove_listed_filters(dev, ifindex, side, &hook, 0);
+}
+
+static int attach_after_fence(const struct balance *balance, const char *dev, unsigned ifindex,
+                              enum fence_side side)
+{
+    uint32_t tcx_fence_id = fence_first(balance->fence, (int)ifindex, side);
+    if (!tcx_fence_id) {
+        return attach_as_filter(balance, dev, ifindex, side);
+    }
+    int err = tcx_put((int)ifindex, side, balance->prog_fd[side], tcx_fence_id);
+    if (err < 0) {
+        return fence_if_failed(err, "%s: cannot put the program of services behind the kernel fence", dev);
+    }
+    return remove_all_filters(dev, ifindex, side);
+}
+
+/* Detaches the programs from ingress and egress. Continues after an error, and returns the first one. */
+static int detach_both_sides(const char *dev, unsigned ifindex)
+{
+    int first_err = 0;
+
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        int err = remove_all_filters(dev, ifindex, side);
+        int tcx_err = tcx_take((int)ifindex, side, TCX_SERVICES);
+        if (!err) {
+            err = fence_if_failed(tcx_err, "%s: cannot detach the program of services", dev);
+        }
+        if (!first_err) {
+            first_err = err;
+        }
+    }
+    return first_err;
+}
+
+int balance_attach(struct balance *balance, const char *dev)
+{
+    fence_libbpf_listen();
+    unsigned ifindex = if_nametoindex(dev);
+    if (!ifindex) {
+        return fence_fail(-ENODEV, "%s: no such interface", dev);
+    }
+    if (ifindex == LO_IFINDEX) {
+        return attach_lo_program(balance);
+    }
+    if (interface_is_port(ifindex)) {
+        return detach_both_sides(dev, ifindex);
+    }
+    /* The second pass finds foreign filters between the packet fence and a filter that the first has added.
+     */
+    for (int pass = 0; pass < 2; pass++) {
+        for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+            int err = attach_after_fence(balance, dev, ifindex, side);
+            if (err) {
+                return err;
+            }
+        }
+    }
+    return 0;
+}
+
+static bool has_balancer_at_tcx(unsigned ifindex, enum fence_side side)
+{
+    struct tcx_list list;
+
+    if (tcx_read((int)ifindex, side, &list) != 0) {
+        return false;
+    }
+    for (unsigned i = 0; i < list.n; i++) {
+        if (tcx_knows(list.ids[i], TCX_SERVICES)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A port of a bridge or bond must have no program of the load balancer. */
+static int check_port_has_no_program(const char *dev, unsigned ifindex, enum fence_side side)
+{
+    struct fence_hook hook;
+
+    int err = balance_read_filters(dev, ifindex, side, &hook);
+    if (err) {
+        return err;
+    }
+    if (has_balancer_at_tcx(ifindex, side) || hook.n_ours > 0) {
+        return fence_fail(FENCE_ABSENT, "%s: the program of services is at the port of another interface",
+                          dev);
+    }
+    return 0;
+}
+
+static int check_tcx_position(const struct balance *balance, const char *dev, unsigned ifindex,
+                              enum fence_side side)
+{
+    struct tcx_list list;
+    struct fence_hook hook;
+
+    int err = tcx_read((int)ifindex, side, &list);
+    if (err) {
+        return err;
+    }
+    err = balance_read_filters(dev, ifindex, side, &hook);
+    if (err) {
+        return err;
+    }
+    bool is_second = list.n > 1 && list.ids[1] == balance->prog_id[side];
+    if (!is_second || hook.n_ours > 0) {
+        return fence_fail(FENCE_ABSENT, "%s: the program of services is not right behind the kernel fence",
+                          dev);
+    }
+    return 0;
+}
+
+static int check_filter_position(const struct balance *balance, const char *dev, unsigned ifindex,
+                                 enum fence_side side)
+{
+    struct fence_hook hook, fence;
+
+    int err = balance_read_filters(dev, ifindex, side, &hook);
+    if (err) {
+        return err;
+    }
+    err = fence_hook_read((int)ifindex, side, &fence);
+    if (err) {
+        return err;
+    }
+    if (hook.n_ours > 0 && !filter_follows_fence(&hook, &fence)) {
+        return fence_fail(FENCE_BEHIND, "%s: another program's tc filter is asked before that of services",
+                          dev);
+    }
+    if (hook.n_ours == 0 || hook.ours[0].prog_id != balance->prog_id[side]) {
+        return fence_fail(FENCE_ABSENT, "%s: the program of services is not there", dev);
+    }
+    return 0;
+}
+
+int balance_check(const struct balance *balance, const char *dev)
+{
+    unsigned ifindex = if_nametoindex(dev);
+    if (!ifindex) {
+        return fence_fail(-ENODEV, "%s: no such interface", dev);
+    }
+    if (ifindex == LO_IFINDEX) {
+        return check_lo_program(balance);
+    }
+    bool is_port = interface_is_port(ifindex);
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        int err;
+        if (is_port) {
+            err = check_port_has_no_program(dev, ifindex, side);
+        } else if (fence_first(balance->fence, (int)ifindex, side) != 0) {
+            err = check_tcx_position(balance, dev, ifindex, side);
+        } else {
+            err = check_filter_position(balance, dev, ifindex, side);
+        }
+        if (err) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+static int detach_from_link(const char *dev, unsigned ifindex, void *ud)
+{
+    if (ifindex == LO_IFINDEX) {
+        return fence_if_failed(remove_lo_programs(), LO_NAME ": cannot detach the program of services");
+    }
+    return detach_both_sides(dev, ifindex);
+}
+
+int balance_remove_all(void)
+{
+    return fence_each_link(detach_from_link, NULL);
+}
