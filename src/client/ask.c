@@ -64,7 +64,10 @@ struct sending
 
 static int encode(struct sending *sending)
 {
-    int r = sending->frame != NULL ? 0 : control_request_encode(&sending->request, &sending->frame, &sending->len);
+    if (sending->frame != NULL) {
+        return 0;
+    }
+    int r = control_request_encode(&sending->request, &sending->frame, &sending->len);
     return r == -E2BIG ? -EMSGSIZE : r;
 }
 
@@ -87,20 +90,37 @@ static bool learn(const struct asking *asking, struct sending *sending, const vo
     return told;
 }
 
+/* Sends a "version" request, whose reply has the current log index, and then the change without waiting for that reply.
+ * Returns 0 or a negative errno. */
+static int send_index_query_and_change(const struct asking *asking, const struct sending *change)
+{
+    struct sending query = { .request = { .op = "version" } };
+    int err = encode(&query);
+
+    if (err < 0) {
+        return err;
+    }
+    err = exchange_send(asking->client, query.frame, query.len, asking->deadline_ms);
+    free(query.frame);
+    if (err < 0) {
+        return err;
+    }
+    return exchange_send(asking->client, change->frame, change->len, asking->deadline_ms);
+}
+
 /* Sends the question for the index and the change, and receives the answer to the change. *ret_taken: the daemon may have taken that. */
 static int exchange_both(const struct asking *asking, struct sending *sending, void **ret, size_t *ret_len, bool *ret_taken)
 {
     struct vipd_client *client = asking->client;
-    struct sending question = { .request = { .op = "version" } };
     void *told;
     size_t told_len;
 
     *ret_taken = false;
-    int r = encode(&question);
-    r = r < 0 ? r : exchange_send(client, question.frame, question.len, asking->deadline_ms);
-    free(question.frame);
-    r = r < 0 ? r : exchange_send(client, sending->frame, sending->len, asking->deadline_ms);
-    r = r < 0 ? r : exchange_first(client, asking->deadline_ms, &told, &told_len);
+    int r = send_index_query_and_change(asking, sending);
+    if (r < 0) {
+        return r;
+    }
+    r = exchange_first(client, asking->deadline_ms, &told, &told_len);
     if (r < 0) {
         *ret_taken = r == -EINPROGRESS;
         return r == -EINPROGRESS ? -ETIMEDOUT : r;
@@ -138,9 +158,13 @@ static int try_once(const struct asking *asking, struct value_mark mark, struct 
         r = exchange_both(asking, sending, &body, &body_len, &taken);
     } else {
         r = exchange_send(asking->client, sending->frame, sending->len, asking->deadline_ms);
-        r = r < 0 ? r : exchange_receive(asking->client, asking->deadline_ms, &body, &body_len);
+        if (r == 0) {
+            r = exchange_receive(asking->client, asking->deadline_ms, &body, &body_len);
+        }
     }
-    r = r < 0 ? r : decode(asking->reply, mark, body, body_len);
+    if (r == 0) {
+        r = decode(asking->reply, mark, body, body_len);
+    }
     *unsure = *unsure || (asking->changes && taken && r < 0);
     if (r == -ECONNRESET || r == -EPIPE) {
         return first || asking->persistent || *unsure ? -EAGAIN : r;
@@ -167,7 +191,10 @@ static int ask_sending(const struct asking *asking, struct sending *sending)
     for (;;) {
         uint64_t begun_ms = exchange_now_ms();
         /* After a pause the time may be over by far, on a host that was suspended: then it is not sent once more. */
-        int r = begun_ms >= asking->deadline_ms ? -ETIMEDOUT : try_once(asking, mark, sending, first, &unsure);
+        int r = -ETIMEDOUT;
+        if (begun_ms < asking->deadline_ms) {
+            r = try_once(asking, mark, sending, first, &unsure);
+        }
         uint64_t now_ms = exchange_now_ms();
         uint64_t until_ms = asking->persistent || !unsure ? asking->deadline_ms : asking->retry_ms;
         first = false;

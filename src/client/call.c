@@ -146,7 +146,11 @@ int vipd_call(struct vipd_client *client, const char *op, const struct vipd_args
 {
     struct vipd_reply *reply = reply_new();
 
-    return reply == NULL ? -ENOMEM : hand_over(call(client, op, args, options != NULL ? options : &NO_OPTIONS, reply), reply, ret);
+    if (reply == NULL) {
+        return -ENOMEM;
+    }
+    int err = call(client, op, args, options != NULL ? options : &NO_OPTIONS, reply);
+    return hand_over(err, reply, ret);
 }
 
 /* ----------------------------------------------------------------------------------------------------------- lists */
@@ -200,12 +204,15 @@ static int list_pages(struct vipd_client *client, const char *op, const struct v
     const struct value *next = NULL;
     bool local = false;
 
+    if (list == NULL) {
+        return -ENOMEM;
+    }
     do {
         struct vipd_args page = { .root = NULL };
         value_arena_init(&page.arena, CONTROL_REQUEST_ARENA_MAX);
         page.root = (struct value *)page_args(&page.arena, args, next, limit > 0 ? limit - list->n : 0);
         bool backwards = value_get(next, "before") != NULL;
-        int r = list == NULL ? -ENOMEM : call(client, op, &page, options, reply);
+        int r = call(client, op, &page, options, reply);
         value_arena_close(&page.arena);
         if (r < 0 || reply->reply.code != CONTROL_DONE) {
             return r;
@@ -225,7 +232,11 @@ int vipd_list(struct vipd_client *client, const char *op, const struct vipd_args
 {
     struct vipd_reply *reply = reply_new();
 
-    return reply == NULL ? -ENOMEM : hand_over(list_pages(client, op, args, options != NULL ? options : &NO_OPTIONS, limit, reply), reply, ret);
+    if (reply == NULL) {
+        return -ENOMEM;
+    }
+    int err = list_pages(client, op, args, options != NULL ? options : &NO_OPTIONS, limit, reply);
+    return hand_over(err, reply, ret);
 }
 
 /* ---------------------------------------------------------------------------------------------------------- events */
@@ -241,12 +252,17 @@ static int ask_events(struct vipd_client *client, const struct vipd_args *args, 
                              .deadline_ms = exchange_now_ms() + EVENTS_TURN_MS + VIPD_TIMEOUT_MS };
 
     value_arena_init(&all.arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct value *at =
-        position->begun ? value_row(&all.arena, "position %p", value_row(&all.arena, "cluster %ju, number %ju", position->cluster, position->number)) : NULL;
-    all.root = (struct value *)page_args(&all.arena, args, at, position->begun ? 0 : newest > 0 ? newest : 1);
+    if (position->begun) {
+        struct value *at = value_row(&all.arena, "cluster %ju, number %ju", position->cluster, position->number);
+        all.root = (struct value *)page_args(&all.arena, args, value_row(&all.arena, "position %p", at), 0);
+    } else {
+        all.root = (struct value *)page_args(&all.arena, args, NULL, MAX(newest, 1));
+    }
     int r = fill_request(client, "events", &all, &NO_OPTIONS, &request);
     request.timeout_ms = EVENTS_TURN_MS;
-    r = r < 0 ? r : ask(&asking, &request);
+    if (r == 0) {
+        r = ask(&asking, &request);
+    }
     value_arena_close(&all.arena);
     return r;
 }

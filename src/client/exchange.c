@@ -68,7 +68,10 @@ static int await(const struct vipd_client *client, short events, uint64_t deadli
     for (;;) {
         struct pollfd at = { .fd = client->fd, .events = events };
         uint64_t now_ms = exchange_now_ms(), left_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 0;
-        int r = left_ms == 0 ? 0 : poll(&at, 1, left_ms < INT_MAX ? (int)left_ms : INT_MAX);
+        if (left_ms == 0) {
+            return -ETIMEDOUT;
+        }
+        int r = poll(&at, 1, (int)MIN(left_ms, INT_MAX));
         if (r > 0) {
             return 0;
         }
@@ -81,6 +84,19 @@ static int await(const struct vipd_client *client, short events, uint64_t deadli
     }
 }
 
+/* Handles the errno of a failed send() or recv(): after EAGAIN it waits until the socket is ready for `events`. Returns 0 if
+ * the call should be repeated, or a negative errno. */
+static int wait_to_retry_io(const struct vipd_client *client, short events, uint64_t deadline_ms)
+{
+    if (errno == EINTR) {
+        return 0;
+    }
+    if (errno != EAGAIN) {
+        return -errno;
+    }
+    return await(client, events, deadline_ms);
+}
+
 static int send_all(const struct vipd_client *client, const char *bytes, size_t len, uint64_t deadline_ms)
 {
     size_t done = 0;
@@ -91,7 +107,7 @@ static int send_all(const struct vipd_client *client, const char *bytes, size_t 
             done += (size_t)n;
             continue;
         }
-        int r = errno == EAGAIN ? await(client, POLLOUT, deadline_ms) : errno == EINTR ? 0 : -errno;
+        int r = wait_to_retry_io(client, POLLOUT, deadline_ms);
         if (r < 0) {
             return r;
         }
@@ -112,7 +128,7 @@ static int receive_all(const struct vipd_client *client, char *bytes, size_t len
         if (n == 0) {
             return -ECONNRESET;
         }
-        int r = errno == EAGAIN ? await(client, POLLIN, deadline_ms) : errno == EINTR ? 0 : -errno;
+        int r = wait_to_retry_io(client, POLLIN, deadline_ms);
         if (r < 0) {
             return r;
         }

@@ -55,27 +55,42 @@ struct vipd_value *vipd_args_root(struct vipd_args *args)
 
 struct vipd_value *vipd_new_map(struct vipd_args *args)
 {
-    return args == NULL ? NULL : public(value_map(&args->arena));
+    if (args == NULL) {
+        return NULL;
+    }
+    return public(value_map(&args->arena));
 }
 
 struct vipd_value *vipd_new_array(struct vipd_args *args)
 {
-    return args == NULL ? NULL : public(value_array(&args->arena));
+    if (args == NULL) {
+        return NULL;
+    }
+    return public(value_array(&args->arena));
 }
 
 struct vipd_value *vipd_new_text(struct vipd_args *args, const char *text)
 {
-    return args == NULL ? NULL : public(value_string(&args->arena, text));
+    if (args == NULL) {
+        return NULL;
+    }
+    return public(value_string(&args->arena, text));
 }
 
 struct vipd_value *vipd_new_int(struct vipd_args *args, int64_t n)
 {
-    return args == NULL ? NULL : public(value_int(&args->arena, n));
+    if (args == NULL) {
+        return NULL;
+    }
+    return public(value_int(&args->arena, n));
 }
 
 struct vipd_value *vipd_new_bool(struct vipd_args *args, bool yes)
 {
-    return args == NULL ? NULL : public(value_bool(&args->arena, yes));
+    if (args == NULL) {
+        return NULL;
+    }
+    return public(value_bool(&args->arena, yes));
 }
 
 void vipd_put(struct vipd_args *args, struct vipd_value *map, const char *key, struct vipd_value *value)
