@@ -24,8 +24,10 @@ const struct option_spec global_options[] = {
 static const struct option_spec *find_in(const struct option_spec *options, const char *name, size_t len, char letter)
 {
     for (; options != NULL && options->name != NULL; options++) {
-        if (letter != 0 ? options->letter == letter : strlen(options->name) == len &&
-                                                          strncmp(options->name, name, len) == 0) {
+        if (letter != 0 && options->letter == letter) {
+            return options;
+        }
+        if (letter == 0 && strlen(options->name) == len && strncmp(options->name, name, len) == 0) {
             return options;
         }
     }
@@ -36,7 +38,10 @@ const struct option_spec *arguments_spec(const struct command *command, const ch
 {
     const struct option_spec *found = find_in(command == NULL ? NULL : command->options, name, len, letter);
 
-    return found != NULL ? found : find_in(global_options, name, len, letter);
+    if (found != NULL) {
+        return found;
+    }
+    return find_in(global_options, name, len, letter);
 }
 
 bool arguments_suits(const struct option_spec *option, const struct command *command)
@@ -93,9 +98,13 @@ bool arguments_is_group(const char *word)
 static int refuse(struct cli *cli, int argc, char **argv, const char *format, ...) PRINTF(4, 5);
 static int refuse(struct cli *cli, int argc, char **argv, const char *format, ...)
 {
-    char why[TEXT_SIZE], *lines = cli->quiet ? NULL : words_nearest(argc, argv);
+    char why[TEXT_SIZE];
+    char *lines = NULL;
     va_list args;
 
+    if (!cli->quiet) {
+        lines = words_nearest(argc, argv);
+    }
     va_start(args, format);
     vsnprintf(why, sizeof why, format, args);
     va_end(args);
@@ -108,9 +117,12 @@ static int refuse(struct cli *cli, int argc, char **argv, const char *format, ..
 
 static int set_format(struct cli *cli, const char *value)
 {
-    static const char *const names[] = { "table", "wide", "json", "jsonl", "yaml" };
+    static const char *const names[] = {
+        [FORMAT_TABLE] = "table", [FORMAT_WIDE] = "wide", [FORMAT_JSON] = "json", [FORMAT_JSONL] = "jsonl", [FORMAT_YAML] = "yaml",
+    };
+    _Static_assert(LENGTH(names) == FORMAT_YAML + 1, "every output format has a name");
 
-    for (int i = 0; i < 5; i++) {
+    for (size_t i = 0; i < LENGTH(names); i++) {
         if (streq(value, names[i])) {
             cli->format = (enum format)i;
             return 0;
@@ -164,6 +176,18 @@ static bool means_yes(const struct option_spec *option, const char *next)
     return strncmp(option->value, "yes|", 4) == 0 && (next == NULL || next[0] == '-');
 }
 
+/* Returns the value that is attached to an option, as in --name=value, -ovalue and -o=value, or NULL if there is none. */
+static const char *find_attached_value(const char *after_name, bool is_long)
+{
+    if (after_name[0] == '=') {
+        return after_name + 1;
+    }
+    if (!is_long && after_name[0] != '\0') {
+        return after_name;
+    }
+    return NULL;
+}
+
 /* Reads the option at argv[*at] and, when it is a word of its own, its value. */
 static int read_option(struct cli *cli, int argc, char **argv, int *at)
 {
@@ -172,7 +196,7 @@ static int read_option(struct cli *cli, int argc, char **argv, int *at)
     const char *name = word + 1 + is_long;
     size_t len = is_long ? strcspn(name, "=") : 1;
     const struct option_spec *option = arguments_spec(cli->command, name, len, is_long ? 0 : name[0]);
-    const char *value = is_long && name[len] == '=' ? name + len + 1 : !is_long && name[1] != '\0' ? name + 1 + (name[1] == '=') : NULL;
+    const char *value = find_attached_value(name + len, is_long);
 
     if (option == NULL && words_format(word) != NULL) {
         return set_format(cli, words_format(word));
@@ -202,12 +226,15 @@ static bool is_choice(const char *args, const char *word)
 {
     size_t n = strlen(word);
 
-    for (const char *at = args; at != NULL; at = strstr(at, " | "), at = at != NULL ? at + 3 : NULL) {
+    for (const char *at = args;; at += strlen(" | ")) {
         if (strncmp(at, word, n) == 0 && at[n] == ' ') {
             return true;
         }
+        at = strstr(at, " | ");
+        if (at == NULL) {
+            return false;
+        }
     }
-    return false;
 }
 
 static int check_words(struct cli *cli, int argc, char **argv)
@@ -232,16 +259,31 @@ static int check_words(struct cli *cli, int argc, char **argv)
     return 0;
 }
 
+/* Returns the name of the output format that the argument at index i selects, or "" if it selects none. */
+static const char *get_format_argument(int argc, char **argv, int i)
+{
+    const char *word = argv[i];
+
+    if (words_format(word) != NULL) {
+        return words_format(word);
+    }
+    if (strncmp(word, "--output=", strlen("--output=")) == 0) {
+        return word + strlen("--output=");
+    }
+    if (strncmp(word, "-o", 2) == 0 && word[2] != '\0') {
+        return word + 2;
+    }
+    if ((streq(word, "-o") || streq(word, "--output")) && i + 1 < argc) {
+        return argv[i + 1];
+    }
+    return "";
+}
+
 /* The wanted format, before anything is judged, so that every complaint comes in it. */
 static void find_format(struct cli *cli, int argc, char **argv)
 {
     for (int i = 1; i < argc && !streq(argv[i], "--"); i++) {
-        const char *value = words_format(argv[i]) != NULL ? words_format(argv[i])
-                            : strncmp(argv[i], "--output=", 9) == 0 ? argv[i] + 9
-                            : strncmp(argv[i], "-o", 2) == 0 && argv[i][2] != '\0' ? argv[i] + 2
-                            : (streq(argv[i], "-o") || streq(argv[i], "--output")) && i + 1 < argc
-                                ? argv[i + 1]
-                                : "";
+        const char *value = get_format_argument(argc, argv, i);
         if (streq(value, "json") || streq(value, "jsonl") || streq(value, "yaml")) {
             cli->format = value[0] == 'y' ? FORMAT_YAML : FORMAT_JSON;
         }
@@ -281,8 +323,13 @@ int arguments_read(struct cli *cli, int argc, char **argv)
     argc = arguments_join_parts(argc, argv);
     secret_cover(argc, argv);
     find_format(cli, argc, argv);
-    const char *first = arguments_word(argc, argv, &at), *second = first == NULL ? NULL : arguments_word(argc, argv, &at);
-    cli->command = first == NULL ? NULL : words_command(first, second, &own);
+    const char *first = arguments_word(argc, argv, &at);
+    const char *second = NULL;
+    cli->command = NULL;
+    if (first != NULL) {
+        second = arguments_word(argc, argv, &at);
+        cli->command = words_command(first, second, &own);
+    }
     if (cli->command == NULL && first != NULL && (second != NULL || !arguments_is_group(first))) {
         bool group = second != NULL && arguments_is_group(first);
         return refuse(cli, argc, argv, "there is no command \"%s%s%s\"", first, group ? " " : "", group ? second : "");
@@ -291,9 +338,15 @@ int arguments_read(struct cli *cli, int argc, char **argv)
     if (cli->args == NULL) {
         return complain(cli, VIPD_FAILED, NULL, "out of memory");
     }
-    int r = read_all(cli, argc, argv, own);
-    if (r == 0 && cli->command == NULL && first != NULL && !cli->help) {
+    int err = read_all(cli, argc, argv, own);
+    if (err != 0) {
+        return err;
+    }
+    if (cli->command != NULL) {
+        return check_words(cli, argc, argv);
+    }
+    if (first != NULL && !cli->help) {
         return refuse(cli, argc, argv, "vipctl %s needs a second word", first);
     }
-    return r != 0 || cli->command == NULL ? r : check_words(cli, argc, argv);
+    return 0;
 }

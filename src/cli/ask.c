@@ -50,19 +50,20 @@ static int unreachable(struct cli *cli, int error)
 /* A socket whose queue is full answers -EAGAIN: it is asked again as long as the caller would wait for an answer. */
 static int connect_once(struct cli *cli)
 {
-    uint32_t left_ms = cli->options.timeout_ms > 0 ? cli->options.timeout_ms
-                       : cli->options.wait         ? VIPD_WAIT_TIMEOUT_MS
-                                                   : VIPD_TIMEOUT_MS;
+    uint32_t default_ms = cli->options.wait ? VIPD_WAIT_TIMEOUT_MS : VIPD_TIMEOUT_MS;
+    uint32_t left_ms = cli->options.timeout_ms > 0 ? cli->options.timeout_ms : default_ms;
 
-    while (cli->client == NULL) {
-        int r = vipd_client_open(cli->socket, &cli->client);
-        if (r != 0 && (r != -EAGAIN || left_ms < BUSY_MS)) {
-            return r;
-        }
-        left_ms -= r != 0 ? BUSY_MS : 0;
-        (void)poll(NULL, 0, r != 0 ? BUSY_MS : 0);
+    if (cli->client != NULL) {
+        return 0;
     }
-    return 0;
+    for (;;) {
+        int err = vipd_client_open(cli->socket, &cli->client);
+        if (err != -EAGAIN || left_ms < BUSY_MS) {
+            return err;
+        }
+        left_ms -= BUSY_MS;
+        (void)poll(NULL, 0, BUSY_MS);
+    }
 }
 
 /* The reply's code, after the complaint when it is not VIPD_DONE; the reply is freed then. */
@@ -102,7 +103,9 @@ int cli_list(struct cli *cli, const char *op, struct vipd_args *args, uint32_t l
     struct vipd_reply *reply = NULL;
     int r = connect_once(cli);
 
-    r = r < 0 ? r : vipd_list(cli->client, op, args, &cli->options, limit, &reply);
+    if (r == 0) {
+        r = vipd_list(cli->client, op, args, &cli->options, limit, &reply);
+    }
     vipd_args_free(args);
     return take(cli, r, reply, ret);
 }
@@ -111,7 +114,9 @@ int cli_ask(struct cli *cli, const char *op, struct vipd_args *args, struct vipd
 {
     int r = connect_once(cli);
 
-    r = r < 0 ? r : vipd_call(cli->client, op, args, &cli->options, ret);
+    if (r == 0) {
+        r = vipd_call(cli->client, op, args, &cli->options, ret);
+    }
     vipd_args_free(args);
     return r;
 }
@@ -121,12 +126,18 @@ int cli_events(struct cli *cli, const struct vipd_args *args, struct vipd_positi
 {
     int r = connect_once(cli);
 
-    return r < 0 ? r : vipd_events(cli->client, args, position, newest, ret);
+    if (r < 0) {
+        return r;
+    }
+    return vipd_events(cli->client, args, position, newest, ret);
 }
 
 int cli_failed(struct cli *cli, int error, struct vipd_reply *reply)
 {
-    return error < 0 ? unreachable(cli, error) : judge(cli, reply, &reply);
+    if (error < 0) {
+        return unreachable(cli, error);
+    }
+    return judge(cli, reply, &reply);
 }
 
 int cli_try(struct cli *cli, const char *op, struct vipd_reply **ret)
@@ -135,7 +146,13 @@ int cli_try(struct cli *cli, const char *op, struct vipd_reply **ret)
     int r = cli_ask(cli, op, NULL, &reply);
 
     *ret = NULL;
-    return r == -ENOENT || r == -ECONNREFUSED || r == -EACCES ? 0 : r < 0 ? unreachable(cli, r) : judge(cli, reply, ret);
+    if (r == -ENOENT || r == -ECONNREFUSED || r == -EACCES) {
+        return 0;
+    }
+    if (r < 0) {
+        return unreachable(cli, r);
+    }
+    return judge(cli, reply, ret);
 }
 
 /* ------------------------------------------------------------------------------------------------------- one request */
@@ -323,12 +340,16 @@ int cli_know(struct cli *cli, const char *op, const char *name)
 
 int cli_know_all(struct cli *cli, const char *op)
 {
-    int r = 0;
-
-    for (int i = 0; i < cli->n_args && r == 0 && cli->n_args > 1; i++) {
-        r = cli_know(cli, op, cli->args[i]);
+    if (cli->n_args <= 1) {
+        return 0;
     }
-    return r;
+    for (int i = 0; i < cli->n_args; i++) {
+        int err = cli_know(cli, op, cli->args[i]);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return 0;
 }
 
 int cli_define(struct cli *cli, const char *op, const char *kind, struct vipd_args *args, const char *key, struct vipd_value *set, const char *done)
@@ -338,25 +359,45 @@ int cli_define(struct cli *cli, const char *op, const char *kind, struct vipd_ar
     return cli_change(cli, op, args, PHRASE("%s %s", kind, cli->args[0]), done);
 }
 
+/* Deletes the named objects one by one, and stores one reply for each in `replies`. Returns 0 or an exit code. */
+static int delete_named_objects(struct cli *cli, const char *op, const char *kind, struct vipd_reply **replies)
+{
+    for (int i = 0; i < cli->n_args; i++) {
+        int err = cli_call(cli, op, args_texts("name", cli->args[i], NULL), &replies[i]);
+        if (err != 0) {
+            return err;
+        }
+        cli_done(cli, replies[i], i + 1);
+        if (!is_json(cli)) {
+            cli_changed(cli, replies[i], PHRASE("%s %s", kind, cli->args[i]), "deleted");
+        }
+    }
+    if (!is_json(cli)) {
+        return 0;
+    }
+    if (cli->n_args == 1 && !streq(kind, "check")) {
+        print_answer(cli, replies[0]);
+    } else {
+        print_changes(cli, replies, cli->n_args);
+    }
+    return 0;
+}
+
 int cli_delete(struct cli *cli, const char *op, const char *kind, const char *show)
 {
+    int err = cli_know_all(cli, show);
+
+    if (err != 0) {
+        return err;
+    }
     struct vipd_reply **replies = calloc((size_t)cli->n_args + 1, sizeof *replies);
-    int r = replies == NULL ? complain(cli, VIPD_FAILED, NULL, "no memory") : cli_know_all(cli, show), n = 0;
-    for (; n < cli->n_args && r == 0; n += r == 0) {
-        r = cli_call(cli, op, args_texts("name", cli->args[n], NULL), &replies[n]);
-        if (r == 0) {
-            cli_done(cli, replies[n], n + 1);
-        }
-        if (r == 0 && !is_json(cli)) {
-            cli_changed(cli, replies[n], PHRASE("%s %s", kind, cli->args[n]), "deleted");
-        }
+    if (replies == NULL) {
+        return complain(cli, VIPD_FAILED, NULL, "no memory");
     }
-    if (r == 0 && is_json(cli)) {
-        n == 1 && !streq(kind, "check") ? print_answer(cli, replies[0]) : print_changes(cli, replies, n);
-    }
-    while (n > 0) {
-        vipd_reply_free(replies[--n]);
+    err = delete_named_objects(cli, op, kind, replies);
+    FOR_FIRST(reply, replies, cli->n_args) {
+        vipd_reply_free(*reply);
     }
     free(replies);
-    return r;
+    return err;
 }

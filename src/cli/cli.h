@@ -374,17 +374,83 @@ unsigned status_problem(struct cli *cli, const struct vipd_value *row, const cha
 unsigned status_problems(struct cli *cli, const struct vipd_value *rows, bool wide, const char *mark, const char *all);
 
 /* run_*.c */
-command_run run_status, run_vip_add, run_vip_set, run_vip_del, run_vip_list, run_vip_show, run_vip_move, run_vip_enable, run_vip_disable,
-    run_group_list, run_group_show, run_hook_list, run_service_add, run_service_set, run_service_del, run_service_list, run_service_show,
-    run_service_drain, run_service_undrain, run_explain_service, run_notify_add, run_notify_set, run_notify_del, run_notify_test,
-    run_notify_list, run_notify_show, run_check_add, run_check_set, run_check_del, run_check_list, run_check_show, run_node_list,
-    run_node_show, run_node_add, run_node_set, run_node_remove, run_node_promote, run_node_demote, run_drain, run_undrain, run_explain,
-    run_plan, run_history, run_events, run_vip_announce, run_leader, run_leader_transfer, run_doctor, run_metrics, run_web, run_settings,
-    run_bgp, run_bgp_router, run_settings_set, run_rebalance, run_apply, run_diff, run_export, run_rollback, run_revisions,
-    run_maintenance_run, run_maintenance_status, run_maintenance_pause, run_maintenance_resume, run_maintenance_abort, run_init,
-    run_invite, run_join, run_keygen, run_import, run_key_list, run_key_rotate, run_version, run_complete, run_help;
+int run_status(struct cli *cli);
+int run_vip_add(struct cli *cli);
+int run_vip_set(struct cli *cli);
+int run_vip_del(struct cli *cli);
+int run_vip_list(struct cli *cli);
+int run_vip_show(struct cli *cli);
+int run_vip_move(struct cli *cli);
+int run_vip_enable(struct cli *cli);
+int run_vip_disable(struct cli *cli);
+int run_group_list(struct cli *cli);
+int run_group_show(struct cli *cli);
+int run_hook_list(struct cli *cli);
+int run_service_add(struct cli *cli);
+int run_service_set(struct cli *cli);
+int run_service_del(struct cli *cli);
+int run_service_list(struct cli *cli);
+int run_service_show(struct cli *cli);
+int run_service_drain(struct cli *cli);
+int run_service_undrain(struct cli *cli);
+int run_explain_service(struct cli *cli);
+int run_notify_add(struct cli *cli);
+int run_notify_set(struct cli *cli);
+int run_notify_del(struct cli *cli);
+int run_notify_test(struct cli *cli);
+int run_notify_list(struct cli *cli);
+int run_notify_show(struct cli *cli);
+int run_check_add(struct cli *cli);
+int run_check_set(struct cli *cli);
+int run_check_del(struct cli *cli);
+int run_check_list(struct cli *cli);
+int run_check_show(struct cli *cli);
+int run_node_list(struct cli *cli);
+int run_node_show(struct cli *cli);
+int run_node_add(struct cli *cli);
+int run_node_set(struct cli *cli);
+int run_node_remove(struct cli *cli);
+int run_node_promote(struct cli *cli);
+int run_node_demote(struct cli *cli);
+int run_drain(struct cli *cli);
+int run_undrain(struct cli *cli);
+int run_explain(struct cli *cli);
+int run_plan(struct cli *cli);
+int run_history(struct cli *cli);
+int run_events(struct cli *cli);
+int run_vip_announce(struct cli *cli);
+int run_leader(struct cli *cli);
+int run_leader_transfer(struct cli *cli);
+int run_doctor(struct cli *cli);
+int run_metrics(struct cli *cli);
+int run_web(struct cli *cli);
+int run_settings(struct cli *cli);
+int run_bgp(struct cli *cli);
+int run_bgp_router(struct cli *cli);
+int run_settings_set(struct cli *cli);
+int run_rebalance(struct cli *cli);
+int run_apply(struct cli *cli);
+int run_diff(struct cli *cli);
+int run_export(struct cli *cli);
+int run_rollback(struct cli *cli);
+int run_revisions(struct cli *cli);
+int run_maintenance_run(struct cli *cli);
+int run_maintenance_status(struct cli *cli);
+int run_maintenance_pause(struct cli *cli);
+int run_maintenance_resume(struct cli *cli);
+int run_maintenance_abort(struct cli *cli);
+int run_init(struct cli *cli);
+int run_invite(struct cli *cli);
+int run_join(struct cli *cli);
+int run_keygen(struct cli *cli);
+int run_import(struct cli *cli);
+int run_key_list(struct cli *cli);
+int run_key_rotate(struct cli *cli);
+int run_version(struct cli *cli);
+int run_complete(struct cli *cli);
+int run_help(struct cli *cli);
 #if VIPD_PRETEND_FORMAT
-command_run run_mark;
+int run_mark(struct cli *cli);
 #endif
 
 /* run_setup.c: a key as its file has it, with a newline and a NUL; false, and errno: no random numbers. */

@@ -68,7 +68,10 @@ static int tell(struct cli *cli, enum vipd_code code, const char *hint, const ch
     for (const char *line = hint, *end; line != NULL; line = *end != '\0' ? end + 1 : NULL) { /* each line is whole, to be copied */
         end = line + strcspn(line, "\n");
         AUTO_FREE char *one = strndup(line, (size_t)(end - line));
-        fprintf(stderr, "        %s\n", one != NULL ? text_clean(one, one, strlen(one) + 1) : "");
+        if (one != NULL) {
+            text_clean(one, one, strlen(one) + 1);
+        }
+        fprintf(stderr, "        %s\n", one != NULL ? one : "");
     }
     if (cli->n_done > 0) {
         say_done(cli);
@@ -124,14 +127,18 @@ int complain_of(struct cli *cli, const struct vipd_reply *reply)
 {
     enum vipd_code code = vipd_reply_code(reply);
     const char *error = vipd_reply_error(reply);
-    const char *outcome = vipd_reply_unknown(reply)                                ? "unknown"
-                          : code == VIPD_TIMEOUT && vipd_reply_index(reply) > 0 ? "committed"
-                                                                                   : NULL;
-
+    const char *outcome = NULL;
     const char *hint = vipd_reply_hint(reply);
     char help[TEXT_SIZE], placed[1024];
 
-    error = error != NULL && !has_place(error) ? option_place(cli, error, placed, sizeof placed) : error;
+    if (vipd_reply_unknown(reply)) {
+        outcome = "unknown";
+    } else if (code == VIPD_TIMEOUT && vipd_reply_index(reply) > 0) {
+        outcome = "committed";
+    }
+    if (error != NULL && !has_place(error)) {
+        error = option_place(cli, error, placed, sizeof placed);
+    }
     if (hint == NULL && code == VIPD_USAGE && cli->command != NULL &&
         (error == NULL || (strstr(error, "expected") == NULL && !has_place(error)))) {
         TEXT_PRINT(help, "vipctl %s --help lists the options, with examples", cli->command->words);

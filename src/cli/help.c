@@ -276,6 +276,8 @@ int run_help(struct cli *cli)
         help_command(cli->out, found);
         return 0;
     }
-    return cli->n_args == 1 && help_group(cli->out, cli->args[0])
-               ? 0 : complain(cli, VIPD_USAGE, "vipctl help lists the commands", "there is no command \"%s\"", words);
+    if (cli->n_args == 1 && help_group(cli->out, cli->args[0])) {
+        return 0;
+    }
+    return complain(cli, VIPD_USAGE, "vipctl help lists the commands", "there is no command \"%s\"", words);
 }

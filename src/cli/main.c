@@ -29,7 +29,10 @@ static int run(struct cli *cli, int argc, char **argv)
         return run_version(cli);
     }
     bool itself = cli->command->run == run_maintenance_status || cli->command->run == run_events;
-    return cli->watch && !itself ? watch_command(cli) : cli->command->run(cli);
+    if (cli->watch && !itself) {
+        return watch_command(cli);
+    }
+    return cli->command->run(cli);
 }
 
 /* A part of the answer could not be written. What was done is done nevertheless: the exit code never says that nothing was changed. */
@@ -38,7 +41,10 @@ static int lose_answer(struct cli *cli, int code, int error)
     bool changed = code == 0 && cli->command != NULL && cli->command->changes && !cli->options.dry_run;
 
     fprintf(stderr, "vipctl: %scannot write the answer: %s\n", changed ? "done, but " : "", strerror(error));
-    return changed ? VIPD_TIMEOUT : code != 0 ? code : VIPD_FAILED;
+    if (changed) {
+        return VIPD_TIMEOUT;
+    }
+    return code != 0 ? code : VIPD_FAILED;
 }
 
 int main(int argc, char **argv)
@@ -56,7 +62,10 @@ int main(int argc, char **argv)
     free(cli.args);
     bool lost = ferror(cli.out) != 0; /* a part of it, and the rest may be written yet */
     if (fflush(cli.out) != 0 || lost) {
-        return unheard && cli.command != NULL && cli.command->changes ? r : lose_answer(&cli, r, errno);
+        if (unheard && cli.command != NULL && cli.command->changes) {
+            return r;
+        }
+        return lose_answer(&cli, r, errno);
     }
     if (r == 0 && cli.local) {
         fputs("vipctl: there is no leader: this is what this node knows\n", stderr);

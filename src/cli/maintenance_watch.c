@@ -33,7 +33,10 @@ static pid_t start_runner(struct runner *runner, int *ret_output)
         signal(SIGTERM, SIG_DFL);
         signal(SIGINT, SIG_DFL);
         signal(SIGHUP, SIG_IGN);
-        if (setsid() < 0 || null < 0 || dup2(null, 0) < 0 || dup2(null, 1) < 0 || dup2(null, 2) < 0) {
+        if (setsid() < 0) {
+            _exit(1);
+        }
+        if (null < 0 || dup2(null, 0) < 0 || dup2(null, 1) < 0 || dup2(null, 2) < 0) {
             _exit(1);
         }
         runner->out = *ret_output;
@@ -130,6 +133,17 @@ static int exit_of(const struct watch *w, const struct vipd_value *row)
                : VIPD_FAILED;
 }
 
+/* Has the runner request the pause, which it repeats until the cluster replies. */
+static void pause_through_runner(struct watch *w)
+{
+    if (!reap_runner(w)) {
+        return;
+    }
+    if (kill(w->runner, RUNNER_PAUSE) == 0) {
+        fprintf(stderr, "        the maintenance is paused as soon as the cluster answers; a command that runs is not stopped\n");
+    }
+}
+
 static int pause_it(struct watch *w)
 {
     struct vipd_args *args = vipd_args_new();
@@ -146,8 +160,8 @@ static int pause_it(struct watch *w)
         } else {
             print_map(w->cli, row, "runner");
         }
-    } else if (r != VIPD_NOT_FOUND && r != VIPD_CONFLICT && reap_runner(w) && kill(w->runner, RUNNER_PAUSE) == 0) {
-        fprintf(stderr, "        the maintenance is paused as soon as the cluster answers; a command that runs is not stopped\n");
+    } else if (r != VIPD_NOT_FOUND && r != VIPD_CONFLICT) {
+        pause_through_runner(w);
     }
     return r != 0 ? r : VIPD_FAILED;
 }
@@ -200,7 +214,9 @@ int maintenance_go_on(struct cli *cli, const struct vipd_value *row, struct runn
     runner->run = w.run;
     w.due_ms = cli->options.timeout_ms != 0 ? now_ms() + cli->options.timeout_ms : UINT64_MAX;
     on_signals();
-    w.runner = own ? start_runner(runner, &w.output) : 0;
+    if (own) {
+        w.runner = start_runner(runner, &w.output);
+    }
     if (w.runner < 0) {
         return complain(cli, VIPD_FAILED, "vipctl maintenance resume tries it again", "the commands cannot be run: %s",
                         strerror((int)-w.runner));

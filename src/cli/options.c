@@ -43,7 +43,10 @@ bool arguments_duration(const char *text, uint64_t max_ms, uint64_t *ret_ms)
             return true;
         }
     }
-    return vipd_duration(text, ret_ms) && *ret_ms <= max_ms; /* as others write it: "1.5s", "1h30m" */
+    if (!vipd_duration(text, ret_ms)) { /* This parses other common forms, such as "1.5s" and "1h30m". */
+        return false;
+    }
+    return *ret_ms <= max_ms;
 }
 
 bool arguments_failback(const char *text, uint64_t *ret_ms)
@@ -86,7 +89,10 @@ ssize_t read_whole(const char *path, char *ret, size_t size)
         return file_read(path, ret, size);
     }
     size_t n = fread(ret, 1, size, stdin);
-    return ferror(stdin) != 0 ? -(errno != 0 ? errno : EIO) : (ssize_t)n;
+    if (ferror(stdin) != 0) {
+        return errno != 0 ? -errno : -EIO;
+    }
+    return (ssize_t)n;
 }
 
 void options_pass_on(struct cli *cli, const char *words[], int n)
@@ -154,7 +160,9 @@ static struct vipd_value *texts_of(struct cli *cli, struct vipd_args *args, cons
 
     for (int i = 0; i < cli->n_given; i++) {
         if (streq(cli->given[i].option->name, option)) {
-            list = list != NULL ? list : vipd_new_array(args);
+            if (list == NULL) {
+                list = vipd_new_array(args);
+            }
             vipd_push(args, list, vipd_new_text(args, cli->given[i].value != NULL ? cli->given[i].value : ""));
         }
     }
@@ -211,9 +219,17 @@ struct vipd_value *option_list(struct cli *cli, struct vipd_args *args, const ch
 static struct vipd_value *number_of(struct vipd_args *args, const char *text, bool is_time)
 {
     uint64_t n = 0;
-    bool is_number = is_time ? arguments_duration(text, TIME_MAX_MS, &n) : arguments_number(text, INT64_MAX, &n);
+    bool is_number;
 
-    return is_number ? vipd_new_int(args, (int64_t)n) : vipd_new_text(args, text);
+    if (is_time) {
+        is_number = arguments_duration(text, TIME_MAX_MS, &n);
+    } else {
+        is_number = arguments_number(text, INT64_MAX, &n);
+    }
+    if (!is_number) {
+        return vipd_new_text(args, text);
+    }
+    return vipd_new_int(args, (int64_t)n);
 }
 
 /* "a=100,b=50" into the map, "a" as a=100. */
@@ -230,7 +246,11 @@ static void put_weights(struct vipd_args *args, struct vipd_value *map, const ch
         if (end != NULL) {
             *end = '\0';
         }
-        vipd_put(args, map, word, equals == NULL ? vipd_new_int(args, PREFER_USUAL) : number_of(args, equals + 1 + strspn(equals + 1, " "), false));
+        if (equals == NULL) {
+            vipd_put(args, map, word, vipd_new_int(args, PREFER_USUAL));
+        } else {
+            vipd_put(args, map, word, number_of(args, equals + 1 + strspn(equals + 1, " "), false));
+        }
     }
 }
 
@@ -288,7 +308,10 @@ static struct vipd_value *failback_of(struct vipd_args *args, const char *given)
     if (is_nothing("failback", given)) {
         return vipd_new_text(args, "default");
     }
-    return arguments_failback(given, &ms) ? vipd_new_int(args, (int64_t)ms) : vipd_new_text(args, given);
+    if (!arguments_failback(given, &ms)) {
+        return vipd_new_text(args, given);
+    }
+    return vipd_new_int(args, (int64_t)ms);
 }
 
 /* One attribute that was given as an option, by the last one or, of lists and maps, all of them. */
@@ -343,7 +366,10 @@ const char *option_place(struct cli *cli, const char *error, char *ret, size_t s
 {
     size_t end = strcspn(error, ".: "), best = 0;
 
-    for (int i = 0; i < cli->n_given && error[end] != ' '; i++) {
+    if (error[end] == ' ') {
+        return error;
+    }
+    for (int i = 0; i < cli->n_given; i++) {
         const char *name = cli->given[i].option->name;
         size_t n = 0;
 

@@ -142,20 +142,32 @@ static unsigned name_width(const struct vipd_value *row)
     return width;
 }
 
+/* Returns the character that is printed before a node's name. While the node is being worked on, it is a spinner. */
+static const char *choose_node_mark(const char *state, bool is_current, bool is_running, unsigned turn)
+{
+    static const char *const SPINNER[] = { "|", "/", "-", "\\" };
+
+    if (streq(state, "done")) {
+        return "*";
+    }
+    if (streq(state, "failed")) {
+        return "!";
+    }
+    if (is_running && turn > 0) {
+        return SPINNER[turn % LENGTH(SPINNER)];
+    }
+    return is_current ? ">" : " ";
+}
+
 static void put_node(FILE *to, const struct vipd_value *row, const struct vipd_value *node, unsigned turn, unsigned width)
 {
-    static const char *const spin[] = { "|", "/", "-", "\\" };
     const char *state = get_bool(node, "failed") ? "failed" : get_text(node, "state"), *name = get_text(node, "name");
     bool current = has_text(row, "node", name);
     bool moves = current && has_text(row, "state", "running");
     unsigned names = name_width(row);
     char stages[LINE_SIZE], shown[LINE_SIZE];
 
-    const char *mark = streq(state, "done")     ? "*"
-                       : streq(state, "failed") ? "!"
-                       : moves                        ? (turn > 0 ? spin[turn % 4] : ">")
-                       : current                      ? ">"
-                                                      : " ";
+    const char *mark = choose_node_mark(state, current, moves, turn);
     stages_of(row, node, stages, sizeof stages);
     cut(shown, sizeof shown, stages, width > names + 20 ? width - names - 20 : 0);
     fprintf(to, "  %s %-*.24s  %s  %s\n", mark, (int)names, name, COLOURED(PHRASE("%-10s", name_of(state)), text_state_colour(state)), shown);
@@ -262,8 +274,11 @@ static bool keep_early(struct progress *p, const char *line)
 {
     size_t len = strlen(line), told = strlen(p->told);
     bool of_told = told > 0 && strncmp(line, p->told, told) == 0 && strncmp(line + told, " | ", 3) == 0;
-    char *more = of_told || p->early_len + len > EARLY_MAX ? NULL : realloc(p->early, p->early_len + len + 1);
+    char *more = NULL;
 
+    if (!of_told && p->early_len + len <= EARLY_MAX) {
+        more = realloc(p->early, p->early_len + len + 1);
+    }
     if (more == NULL) {
         put_early(p);
         return false;
@@ -280,17 +295,70 @@ static void say_took(struct progress *p, const struct vipd_value *node, const ch
     note(p, get_text(node, "name"), PHRASE("%s (%s)", what, TOOK(get_int(node, key))));
 }
 
+/* The stages of one node in a rolling maintenance. Those up to STAGE_DONE are passed in this order. */
+enum node_stage
+{
+    STAGE_WAITING = 0,
+    STAGE_DRAINING,
+    STAGE_DRAINED,
+    STAGE_RUNNING,
+    STAGE_RETURNING,
+    STAGE_DONE,
+    STAGE_FAILED,
+    STAGE_SKIPPED,
+};
+
 /* How far it is, in stages that are told; a failure is told once, and what comes after it anew. */
 static int stage_of(const char *state)
 {
-    static const char *const stages[] = { "waiting", "draining", "drained", "running", "returning", "done" };
+    static const char *const stages[] = { "waiting", "draining", "drained", "running", "returning", "done", "failed" };
+    _Static_assert(LENGTH(stages) == STAGE_SKIPPED, "every stage before STAGE_SKIPPED has a name");
 
-    for (int i = 0; i < 6; i++) {
+    for (int i = 0; i < STAGE_SKIPPED; i++) {
         if (streq(stages[i], state)) {
             return i;
         }
     }
-    return streq(state, "failed") ? 6 : 7;
+    return STAGE_SKIPPED;
+}
+
+/* Returns the last stage that a failed node had reached. */
+static int get_stage_before_failure(const struct vipd_value *node)
+{
+    if (vipd_get(node, "return_ms") != NULL) {
+        return STAGE_RETURNING;
+    }
+    return vipd_get(node, "command_ms") != NULL ? STAGE_RUNNING : STAGE_DRAINING;
+}
+
+/* Prints the line that says that a node has reached a stage. */
+static void print_stage_reached(struct progress *p, const struct vipd_value *node, enum node_stage stage)
+{
+    const char *name = get_text(node, "name");
+
+    switch (stage) {
+    case STAGE_DRAINING:
+        note(p, name, "draining");
+        break;
+    case STAGE_DRAINED:
+        say_took(p, node, "drain_ms", "drained");
+        break;
+    case STAGE_RUNNING:
+        note(p, name, "command begins");
+        TEXT_COPY(p->told, name);
+        put_early(p);
+        break;
+    case STAGE_RETURNING:
+        say_took(p, node, "command_ms", "command ended; waiting until it is healthy");
+        break;
+    case STAGE_DONE:
+        say_took(p, node, "return_ms", get_bool(node, "was_drained") ? "healthy; it stays drained, as before" : "healthy, and in service again");
+        break;
+    case STAGE_WAITING:
+    case STAGE_FAILED:
+    case STAGE_SKIPPED:
+        break;
+    }
 }
 
 static void tell_node(struct progress *p, const struct vipd_value *row, const struct vipd_value *node, int *shown)
@@ -299,31 +367,20 @@ static void tell_node(struct progress *p, const struct vipd_value *row, const st
     const char *why = get_text(row, "why");
     int now = stage_of(state), upto = now;
 
-    if (now == 6) { /* as far as it had come */
-        upto = vipd_get(node, "return_ms") != NULL ? 4 : vipd_get(node, "command_ms") != NULL ? 3 : 1;
-    } else if (now == 7) { /* no further than it was told, or than it is known */
-        upto = get_bool(node, "left_drained") && *shown < 3 ? 3 : *shown;
+    if (now == STAGE_FAILED) {
+        upto = get_stage_before_failure(node);
+    } else if (now == STAGE_SKIPPED) { /* no further than it was told, or than it is known */
+        upto = get_bool(node, "left_drained") && *shown < STAGE_RUNNING ? STAGE_RUNNING : *shown;
     }
-    *shown = *shown >= 6 || (now < *shown && now < 5) ? (now > 0 ? now - 1 : 0) : *shown;
-    for (int stage = *shown + 1; stage <= upto && stage <= 5; stage++) {
-        if (stage == 1) {
-            note(p, name, "draining");
-        } else if (stage == 2) {
-            say_took(p, node, "drain_ms", "drained");
-        } else if (stage == 3) {
-            note(p, name, "command begins");
-            TEXT_COPY(p->told, name);
-            put_early(p);
-        } else if (stage == 4) {
-            say_took(p, node, "command_ms", "command ended; waiting until it is healthy");
-        } else {
-            say_took(p, node, "return_ms", get_bool(node, "was_drained") ? "healthy; it stays drained, as before"
-                                                                                         : "healthy, and in service again");
-        }
+    if (*shown >= STAGE_FAILED || (now < *shown && now < STAGE_DONE)) {
+        *shown = MAX(now - 1, STAGE_WAITING);
     }
-    if (now == 6 && *shown < 6) {
+    for (int stage = *shown + 1; stage <= upto && stage <= STAGE_DONE; stage++) {
+        print_stage_reached(p, node, (enum node_stage)stage);
+    }
+    if (now == STAGE_FAILED && *shown < STAGE_FAILED) {
         note(p, name, PHRASE("FAILED: %.200s", why));
-    } else if (now == 7 && *shown < 7 && *shown > 0) {
+    } else if (now == STAGE_SKIPPED && *shown < STAGE_SKIPPED && *shown > STAGE_WAITING) {
         note(p, name, "skipped");
     }
     *shown = now;
@@ -442,9 +499,8 @@ static void tell_stopped(struct cli *cli, const struct vipd_value *row)
         put_tail(cli, row);
     }
     say(cli, "%s stays drained; no other node is touched. When it is mended:\n", node);
-    say(cli, "  vipctl maintenance resume            %s\n", returned ? "waits for it again, then goes on"
-                                                          : ran ? "runs the command there again, then goes on"
-                                                                : "drains it again, then goes on");
+    const char *retry = ran ? "runs the command there again, then goes on" : "drains it again, then goes on";
+    say(cli, "  vipctl maintenance resume            %s\n", returned ? "waits for it again, then goes on" : retry);
     if (ran) {
         say(cli, "  vipctl maintenance resume %-11s%s\n", returned ? "--retry" : "--done",
                returned ? "runs the command there again" : "takes the command as done");

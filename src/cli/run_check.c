@@ -100,7 +100,12 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
             has_text(row, "all_failed", "release") ? "nobody holds it" : "it stays where it is");
     }
     const char *by = JOIN(vipd_get(row, "required_by"));
-    say(cli, "required by: %s\n\n", has_text(row, "scope", "node") ? "every VIP" : by[0] == '\0' ? "nothing, so no node runs it" : by);
+    if (has_text(row, "scope", "node")) {
+        by = "every VIP";
+    } else if (by[0] == '\0') {
+        by = "nothing, so no node runs it";
+    }
+    say(cli, "required by: %s\n\n", by);
     FOR_EACH (node, vipd_get(row, "nodes")) {
         const char *result = vipd_text(node, "?"), *output = get_text(vipd_get(row, "outputs"), vipd_key(node));
         say(cli, "%-16s %s%s%s\n", vipd_key(node), COLOURED(result, text_state_colour(result)), output[0] != '\0' ? ": " : "", text_clean(output, most, sizeof most));

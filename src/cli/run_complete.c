@@ -31,7 +31,10 @@ static void offer_words(struct cli *cli, struct typed typed, const char *words)
 {
     char word[64];
 
-    for (const char *at = strchr(words, '|') != NULL ? words : ""; *at != '\0';) {
+    if (strchr(words, '|') == NULL) {
+        return;
+    }
+    for (const char *at = words; *at != '\0';) {
         size_t n = strcspn(at, "|");
         TEXT_PRINT(word, "%.*s", (int)n, at);
         if (word[strspn(word, "abcdefghijklmnopqrstuvwxyz")] == '\0') {
@@ -80,15 +83,20 @@ static void offer_interfaces(struct cli *cli, struct typed typed)
 /* "timing=" of `settings set`, and what may stand behind it where that is a word. */
 static void offer_settings(struct cli *cli, struct typed typed)
 {
-    const char *equals = strchr(typed.rest, '='), *name;
+    const char *equals = strchr(typed.rest, '=');
 
-    for (unsigned i = 0; equals == NULL && (name = setting_name(i)) != NULL; i++) {
-        (void)offer(cli, typed, PHRASE("%s=", name), NULL);
+    if (equals == NULL) {
+        for (unsigned i = 0; setting_name(i) != NULL; i++) {
+            (void)offer(cli, typed, PHRASE("%s=", setting_name(i)), NULL);
+        }
+        return;
     }
-    if (equals != NULL) {
-        bool timing = strncmp(typed.rest, "timing", 6) == 0;
-        typed.rest = equals + 1;
-        offer_words(cli, typed, timing ? "auto|fast|default|wan" : equals[-1] == 'k' || equals[-1] == 'e' ? "never|auto" : ""); /* failback, rebalance */
+    bool timing = strncmp(typed.rest, "timing", 6) == 0;
+    typed.rest = equals + 1;
+    if (timing) {
+        offer_words(cli, typed, "auto|fast|default|wan");
+    } else if (equals[-1] == 'k' || equals[-1] == 'e') { /* The setting is failback or rebalance. */
+        offer_words(cli, typed, "never|auto");
     }
 }
 
@@ -134,8 +142,11 @@ static void offer_options(struct cli *cli, struct typed typed, const struct opti
 static const struct option_spec *waits_for_value(const struct command *command, const char *word)
 {
     bool is_long = word[1] == '-';
-    const struct option_spec *option = is_long || word[1] == '\0' || word[2] == '\0' ? arguments_spec(command, word + 2, strcspn(word + 1 + is_long, "="), is_long ? 0 : word[1]) : NULL;
 
+    if (!is_long && word[1] != '\0' && word[2] != '\0') {
+        return NULL;
+    }
+    const struct option_spec *option = arguments_spec(command, word + 2, strcspn(word + 1 + is_long, "="), is_long ? 0 : word[1]);
     return option != NULL && option->value != NULL ? option : NULL;
 }
 
@@ -169,6 +180,20 @@ static void offer_second(struct cli *cli, struct typed typed, const char *first)
     }
 }
 
+/* Completes an argument of `vipctl explain`. `kind` is its first argument, or NULL if that one is being typed. */
+static void offer_explain_argument(struct cli *cli, struct typed typed, const char *kind)
+{
+    if (kind == NULL) {
+        offer_words(cli, typed, "vip|node|service");
+    } else if (streq(kind, "node")) {
+        offer_for(cli, typed, "NODE");
+    } else if (streq(kind, "service")) {
+        offer_for(cli, typed, "SERVICE");
+    } else {
+        offer_for(cli, typed, "VIP");
+    }
+}
+
 int run_complete(struct cli *cli)
 {
     const char *word = cli->n_args > 0 ? cli->args[cli->n_args - 1] : "", *equals = strchr(word, '=');
@@ -188,7 +213,9 @@ int run_complete(struct cli *cli)
         } else if (n > 0 || !streq(word, "help")) { /* behind help stands a command */
             plain[n < 2 ? n : 2] = word;
             n++;
-            command = n <= 2 ? words_command(plain[0], plain[1], &own) : command;
+            if (n <= 2) {
+                command = words_command(plain[0], plain[1], &own);
+            }
         }
     }
     own = command == NULL ? 0 : own;
@@ -208,8 +235,7 @@ int run_complete(struct cli *cli)
             offer_second(cli, typed, plain[0]);
         }
         if (command != NULL && streq(command->words, "explain")) {
-            n == 1 ? offer_words(cli, typed, "vip|node|service")
-                   : offer_for(cli, typed, streq(plain[1], "node") ? "NODE" : streq(plain[1], "service") ? "SERVICE" : "VIP");
+            offer_explain_argument(cli, typed, plain[1]);
         } else if (command != NULL && n == own + 1 && streq(command->args, "SERVICE BACKEND")) {
             offer_backends(cli, typed, plain[2]);
         } else if (command != NULL && (n == own || strstr(command->args, "...") != NULL)) {

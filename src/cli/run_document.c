@@ -77,10 +77,16 @@ static int state_write(struct cli *cli)
     struct writer writer = { .cli = cli };
     int r = cli_list(cli, "vip.list", NULL, 0, &vips);
 
-    r = r != 0 ? r : cli_list(cli, "node.list", NULL, 0, &nodes);
-    r = r != 0 ? r : cli_ask(cli, "service.list", NULL, &services); /* an older daemon has none */
     if (r != 0) {
-        return r < 0 ? cli_failed(cli, r, NULL) : r;
+        return r;
+    }
+    r = cli_list(cli, "node.list", NULL, 0, &nodes);
+    if (r != 0) {
+        return r;
+    }
+    r = cli_ask(cli, "service.list", NULL, &services); /* an older daemon has none */
+    if (r < 0) {
+        return cli_failed(cli, r, NULL);
     }
     FOR_EACH (node, vipd_reply_result(nodes)) {
         const char *name = get_text(node, "name"), *wanted = get_text_or(node, "role_wanted", NULL);
@@ -127,15 +133,25 @@ static int run_line(struct cli *cli, char *line, FILE *out)
 
 static int state_apply(struct cli *cli, const char *document)
 {
-    FILE *nothing = is_json(cli) ? fopen("/dev/null", "we") : NULL; /* the answer is that of the document */
+    FILE *nothing = NULL;
     int code = 0;
 
+    if (is_json(cli)) {
+        nothing = fopen("/dev/null", "we"); /* the answer is that of the document */
+    }
     for (const char *at = document; *at != '\0';) {
         size_t n = strcspn(at, "\n");
         if (strncmp(at, MARK, strlen(MARK)) == 0) {
             char *line = strndup(at + strlen(MARK), n - strlen(MARK));
-            int r = line == NULL ? complain(cli, VIPD_FAILED, NULL, "out of memory") : run_line(cli, line, nothing != NULL ? nothing : cli->out);
-            code = code != 0 ? code : r;
+            int err;
+            if (line == NULL) {
+                err = complain(cli, VIPD_FAILED, NULL, "out of memory");
+            } else {
+                err = run_line(cli, line, nothing != NULL ? nothing : cli->out);
+            }
+            if (code == 0) {
+                code = err;
+            }
             free(line);
         }
         at += n + (at[n] == '\n');
@@ -160,10 +176,16 @@ static int read_file(struct cli *cli, const char *path, char **ret)
 {
     int code;
     char *text = malloc(DOCUMENT_MAX + 2);
-    ssize_t got = text == NULL ? -ENOMEM : read_whole(path, text, DOCUMENT_MAX + 1);
+    ssize_t got = -ENOMEM;
+    if (text != NULL) {
+        got = read_whole(path, text, DOCUMENT_MAX + 1);
+    }
     int error = got < 0 ? (int)-got : 0;
     size_t n = got < 0 ? 0 : (size_t)got;
-    char *narrow = error == 0 && n <= DOCUMENT_MAX ? import_utf16(text, n, &n) : NULL;
+    char *narrow = NULL;
+    if (error == 0 && n <= DOCUMENT_MAX) {
+        narrow = import_utf16(text, n, &n);
+    }
     if (narrow != NULL) {
         free(text);
         text = narrow;
@@ -198,7 +220,13 @@ static bool is_fed(void)
     if (S_ISREG(stat.st_mode)) {
         return stat.st_size > lseek(STDIN_FILENO, 0, SEEK_CUR);
     }
-    return S_ISFIFO(stat.st_mode) && poll(&in, 1, FED_MS) > 0 && ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0;
+    if (!S_ISFIFO(stat.st_mode)) {
+        return false;
+    }
+    if (poll(&in, 1, FED_MS) <= 0) {
+        return false;
+    }
+    return ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0;
 }
 
 /* Arguments with the document that -f names, whose text the caller frees; NULL after the complaint, *ret_code is then the exit code. */
@@ -211,8 +239,11 @@ static struct vipd_args *document_args(struct cli *cli, int *ret_code, char **re
         *ret_code = complain(cli, VIPD_USAGE, NULL, "there are two documents, %s and %s", path, cli->args[0]);
         return NULL;
     }
-    path = path == NULL && cli->n_args > 0 ? cli->args[0] : path;
-    path = path == NULL && is_fed() ? "-" : path;
+    if (cli->n_args > 0) {
+        path = cli->args[0];
+    } else if (path == NULL && is_fed()) {
+        path = "-";
+    }
     if (path == NULL) {
         *ret_code = complain(cli, VIPD_USAGE, "for example: -f cluster.yaml; -f - reads standard input", "%s needs a document: -f FILE",
                  cli->command->words);
@@ -268,7 +299,13 @@ static void show_change(struct cli *cli, const struct vipd_value *row)
     const char *what = get_text(row, "what"), *name = get_text(row, "name");
     bool added = streq(change, "add"), deleted = streq(change, "delete");
 
-    say(cli, "%s %s", COLOURED(added ? "+" : deleted ? "-" : "~", added ? COLOUR_GOOD : deleted ? COLOUR_BAD : COLOUR_WARN), what);
+    if (added) {
+        say(cli, "%s %s", COLOURED("+", COLOUR_GOOD), what);
+    } else if (deleted) {
+        say(cli, "%s %s", COLOURED("-", COLOUR_BAD), what);
+    } else {
+        say(cli, "%s %s", COLOURED("~", COLOUR_WARN), what);
+    }
     say(cli, "%s%s", !streq(what, name) ? " " : "", !streq(what, name) ? name : "");
     say(cli, address != NULL ? " (%s)\n" : "\n", address);
     show_attributes(cli, row, added);
@@ -390,7 +427,9 @@ int run_apply(struct cli *cli)
     r = change(cli, "apply", args, &committed);
     if (committed && has_option(cli, "state") && !cli->options.dry_run) {
         int done = state_apply(cli, text);
-        r = r != 0 || done == 0 ? r : done == VIPD_TIMEOUT ? VIPD_TIMEOUT : VIPD_FAILED; /* a refusal would say that nothing was changed */
+        if (r == 0 && done != 0) {
+            r = done == VIPD_TIMEOUT ? VIPD_TIMEOUT : VIPD_FAILED; /* a refusal would say that nothing was changed */
+        }
     }
     free(text);
     return r;
@@ -437,7 +476,9 @@ int run_export(struct cli *cli)
     cli->quiet = true;
     int r = cli_call(cli, "export", args, &reply);
     cli->quiet = quiet;
-    r = r == 0 ? 0 : cli_call(cli, "export", NULL, &reply);
+    if (r != 0) {
+        r = cli_call(cli, "export", NULL, &reply);
+    }
     if (r != 0) {
         return r;
     }
@@ -445,7 +486,9 @@ int run_export(struct cli *cli)
     bool state = has_option(cli, "state");
     if (!is_json(cli) || cli->format == FORMAT_YAML) { /* the document is YAML */
         print_export(cli, result);
-        r = state ? state_write(cli) : 0;
+        if (state) {
+            r = state_write(cli);
+        }
     } else {
         print_open(cli, NULL, '{');
         print_items(cli, result, NULL);
@@ -464,7 +507,13 @@ int run_export(struct cli *cli)
 
 static const char *cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
 {
-    return !streq(key, "until_ms") ? NULL : get_bool(row, "current") ? "now" : text_time(get_int(row, key), buf);
+    if (!streq(key, "until_ms")) {
+        return NULL;
+    }
+    if (get_bool(row, "current")) {
+        return "now";
+    }
+    return text_time(get_int(row, key), buf);
 }
 
 int run_revisions(struct cli *cli)

@@ -27,9 +27,13 @@ static enum colour colour_of(const struct vipd_value *row)
 {
     const char *severity = get_text_or(row, "severity", "info");
 
-    return get_bool(row, "over") ? COLOUR_GOOD : streq(severity, "critical") ? COLOUR_BAD
-           : streq(severity, "warning")      ? COLOUR_WARN
-                                                   : COLOUR_NONE;
+    if (get_bool(row, "over")) {
+        return COLOUR_GOOD;
+    }
+    if (streq(severity, "critical")) {
+        return COLOUR_BAD;
+    }
+    return streq(severity, "warning") ? COLOUR_WARN : COLOUR_NONE;
 }
 
 static void show_line(struct cli *cli, struct lines *lines, const struct vipd_value *row, const char *text)
@@ -91,7 +95,11 @@ static const struct vipd_value *end_of(const struct vipd_value *row, const struc
     }
     heads = heads && next != NULL && has_text(next, "kind", "move") && has_text(next, "from", get_text(row, "subject")) &&
             (has_text(next, "reason", "crash") || has_text(next, "reason", "drain"));
-    *ret_move = heads ? next : has_text(row, "kind", "move") ? row : NULL;
+    if (heads) {
+        *ret_move = next;
+    } else {
+        *ret_move = has_text(row, "kind", "move") ? row : NULL;
+    }
     for (const struct vipd_value *move = *ret_move; move != NULL; move = vipd_next(move)) {
         next = vipd_next(move);
         if (!goes_on(move, next)) {
@@ -156,7 +164,9 @@ static void show_causes(struct cli *cli, struct lines *lines, const struct vipd_
     }
     for (const struct vipd_value *row = vipd_first(rows), *end; row != NULL; row = end) {
         end = end_of(row, &move);
-        if (n-- > max && max != 0) {
+        bool is_too_old = max != 0 && n > max;
+        n--;
+        if (is_too_old) {
             continue;
         }
         if (move != NULL) {
@@ -269,15 +279,24 @@ int run_events(struct cli *cli)
     uint32_t newest = NEWEST;
     int r = history_limit(cli, &newest);
 
-    r = r != 0 ? r : history_args(cli, &args);
-    if (r == 0 && (has_option(cli, "follow") || cli->watch)) {
+    if (r != 0) {
+        return r;
+    }
+    r = history_args(cli, &args);
+    if (r != 0) {
+        return r;
+    }
+    if (has_option(cli, "follow") || cli->watch) {
         newest = has_option(cli, "since") && !has_option(cli, "limit") ? PAGE_MAX : newest;
-        r = newest <= PAGE_MAX ? follow(cli, args, newest)
-                               : complain(cli, VIPD_USAGE, "vipctl events without --follow shows more", "following begins with %d events at most", PAGE_MAX);
+        if (newest <= PAGE_MAX) {
+            r = follow(cli, args, newest);
+        } else {
+            r = complain(cli, VIPD_USAGE, "vipctl events without --follow shows more", "following begins with %d events at most", PAGE_MAX);
+        }
         vipd_args_free(args);
         return r;
     }
-    r = r != 0 ? r : history_rows(cli, args, !is_json(cli) && !has_option(cli, "limit") ? PAGE_MAX : newest, &reply);
+    r = history_rows(cli, args, !is_json(cli) && !has_option(cli, "limit") ? PAGE_MAX : newest, &reply);
     if (r != 0) {
         return r;
     }

@@ -56,8 +56,14 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     int64_t at_ms = get_int(row, "at_ms");
     char time[TEXT_SIZE];
 
+    if (streq(key, "change")) {
+        return change_of(row, buf);
+    }
+    if (streq(key, "took")) {
+        return took_of(row, buf);
+    }
     if (strncmp(key, "at_", 3) != 0) {
-        return streq(key, "change") ? change_of(row, buf) : streq(key, "took") ? took_of(row, buf) : NULL;
+        return NULL;
     }
     text_time(at_ms, time);
     if (streq(key, "at_ms")) {
@@ -70,9 +76,14 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
 
 void show_history(struct cli *cli, const struct vipd_value *rows, bool of_one)
 {
-    table_show(cli, cli->format == FORMAT_WIDE ? "TIME:at_ms >INDEX:index EVENT:kind OF:subject CHANGE:change REASON:reason TOOK:took BY:who"
-                    : of_one                   ? "TIME:at_day EVENT:kind CHANGE:change REASON:reason TOOK:took BY:who"
-                                               : "TIME:at_s EVENT:kind OF:subject CHANGE:change REASON:reason BY:who", rows, cell);
+    const char *columns = "TIME:at_s EVENT:kind OF:subject CHANGE:change REASON:reason BY:who";
+
+    if (cli->format == FORMAT_WIDE) {
+        columns = "TIME:at_ms >INDEX:index EVENT:kind OF:subject CHANGE:change REASON:reason TOOK:took BY:who";
+    } else if (of_one) {
+        columns = "TIME:at_day EVENT:kind CHANGE:change REASON:reason TOOK:took BY:who";
+    }
+    table_show(cli, columns, rows, cell);
 }
 
 int history_limit(struct cli *cli, uint32_t *ret)
@@ -107,20 +118,31 @@ int history_args(struct cli *cli, struct vipd_args **ret)
 static int check_named(struct cli *cli)
 {
     static const char *const named[][2] = { { "vip", "vip.show" }, { "node", "node.show" }, { "service", "service.show" } };
-    int r = 0;
 
-    for (size_t i = 0; i < LENGTH(named) && r == 0; i++) {
+    for (size_t i = 0; i < LENGTH(named); i++) {
         const char *name = arguments_option(cli, named[i][0]);
-        r = name == NULL ? 0 : cli_know(cli, named[i][1], name);
+        if (name == NULL) {
+            continue;
+        }
+        int err = cli_know(cli, named[i][1], name);
+        if (err != 0) {
+            return err;
+        }
     }
-    return r;
+    return 0;
 }
 
 int history_rows(struct cli *cli, struct vipd_args *args, uint32_t limit, struct vipd_reply **ret)
 {
     int r = cli_list(cli, "history", args, limit, ret);
 
-    return r == 0 && vipd_count(vipd_reply_result(*ret)) == 0 ? check_named(cli) : r;
+    if (r != 0) {
+        return r;
+    }
+    if (vipd_count(vipd_reply_result(*ret)) == 0) {
+        return check_named(cli);
+    }
+    return 0;
 }
 
 /* On standard error: the rows stay as they are. */
@@ -141,8 +163,14 @@ int run_history(struct cli *cli)
     uint32_t limit = LIMIT;
     int r = history_limit(cli, &limit);
 
-    r = r != 0 ? r : history_args(cli, &args);
-    r = r != 0 ? r : history_rows(cli, args, limit, &reply);
+    if (r != 0) {
+        return r;
+    }
+    r = history_args(cli, &args);
+    if (r != 0) {
+        return r;
+    }
+    r = history_rows(cli, args, limit, &reply);
     if (r != 0) {
         return r;
     }

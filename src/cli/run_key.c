@@ -89,12 +89,14 @@ static int ask_all(struct cli *cli, struct holders *holders, const char *op, con
     bool shows = streq(op, "key.show");
 
     FOR_FIRST(holder, holders->node, holders->n) {
-        bool asked = shows || holder->reached; /* --force goes on without it */
-        int r = asked ? ask(cli, holder, op, key) : 0;
+        if (!shows && !holder->reached) {
+            continue; /* --force goes on without it */
+        }
+        int r = ask(cli, holder, op, key);
         if (r < 0) {
             return complain(cli, VIPD_FAILED, "run it again: it goes on where it ended", "the daemon of this host: %s", strerror(-r));
         }
-        if (!shows && asked && !holder->reached) {
+        if (!shows && !holder->reached) {
             return complain(cli, VIPD_FAILED, "every node still accepts the key that the others use; run it again", "%s", holder->trouble);
         }
     }
@@ -124,7 +126,11 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     const struct vipd_value *keys = vipd_get(row, "keys"), *first = vipd_first(keys);
     uint64_t other = get_uint(row, "connections_other_key");
 
-    *ret = streq(key, "trouble") ? COLOUR_BAD : streq(key, "connections") && other > 0 ? COLOUR_WARN : COLOUR_NONE;
+    if (streq(key, "trouble")) {
+        *ret = COLOUR_BAD;
+    } else if (streq(key, "connections") && other > 0) {
+        *ret = COLOUR_WARN;
+    }
     if (streq(key, "uses")) {
         return vipd_text(first, "-");
     }
@@ -176,13 +182,16 @@ static void show_holders(struct cli *cli, const struct holders *holders)
 int run_key_list(struct cli *cli)
 {
     struct holders *holders = calloc(1, sizeof *holders);
-    int r = holders == NULL ? complain(cli, VIPD_FAILED, NULL, "no memory") : look(cli, holders);
 
-    if (r == 0) {
+    if (holders == NULL) {
+        return complain(cli, VIPD_FAILED, NULL, "no memory");
+    }
+    int err = look(cli, holders);
+    if (err == 0) {
         show_holders(cli, holders);
     }
     forget(holders);
-    return r;
+    return err;
 }
 
 /* ----------------------------------------------------------------------------------------------------------- changing */
@@ -276,9 +285,18 @@ static int change(struct cli *cli, struct holders *holders, const char *key)
 {
     int r = ask_all(cli, holders, "key.accept", NULL);
 
-    r = r != 0 ? r : ask_all(cli, holders, "key.use", key);
-    r = r != 0 ? r : renew(cli, holders);
-    return r != 0 ? r : ask_all(cli, holders, "key.drop", NULL);
+    if (r != 0) {
+        return r;
+    }
+    r = ask_all(cli, holders, "key.use", key);
+    if (r != 0) {
+        return r;
+    }
+    r = renew(cli, holders);
+    if (r != 0) {
+        return r;
+    }
+    return ask_all(cli, holders, "key.drop", NULL);
 }
 
 static void advise(struct cli *cli, struct holders *holders, const char *key, bool changed)
@@ -295,26 +313,49 @@ static void advise(struct cli *cli, struct holders *holders, const char *key, bo
     say(cli, *sep == ' ' ? "" : ": a node that starts uses the first one\n");
 }
 
+static int rotate_cluster_key(struct cli *cli, struct holders *holders)
+{
+    char key[ID_SIZE] = "";
+    int err = look(cli, holders);
+
+    if (err != 0) {
+        return err;
+    }
+    err = check_reached(cli, holders);
+    if (err != 0) {
+        return err;
+    }
+    err = choose(cli, holders, key);
+    if (err != 0) {
+        return err;
+    }
+    bool changes = !is_done(holders, key);
+    if (changes && !cli->options.dry_run) {
+        err = change(cli, holders, key);
+        if (err != 0) {
+            return err;
+        }
+    }
+    show_holders(cli, holders);
+    if (is_json(cli)) {
+        return 0;
+    }
+    if (cli->options.dry_run) {
+        say(cli, "\nevery node %s key %s (--dry-run: nothing was changed)\n", changes ? "would use" : "uses", key);
+    } else {
+        advise(cli, holders, key, changes);
+    }
+    return 0;
+}
+
 int run_key_rotate(struct cli *cli)
 {
     struct holders *holders = calloc(1, sizeof *holders);
-    char key[ID_SIZE] = "";
-    int r = holders == NULL ? complain(cli, VIPD_FAILED, NULL, "no memory") : look(cli, holders);
 
-    r = r != 0 ? r : check_reached(cli, holders);
-    r = r != 0 ? r : choose(cli, holders, key);
-    bool changes = r == 0 && !is_done(holders, key);
-    if (changes && !cli->options.dry_run) {
-        r = change(cli, holders, key);
+    if (holders == NULL) {
+        return complain(cli, VIPD_FAILED, NULL, "no memory");
     }
-    if (r == 0) {
-        show_holders(cli, holders);
-    }
-    if (r == 0 && !is_json(cli) && cli->options.dry_run) {
-        say(cli, "\nevery node %s key %s (--dry-run: nothing was changed)\n", changes ? "would use" : "uses", key);
-    } else if (r == 0 && !is_json(cli)) {
-        advise(cli, holders, key, changes);
-    }
+    int err = rotate_cluster_key(cli, holders);
     forget(holders);
-    return r;
+    return err;
 }

@@ -67,14 +67,25 @@ static const char *plan_cell(const struct vipd_value *node, const char *key, cha
     char rows[TEXT_SIZE];
 
     if (streq(key, "moves")) {
-        return away == 0 ? "nothing moves" : where_to(vipd_get(node, "rows"), away, buf);
+        if (away == 0) {
+            return "nothing moves";
+        }
+        return where_to(vipd_get(node, "rows"), away, buf);
     }
     if (!streq(key, "back")) {
         return NULL;
     }
-    bool same = back == away && all_to(vipd_get(node, "back_rows"), get_text(node, "name"));
-    return text_format(buf, TEXT_SIZE, "%.240s%s", get_bool(node, "drained") ? "stays drained, as now" : back == 0 ? "nothing moves back" : same ? "they come back"
-             : where_to(vipd_get(node, "back_rows"), back, rows), get_bool(node, "leader") ? "; leads now" : "");
+    const char *after;
+    if (get_bool(node, "drained")) {
+        after = "stays drained, as now";
+    } else if (back == 0) {
+        after = "nothing moves back";
+    } else if (back == away && all_to(vipd_get(node, "back_rows"), get_text(node, "name"))) {
+        after = "they come back";
+    } else {
+        after = where_to(vipd_get(node, "back_rows"), back, rows);
+    }
+    return text_format(buf, TEXT_SIZE, "%.240s%s", after, get_bool(node, "leader") ? "; leads now" : "");
 }
 
 static void show_plan(struct cli *cli, const struct vipd_value *plan)
@@ -215,11 +226,14 @@ static int go_on(struct cli *cli, const char *op, struct vipd_args *args, struct
     int r = cli_call(cli, op, args, &reply);
 
     cli->options = given;
-    if (r == 0 && cli->options.dry_run) {
+    if (r != 0) {
+        return r;
+    }
+    if (cli->options.dry_run) {
         say_dry_run(cli);
         return 0;
     }
-    return r != 0 ? r : maintenance_go_on(cli, vipd_get(vipd_reply_result(reply), "maintenance"), runner);
+    return maintenance_go_on(cli, vipd_get(vipd_reply_result(reply), "maintenance"), runner);
 }
 
 static int runner_of(struct cli *cli, struct runner *ret)
@@ -236,7 +250,10 @@ static int runner_of(struct cli *cli, struct runner *ret)
     if (cli->n_args > RUNNER_WORDS_MAX) {
         return complain(cli, VIPD_USAGE, "put it into a script", "the command has more than %d words", RUNNER_WORDS_MAX);
     }
-    return random_id(&ret->id) ? 0 : complain(cli, VIPD_FAILED, NULL, "no random numbers: %s", strerror(errno));
+    if (!random_id(&ret->id)) {
+        return complain(cli, VIPD_FAILED, NULL, "no random numbers: %s", strerror(errno));
+    }
+    return 0;
 }
 
 int run_maintenance_run(struct cli *cli)
@@ -245,10 +262,22 @@ int run_maintenance_run(struct cli *cli)
     uint64_t settle_ms = 0, drain_ms = 0, return_ms = 0;
     int r = runner_of(cli, &runner);
 
-    r = r != 0 ? r : time_option(cli, "settle", SETTLE_MS, &settle_ms);
-    r = r != 0 ? r : time_option(cli, "drain-timeout", DRAIN_MS, &drain_ms);
-    r = r != 0 ? r : time_option(cli, "return-timeout", RETURN_MS, &return_ms);
-    r = r != 0 ? r : maintenance_plan(cli);
+    if (r != 0) {
+        return r;
+    }
+    r = time_option(cli, "settle", SETTLE_MS, &settle_ms);
+    if (r != 0) {
+        return r;
+    }
+    r = time_option(cli, "drain-timeout", DRAIN_MS, &drain_ms);
+    if (r != 0) {
+        return r;
+    }
+    r = time_option(cli, "return-timeout", RETURN_MS, &return_ms);
+    if (r != 0) {
+        return r;
+    }
+    r = maintenance_plan(cli);
     if (r != 0 || cli->options.dry_run) {
         return r;
     }
@@ -276,7 +305,10 @@ static const char **kept_words(const struct vipd_value *row, int *ret_n)
     const char **list = calloc(vipd_count(words) + 1, sizeof list[0]);
 
     *ret_n = 0;
-    for (const struct vipd_value *word = vipd_first(words); word != NULL && list != NULL; word = vipd_next(word)) {
+    if (list == NULL) {
+        return NULL;
+    }
+    FOR_EACH (word, words) {
         list[(*ret_n)++] = vipd_text(word, "");
     }
     return list;
@@ -298,15 +330,23 @@ static int judge_command(struct cli *cli, const struct vipd_value *row, const ch
         for (int i = 0; same && i < n; i++) {
             same = streq(cli->args[i], kept[i]);
         }
-        return same ? 0
-                    : complain(cli, VIPD_USAGE, "to run another one, abort this maintenance and begin a new one",
-                               "the command of this maintenance is another one: %s", progress_command(row, text, sizeof text));
+        if (!same) {
+            return complain(cli, VIPD_USAGE, "to run another one, abort this maintenance and begin a new one",
+                            "the command of this maintenance is another one: %s", progress_command(row, text, sizeof text));
+        }
+        return 0;
     }
     if (cli->options.force) {
         return 0;
     }
     if (sscanf(who, "uid %u ", &uid) == 1 && uid == (unsigned)geteuid()) {
-        return cli->options.dry_run || agreed(cli, PHRASE("Go on with the command \"%s\"?", progress_command(row, text, sizeof text))) ? 0 : complain(cli, VIPD_FAILED, NULL, "nothing was resumed");
+        if (cli->options.dry_run) {
+            return 0;
+        }
+        if (!agreed(cli, PHRASE("Go on with the command \"%s\"?", progress_command(row, text, sizeof text)))) {
+            return complain(cli, VIPD_FAILED, NULL, "nothing was resumed");
+        }
+        return 0;
     }
     return complain(cli, VIPD_UNSAFE, "if that is what you want to run, repeat it behind vipctl maintenance resume --",
                     "it was begun by %s, with the command: %s", who, progress_command(row, text, sizeof text));
@@ -318,10 +358,13 @@ int run_maintenance_resume(struct cli *cli)
     AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = runner_of(cli, &runner);
 
-    if (r == 0 && has_option(cli, "retry") && has_option(cli, "done")) {
+    if (r != 0) {
+        return r;
+    }
+    if (has_option(cli, "retry") && has_option(cli, "done")) {
         return complain(cli, VIPD_USAGE, "--retry runs the command again, --done takes it as done", "--retry and --done exclude each other");
     }
-    r = r != 0 ? r : cli_call(cli, "maintenance.show", NULL, &reply);
+    r = cli_call(cli, "maintenance.show", NULL, &reply);
     if (r != 0) {
         return r;
     }
@@ -334,7 +377,13 @@ int run_maintenance_resume(struct cli *cli)
         r = judge_command(cli, row, words, runner.n_words);
     }
     if (r == 0) {
-        struct vipd_args *args = args_texts("again", has_option(cli, "retry") ? "retry" : has_option(cli, "done") ? "done" : NULL, NULL);
+        const char *again = NULL;
+        if (has_option(cli, "retry")) {
+            again = "retry";
+        } else if (has_option(cli, "done")) {
+            again = "done";
+        }
+        struct vipd_args *args = args_texts("again", again, NULL);
 
         runner.words = words;
         args_int(args, "run", get_uint(row, "run"));
@@ -406,10 +455,13 @@ static int status_once(struct cli *cli, struct progress *progress, bool *ret_ove
 
 int run_maintenance_status(struct cli *cli)
 {
-    struct progress *progress = cli->watch && !is_json(cli) ? progress_open(cli) : NULL;
+    struct progress *progress = NULL;
     bool over = true;
-    int r = status_once(cli, progress, &over);
 
+    if (cli->watch && !is_json(cli)) {
+        progress = progress_open(cli);
+    }
+    int r = status_once(cli, progress, &over);
     while (r == 0 && !over && cli->watch) {
         fflush(cli->out);
         (void)poll(NULL, 0, is_json(cli) ? 1000 : LOOK_MS);

@@ -145,7 +145,10 @@ static void show_reached(struct metrics *metrics, const struct vipd_value *rows,
 static void show_backends(struct metrics *metrics, const struct vipd_value *rows, const char *node, const char *key)
 {
     FOR_EACH (row, rows) {
-        FOR_EACH (at, has_text(row, "node", node) ? vipd_get(row, "backends") : NULL) {
+        if (!has_text(row, "node", node)) {
+            continue;
+        }
+        FOR_EACH (at, vipd_get(row, "backends")) {
             struct label labels[] = { { "service", get_text(row, "name") }, { "backend", BACKEND(at) } };
             sample_of(metrics, labels, 2,
                       streq(key, "state") ? !has_text(at, key, "down") : get_uint(at, key));
@@ -233,7 +236,10 @@ static void show_histogram(struct metrics *metrics, const struct vipd_value *sam
 
     FOR_EACH (each, samples) {
         const struct vipd_value *le = vipd_get(each, "le_us");
-        struct label label = { "le", le != NULL ? seconds(vipd_uint(le, 0), bound) : "+Inf" };
+        struct label label = { "le", "+Inf" };
+        if (le != NULL) {
+            label.value = seconds(vipd_uint(le, 0), bound);
+        }
         TEXT_PRINT(text, "%ju", get_uint(each, "value"));
         write_sample(metrics, "_bucket", &label, 1, text);
         if (le == NULL) {
@@ -305,7 +311,9 @@ int run_metrics(struct cli *cli)
 
     cli->quiet = true;
     int r = cli_try(cli, "daemon", &own);
-    r = r == 0 && own != NULL ? cli_call(cli, "status", NULL, &status) : r;
+    if (r == 0 && own != NULL) {
+        r = cli_call(cli, "status", NULL, &status);
+    }
     cli->quiet = false;
     bool outside = r == VIPD_NO_QUORUM || (status != NULL && get_uint(vipd_reply_result(status), "index") == 0);
     if (outside) { /* it runs, and has not joined its cluster yet */

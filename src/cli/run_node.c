@@ -24,10 +24,16 @@ static bool are_mixed(const struct vipd_value *rows)
 
 static const char *cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
 {
-    return streq(key, "role")                                      ? role_of(row)
-           : streq(key, "leader")                                  ? (get_bool(row, key) ? key : "")
-           : streq(key, "lease_ms") && get_uint(row, key) == 0     ? "-"
-                                                                   : NULL;
+    if (streq(key, "role")) {
+        return role_of(row);
+    }
+    if (streq(key, "leader")) {
+        return get_bool(row, key) ? "leader" : "";
+    }
+    if (streq(key, "lease_ms") && get_uint(row, key) == 0) {
+        return "-";
+    }
+    return NULL;
 }
 
 #define COLUMNS "NODE:name STATUS:status ROLE:role LEADER:leader >SINCE:since_ms:- >VIPS:vips ADDRESS:address"
@@ -51,10 +57,15 @@ int run_node_list(struct cli *cli)
     AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_list(cli, "node.list", NULL, 0, &reply);
 
-    if (r == 0) {
-        is_json(cli) ? print_rows(cli, vipd_reply_result(reply)) : show_nodes(cli, vipd_reply_result(reply), NULL, UINT32_MAX);
+    if (r != 0) {
+        return r;
     }
-    return r;
+    if (is_json(cli)) {
+        print_rows(cli, vipd_reply_result(reply));
+    } else {
+        show_nodes(cli, vipd_reply_result(reply), NULL, UINT32_MAX);
+    }
+    return 0;
 }
 
 static const char *field(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
@@ -68,8 +79,10 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
         snprintf(buf, TEXT_SIZE, "%s %.60s (%.60s)", streq(membership, "cleared") ? "out of service, since" : membership, AGO(since_ms), TIME(since_ms));
     } else if (streq(key, "vips")) {
         snprintf(buf, TEXT_SIZE, "%ju held, %ju owned", get_uint(row, "vips"), get_uint(row, "owns"));
+    } else if (streq(key, "version") && has_text(row, key, "")) {
+        return "not known yet";
     } else {
-        return streq(key, "version") && has_text(row, key, "") ? "not known yet" : cell(row, key, buf, ret);
+        return cell(row, key, buf, ret);
     }
     return buf;
 }
@@ -80,7 +93,8 @@ static void show_node(struct cli *cli, const struct vipd_value *row)
 
     fields_show(cli, "name:name id:id address:address role:role status:status why:why membership:membership lease:lease_ms vips:vips version:version", row, field);
     FOR_EACH (link, vipd_get(row, "links")) {
-        say(cli, "%-12s%s %s %s\n", "interface", get_text(link, "name"), heard ? get_bool(link, "up") ? "up" : "down" : "(not known now)", JOIN(vipd_get(link, "addresses")));
+        const char *state = get_bool(link, "up") ? "up" : "down";
+        say(cli, "%-12s%s %s %s\n", "interface", get_text(link, "name"), heard ? state : "(not known now)", JOIN(vipd_get(link, "addresses")));
     }
 }
 

@@ -23,7 +23,7 @@ static void show_setting(struct cli *cli, const struct vipd_value *part, const s
         return;
     }
     TEXT_PRINT(name, "%s.%.*s", vipd_key(part), (int)(unit != NULL ? (size_t)(unit - key) : strlen(key)), key);
-    for (char *at = name; (at = strchr(at, '_')) != NULL;) {
+    for (char *at = strchr(name, '_'); at != NULL; at = strchr(at, '_')) {
         *at = '-';
     }
     if (vipd_type(item) == VIPD_TEXT) {
@@ -117,12 +117,30 @@ const char *setting_name(unsigned i)
 static const char *const MAPS[] = { "announce", "hold_down", "voters", "timing", "bgp" };
 #define SETTINGS_N (LENGTH(settings))
 
-static bool setting_value(enum setting_kind kind, const char *text, uint64_t *ret)
+/* Converts the text of a setting to the value for the request. A text that is not a valid number is sent as it is, and the
+ * daemon reports the error. */
+static struct vipd_value *build_setting_value(struct vipd_args *args, enum setting_kind kind, const char *text)
 {
-    if (kind == SETTING_FAILBACK) {
-        return arguments_failback(text, ret);
+    uint64_t number = 0;
+    bool is_number = false;
+
+    switch (kind) {
+    case SETTING_COUNT:
+        is_number = arguments_number(text, UINT32_MAX, &number);
+        break;
+    case SETTING_DURATION:
+        is_number = arguments_duration(text, 86400000, &number);
+        break;
+    case SETTING_FAILBACK:
+        is_number = arguments_failback(text, &number);
+        break;
+    case SETTING_WORD:
+        break;
     }
-    return kind == SETTING_COUNT ? arguments_number(text, UINT32_MAX, ret) : arguments_duration(text, 86400000, ret);
+    if (!is_number) {
+        return vipd_new_text(args, text);
+    }
+    return vipd_new_int(args, (int64_t)number);
 }
 
 /* "announce.count=5" as {key: 5}, into the map that it belongs to. */
@@ -135,7 +153,6 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
     for (size_t i = 0; i < SETTINGS_N; i++) {
         const struct setting *setting = &settings[i];
         const char *value = equals == NULL ? "" : equals + 1;
-        uint64_t number;
 
         names[i] = setting->name;
         if (strlen(setting->name) != n || strncmp(setting->name, word, n) != 0) {
@@ -145,11 +162,7 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
         for (size_t m = 0; m < LENGTH(MAPS); m++) {
             into = setting->map != NULL && streq(setting->map, MAPS[m]) ? maps[m] : into;
         }
-        if (setting->kind == SETTING_WORD) {
-            vipd_put(args, into, setting->key, vipd_new_text(args, value));
-            return 0;
-        }
-        vipd_put(args, into, setting->key, setting_value(setting->kind, value, &number) ? vipd_new_int(args, (int64_t)number) : vipd_new_text(args, value));
+        vipd_put(args, into, setting->key, build_setting_value(args, setting->kind, value));
         return 0;
     }
     char name[128];

@@ -69,7 +69,10 @@ static void show_change(struct cli *cli, struct vipd_reply *reply, const char *d
     FOR_EACH (row, rows) {
         show_changed(cli, row, is_unchanged(result, get_text(row, "name")) ? SO_ALREADY : done);
     }
-    for (int i = 0; vipd_count(rows) == 0 && i < n; i++) {
+    if (vipd_count(rows) > 0) {
+        return;
+    }
+    for (int i = 0; i < n; i++) {
         say(cli, "%s: %s\n", names[i], done);
     }
 }
@@ -203,11 +206,16 @@ static bool move_together(struct cli *cli, const char *const *names, int n, stru
     int r = cli_ask(cli, "vip.move", args, ret);
     enum vipd_code code = r < 0 ? VIPD_FAILED : vipd_reply_code(*ret);
     bool answered = r == 0 && code != VIPD_TIMEOUT && code != VIPD_NO_QUORUM;
-    *ret_r = answered ? 0 : cli_failed(cli, r, *ret);
-    if (answered && code != VIPD_DONE) {
-        vipd_reply_free(*ret);
+    if (!answered) {
+        *ret_r = cli_failed(cli, r, *ret);
+        return false;
     }
-    return answered && code == VIPD_DONE;
+    *ret_r = 0;
+    if (code != VIPD_DONE) {
+        vipd_reply_free(*ret);
+        return false;
+    }
+    return true;
 }
 
 /* Moves the next VIPs, from the at-th on: as many as go by one request. That is refused where something stands against one of them, or its way
@@ -219,9 +227,15 @@ static int move_some(struct cli *cli, struct moving *moving, int at, struct vipd
     int left = cli->n_args - at, some = alone ? 1 : MIN(left, moving->most), r = 0;
 
     for (;; some /= 2) {
-        r = some < cli->n_args && !moving->known ? cli_know_all(cli, "vip.show") : 0;
-        moving->known |= some < cli->n_args;
-        if (r != 0 || some == 1 || move_together(cli, cli->args + at, some, &replies[n], &r) || r != 0) {
+        if (some < cli->n_args && !moving->known) {
+            moving->known = true;
+            r = cli_know_all(cli, "vip.show");
+        }
+        if (r != 0 || some == 1) {
+            break;
+        }
+        bool moved = move_together(cli, cli->args + at, some, &replies[n], &r);
+        if (moved || r != 0) {
             break;
         }
     }
@@ -244,8 +258,15 @@ static int each(struct cli *cli, const char *op, const char *done,
     struct vipd_reply **replies = calloc((size_t)cli->n_args + 1, sizeof *replies);
     struct moving moving = { .most = VIPD_VIPS_MAX };
     bool moves = streq(op, "vip.move");
-    int r = replies == NULL ? complain(cli, VIPD_FAILED, NULL, "no memory") : moves ? 0 : cli_know_all(cli, "vip.show"), n = 0;
+    int r = 0;
+    int n = 0;
 
+    if (replies == NULL) {
+        return complain(cli, VIPD_FAILED, NULL, "no memory");
+    }
+    if (!moves) {
+        r = cli_know_all(cli, "vip.show");
+    }
     for (int i = 0, some = 1; i < cli->n_args && r == 0; i += some) {
         if (moves) {
             r = move_some(cli, &moving, i, replies, n, &some);
@@ -283,8 +304,12 @@ static void show_announced(struct cli *cli, struct vipd_reply *reply, const char
         print_map(cli, result, NULL);
         return;
     }
-    say(cli, "%s: %s %s\n", names[0], get_text(row, "owner"),
-           cli->options.dry_run ? "would announce it" : changed ? done : "is announcing it already");
+    if (cli->options.dry_run) {
+        done = "would announce it";
+    } else if (!changed) {
+        done = "is announcing it already";
+    }
+    say(cli, "%s: %s %s\n", names[0], get_text(row, "owner"), done);
 }
 
 /* Answered when it has been done; so nothing is left to be waited for. */
@@ -297,13 +322,17 @@ int run_vip_announce(struct cli *cli)
 static int set_able(struct cli *cli, const char *op, const char *done)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    int r = cli->n_args > 1 ? cli_call(cli, "version", NULL, &reply) : 0;
 
-    if (r != 0) {
-        return r;
+    if (cli->n_args > 1) {
+        int err = cli_call(cli, "version", NULL, &reply);
+        if (err != 0) {
+            return err;
+        }
     }
-    bool many = get_uint(result_of(reply), "format") >= 2;
-    return many ? change_many(cli, op, done, args_for) : each(cli, op, done, show_change);
+    if (get_uint(result_of(reply), "format") >= 2) {
+        return change_many(cli, op, done, args_for);
+    }
+    return each(cli, op, done, show_change);
 }
 
 int run_vip_enable(struct cli *cli)

@@ -43,9 +43,13 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
     if (streq(key, "foreign") && foreign != NULL) {
         return text_format(buf, TEXT_SIZE, "%.63s, %.63s%s%.60s", get_text(foreign, "mac"), get_text(foreign, "outcome"), since_ms != 0 ? " " : "", since_ms != 0 ? ago : "");
     }
-    return streq(key, "nodes") && vipd_get(row, key) == NULL                     ? "all"
-           : streq(key, "reset_connections") && vipd_type(vipd_get(row, key)) == VIPD_BOOL && !get_bool(row, key) ? "not reset on a planned move"
-                                                                                 : NULL;
+    if (streq(key, "nodes") && vipd_get(row, key) == NULL) {
+        return "all";
+    }
+    if (streq(key, "reset_connections") && vipd_type(vipd_get(row, key)) == VIPD_BOOL && !get_bool(row, key)) {
+        return "not reset on a planned move";
+    }
+    return NULL;
 }
 
 /* The attributes that are not the default, but for those that have lines of their own. Scripts know some by other words than their names. */
@@ -54,8 +58,15 @@ static void show_attributes(struct cli *cli, const struct vipd_value *row)
     struct vipd_attribute attribute;
 
     for (unsigned i = 0; vipd_attribute(i, &attribute); i++) {
-        const char *key = attribute.key, *label = streq(key, "apart_from") ? "apart_from" : streq(key, "pinned") ? "pinned_to"
-                                                  : streq(key, "reset_connections") ? "connections" : attribute.name;
+        const char *key = attribute.key;
+        const char *label = attribute.name;
+        if (streq(key, "apart_from")) {
+            label = "apart_from";
+        } else if (streq(key, "pinned")) {
+            label = "pinned_to";
+        } else if (streq(key, "reset_connections")) {
+            label = "connections";
+        }
         if (vipd_get(row, key) != NULL && !streq(key, "name") && !streq(key, "dev") && !streq(key, "enabled") && !streq(key, "hooks")) {
             fields_show(cli, PHRASE("%s:%s", label, key), row, field);
         }

@@ -28,7 +28,13 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     bool chosen = get_bool(row, "chosen");
 
     *ret = streq(key, "mark") && chosen ? COLOUR_GOOD : COLOUR_NONE;
-    return !streq(key, "mark") ? NULL : get_bool(row, "owner") ? "owner" : chosen ? "chosen" : "";
+    if (!streq(key, "mark")) {
+        return NULL;
+    }
+    if (get_bool(row, "owner")) {
+        return "owner";
+    }
+    return chosen ? "chosen" : "";
 }
 
 static void explain_vip(struct cli *cli, const struct vipd_value *result)
@@ -57,10 +63,13 @@ static void explain_vip(struct cli *cli, const struct vipd_value *result)
     const struct vipd_value *failback = vipd_get(result, "failback");
     if (failback != NULL) {
         const char *of = get_text_or(failback, "of", "cluster");
-        say(cli, "failback: %s (%s)\n", get_text(failback, "mode"),
-               streq(of, "vip")     ? "its own"
-               : streq(of, "group") ? "its group's"
-                                          : "the cluster's setting");
+        const char *origin = "the cluster's setting";
+        if (streq(of, "vip")) {
+            origin = "its own";
+        } else if (streq(of, "group")) {
+            origin = "its group's";
+        }
+        say(cli, "failback: %s (%s)\n", get_text(failback, "mode"), origin);
     }
     say(cli, "\n");
     const struct vipd_value *nodes = vipd_get(result, "nodes");
@@ -125,10 +134,16 @@ static void explain_node(struct cli *cli, const struct vipd_value *result)
 
 int run_explain(struct cli *cli)
 {
-    bool vip = streq(cli->args[0], "vip");
+    const char *kind = cli->args[0];
 
-    return streq(cli->args[0], "service") ? run_explain_service(cli)
-                                          : cli_show(cli, "explain", args_texts(cli->args[0], cli->args[1], NULL), vip ? explain_vip : explain_node);
+    if (streq(kind, "service")) {
+        return run_explain_service(cli);
+    }
+    struct vipd_args *args = args_texts(kind, cli->args[1], NULL);
+    if (streq(kind, "vip")) {
+        return cli_show(cli, "explain", args, explain_vip);
+    }
+    return cli_show(cli, "explain", args, explain_node);
 }
 
 /* ------------------------------------------------------------------------------------------------------------ plan */

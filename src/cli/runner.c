@@ -53,8 +53,11 @@ static struct vipd_reply *ask(struct running *r, const char *op, struct vipd_arg
 {
     const struct vipd_options options = { .timeout_ms = CALL_MS };
     struct vipd_reply *reply = NULL;
-    int error = r->client != NULL ? 0 : vipd_client_open(r->runner->socket, &r->client);
+    int error = 0;
 
+    if (r->client == NULL) {
+        error = vipd_client_open(r->runner->socket, &r->client);
+    }
     if (error == 0) {
         error = vipd_call(r->client, op, args, &options, &reply);
     }
@@ -82,11 +85,16 @@ static void on_pause(int number)
 /* False: it is to be paused, and nobody has heard it yet. */
 static bool ask_pause(struct running *r)
 {
-    struct vipd_reply *reply = is_to_pause ? ask(r, "maintenance.pause", arguments(r, false)) : NULL;
-
-    is_to_pause = is_to_pause && reply == NULL;
+    if (!is_to_pause) {
+        return true;
+    }
+    struct vipd_reply *reply = ask(r, "maintenance.pause", arguments(r, false));
+    if (reply == NULL) {
+        return false;
+    }
+    is_to_pause = 0;
     vipd_reply_free(reply);
-    return !is_to_pause;
+    return true;
 }
 
 static void beat(struct running *r)
@@ -168,7 +176,10 @@ static char *filled(const struct running *r, const char *word)
             fputc(*word++, to);
         }
     }
-    return fclose(to) == 0 ? text : NULL;
+    if (fclose(to) != 0) {
+        return NULL;
+    }
+    return text;
 }
 
 __attribute__((noreturn)) static void become(const struct running *r, int out)
@@ -182,8 +193,10 @@ __attribute__((noreturn)) static void become(const struct running *r, int out)
     setpgid(0, 0);
     signal(SIGPIPE, SIG_DFL);
     signal(SIGHUP, SIG_DFL);
-    if (null < 0 || dup2(null, 0) < 0 || dup2(out, 1) < 0 || dup2(out, 2) < 0 || setenv("VIPD_NODE", r->node, 1) != 0 ||
-        setenv("VIPD_ADDRESS", r->address, 1) != 0) {
+    if (null < 0 || dup2(null, 0) < 0 || dup2(out, 1) < 0 || dup2(out, 2) < 0) {
+        _exit(126);
+    }
+    if (setenv("VIPD_NODE", r->node, 1) != 0 || setenv("VIPD_ADDRESS", r->address, 1) != 0) {
         _exit(126);
     }
     execvp(words[0], words);
@@ -203,12 +216,17 @@ pid_t fork_with_pipe(int *ret_fd)
     pid_t pid = fork();
     int error = errno;
 
-    close(ends[pid != 0]);
+    if (pid == 0) {
+        close(ends[0]);
+        *ret_fd = ends[1];
+        return 0;
+    }
+    close(ends[1]);
     if (pid < 0) {
         close(ends[0]);
         return -error;
     }
-    *ret_fd = ends[pid == 0];
+    *ret_fd = ends[0];
     return pid;
 }
 
@@ -224,7 +242,9 @@ static int await(struct running *r, pid_t pid, int fd, bool *ret_late)
     while (waitpid(pid, &status, WNOHANG) == 0) {
         struct pollfd at = { .fd = more ? fd : -1, .events = POLLIN };
         (void)poll(&at, 1, LOOK_MS / 2);
-        more = more && read_output(r, fd);
+        if (more) {
+            more = read_output(r, fd);
+        }
         if (now_ms() >= due) {
             kill(-pid, *ret_late ? SIGKILL : SIGTERM);
             *ret_late = true;

@@ -44,6 +44,7 @@ bool colours(void)
 }
 
 static const char *const escapes[] = { "", "\033[32m", "\033[33m", "\033[31m", "\033[2m" };
+_Static_assert(LENGTH(escapes) == COLOUR_FAINT + 1, "every colour has an escape sequence");
 
 const char *coloured(const char *text, enum colour colour, char *buf, size_t size)
 {
@@ -101,7 +102,7 @@ static size_t read_column(char *text, struct column *ret)
     *ret = (struct column){ .width = len };
     (void)sscanf(text + signs + len, ":%23[^:]:%15s", ret->key, ret->otherwise);
     text[signs + len] = '\0';
-    for (char *at = text; (at = strchr(at, '_')) != NULL;) {
+    for (char *at = strchr(text, '_'); at != NULL; at = strchr(at, '_')) {
         *at = ' ';
     }
     return signs;
@@ -110,8 +111,13 @@ static size_t read_column(char *text, struct column *ret)
 static const char *read_cell(const struct column *column, const struct vipd_value *row, cell_text *text, char buf[TEXT_SIZE], enum colour *ret)
 {
     *ret = COLOUR_NONE;
-    const char *cell = text != NULL ? text(row, column->key, buf, ret) : NULL;
-    cell = cell != NULL ? cell : text_of(vipd_get(row, column->key), column->key, buf, ret);
+    const char *cell = NULL;
+    if (text != NULL) {
+        cell = text(row, column->key, buf, ret);
+    }
+    if (cell == NULL) {
+        cell = text_of(vipd_get(row, column->key), column->key, buf, ret);
+    }
     return cell != NULL ? cell : column->otherwise;
 }
 
@@ -149,7 +155,9 @@ struct table *table_open(struct cli *cli, const char *columns, const struct vipd
         struct column *column = &table->columns[table->n];
         size_t signs = read_column(name, column);
         if ((memchr(name, '+', signs) == NULL || cli->format == FORMAT_WIDE) && (memchr(name, '?', signs) == NULL || any_has(rows, column->key))) {
-            must(scols_table_new_column(table->table, name + signs, 0, name[0] == '>' ? SCOLS_FL_RIGHT : 0) != NULL && ++table->n < COLUMNS_MAX);
+            must(scols_table_new_column(table->table, name + signs, 0, name[0] == '>' ? SCOLS_FL_RIGHT : 0) != NULL);
+            table->n++;
+            must(table->n < COLUMNS_MAX);
         }
     }
     free(copy);
@@ -169,7 +177,11 @@ void table_row(struct table *table, const struct vipd_value *row)
         const char *text = read_cell(column, row, table->text, buf, &colour);
 
         column->width = text_width(text) > column->width ? text_width(text) : column->width;
-        must(cell != NULL && scols_cell_set_data(cell, text) == 0 && (colour == COLOUR_NONE || !colours() || scols_cell_set_color(cell, escapes[colour]) == 0));
+        must(cell != NULL);
+        must(scols_cell_set_data(cell, text) == 0);
+        if (colour != COLOUR_NONE && colours()) {
+            must(scols_cell_set_color(cell, escapes[colour]) == 0);
+        }
     }
 }
 
@@ -198,7 +210,8 @@ static void fill(struct table *table, size_t room)
     struct libscols_column *last = scols_table_get_column(table->table, table->n - 1);
 
     scols_column_set_flags(last, scols_column_get_flags(last) | SCOLS_FL_WRAP);
-    must(scols_column_set_safechars(last, "\n") == 0 && scols_column_set_wrapfunc(last, scols_wrapnl_chunksize, scols_wrapnl_nextchunk, NULL) == 0);
+    must(scols_column_set_safechars(last, "\n") == 0);
+    must(scols_column_set_wrapfunc(last, scols_wrapnl_chunksize, scols_wrapnl_nextchunk, NULL) == 0);
     for (size_t row = 0; row < scols_table_get_nlines(table->table); row++) {
         char *text = NULL;
         size_t size = 0;

@@ -46,7 +46,8 @@ const char *text_ago(int64_t ms, char buf[TEXT_SIZE])
 
 const char *text_time(int64_t ms, char buf[TEXT_SIZE])
 {
-    return clock_format(ms, "%F %T", buf)[0] != '\0' ? buf : "-";
+    clock_format(ms, "%F %T", buf);
+    return buf[0] != '\0' ? buf : "-";
 }
 
 const char *text_duration(uint64_t ms, char buf[TEXT_SIZE])
@@ -258,13 +259,26 @@ static bool zone_of(const char *text, bool *ret_given, int *ret_east_s)
     if (*text == '\0' || strcasecmp(text, "Z") == 0 || streq(text, "UTC") || streq(text, "GMT")) {
         return true;
     }
-    int hours = *text == '+' || *text == '-' ? two_digits(text + 1) : -1;
-    const char *rest = hours < 0 ? text : text + 3;
-    bool whole = *rest == '\0'; /* +01 */
-    rest += *rest == ':';
-    int minutes = whole ? 0 : two_digits(rest);
-    if (hours < 0 || hours > 14 || minutes < 0 || minutes > 59 || (!whole && rest[2] != '\0')) {
+    if (*text != '+' && *text != '-') {
         return false;
+    }
+    int hours = two_digits(text + 1);
+    if (hours < 0 || hours > 14) {
+        return false;
+    }
+    const char *rest = text + 3;
+    int minutes = 0;
+    if (*rest != '\0') {
+        if (*rest == ':') {
+            rest++;
+        }
+        minutes = two_digits(rest);
+        if (minutes < 0 || minutes > 59) {
+            return false;
+        }
+        if (rest[2] != '\0') {
+            return false;
+        }
     }
     *ret_east_s = (hours * 3600 + minutes * 60) * (*text == '-' ? -1 : 1);
     return true;
@@ -274,8 +288,13 @@ static bool zone_of(const char *text, bool *ret_given, int *ret_east_s)
 static bool unix_of(struct tm tm, bool zoned, int east_s, int64_t *ret_ms)
 {
     int day = tm.tm_mday;
-    time_t seconds = zoned ? timegm(&tm) - east_s : mktime(&tm);
+    time_t seconds;
 
+    if (zoned) {
+        seconds = timegm(&tm) - east_s;
+    } else {
+        seconds = mktime(&tm);
+    }
     *ret_ms = (int64_t)seconds * 1000;
     return tm.tm_mday == day;
 }
@@ -377,5 +396,8 @@ bool text_since(const char *text, int64_t *ret_ms)
         *ret_ms = days_ago(now / 1000, text[0] == 'y', &midnight);
         return true;
     }
-    return clock_of(text, now / 1000, ret_ms) || date_of(text, ret_ms);
+    if (clock_of(text, now / 1000, ret_ms)) {
+        return true;
+    }
+    return date_of(text, ret_ms);
 }
