@@ -103,7 +103,7 @@ static int refuse(struct cli *cli, int argc, char **argv, const char *format, ..
     va_list args;
 
     if (!cli->quiet) {
-        lines = words_nearest(argc, argv);
+        lines = words_suggest_command_lines(argc, argv);
     }
     va_start(args, format);
     vsnprintf(why, sizeof why, format, args);
@@ -198,8 +198,8 @@ static int read_option(struct cli *cli, int argc, char **argv, int *at)
     const struct option_spec *option = arguments_spec(cli->command, name, len, is_long ? 0 : name[0]);
     const char *value = find_attached_value(name + len, is_long);
 
-    if (option == NULL && words_format(word) != NULL) {
-        return set_format(cli, words_format(word));
+    if (option == NULL && words_find_output_format(word) != NULL) {
+        return set_format(cli, words_find_output_format(word));
     }
     if (option == NULL) {
         return refuse(cli, argc, argv, "%s%s has no option %.*s", cli->command != NULL ? "vipctl " : "vipctl", cli->command != NULL ? cli->command->words : "",
@@ -264,8 +264,8 @@ static const char *get_format_argument(int argc, char **argv, int i)
 {
     const char *word = argv[i];
 
-    if (words_format(word) != NULL) {
-        return words_format(word);
+    if (words_find_output_format(word) != NULL) {
+        return words_find_output_format(word);
     }
     if (strncmp(word, "--output=", strlen("--output=")) == 0) {
         return word + strlen("--output=");
@@ -304,7 +304,7 @@ static int read_all(struct cli *cli, int argc, char **argv, int skip)
             if (r != 0) {
                 return r;
             }
-        } else if (!ended && words_has_dash(argv[at])) {
+        } else if (!ended && words_has_unicode_dash(argv[at])) {
             return refuse(cli, argc, argv, "%s begins with another character than -", argv[at]);
         } else if (skip > 0) {
             skip--;
@@ -320,15 +320,15 @@ int arguments_read(struct cli *cli, int argc, char **argv)
 {
     int at = 1, own = 0;
 
-    argc = arguments_join_parts(argc, argv);
-    secret_cover(argc, argv);
+    argc = arguments_merge_wrapped_invitation(argc, argv);
+    secret_hide_arguments(argc, argv);
     find_format(cli, argc, argv);
     const char *first = arguments_word(argc, argv, &at);
     const char *second = NULL;
     cli->command = NULL;
     if (first != NULL) {
         second = arguments_word(argc, argv, &at);
-        cli->command = words_command(first, second, &own);
+        cli->command = words_find_command(first, second, &own);
     }
     if (cli->command == NULL && first != NULL && (second != NULL || !arguments_is_group(first))) {
         bool group = second != NULL && arguments_is_group(first);

@@ -151,18 +151,18 @@ const struct option_spec *arguments_spec(const struct command *command, const ch
 /* Whether a global option means something to the command; NULL: to any. */
 bool arguments_suits(const struct option_spec *option, const struct command *command);
 /* secret.c. Passwords in the arguments are covered where `ps` reads them; argv then has copies. */
-void secret_cover(int argc, char **argv);
+void secret_hide_arguments(int argc, char **argv);
 #define SECRET_SIZE 4096
 struct secret
 {
     const char *what, *mark, *hint; /* "invitation"; each has the mark; where they come from */
 };
 /* The word itself, a file that has it, or - and NULL: standard input. 0, or an exit code after the complaint. */
-int secret_take(struct cli *cli, const struct secret *secret, const char *word, char ret[SECRET_SIZE]);
+int secret_read_argument(struct cli *cli, const struct secret *secret, const char *word, char ret[SECRET_SIZE]);
 /* After a password was printed: a warning where that is a file that others can read. */
-void secret_printed(const char *what);
+void secret_warn_if_output_is_readable(const char *what);
 /* run_join.c. Puts the parts of an invitation together, and says so; the new argc. */
-int arguments_join_parts(int argc, char **argv);
+int arguments_merge_wrapped_invitation(int argc, char **argv);
 /* options.c. Value of one of the command's own options, the last one given; NULL. A flag: "". */
 const char *arguments_option(struct cli *cli, const char *name);
 #define has_option(cli, name) (arguments_option(cli, name) != NULL)
@@ -176,23 +176,23 @@ bool arguments_item(const char **at, char *word, size_t size);
 ssize_t read_whole(const char *path, char *ret, size_t size);
 /* host_files.c: a file that is new, whole and durable; nothing is overwritten. 0, or an exit code after the complaint. owner: NULL for this user. */
 struct passwd;
-int write_new(struct cli *cli, const char *path, const char *text, mode_t mode, const struct passwd *owner);
+int write_new_file(struct cli *cli, const char *path, const char *text, mode_t mode, const struct passwd *owner);
 /* "never" (0), "auto" (1), "10m" and "after 10m"; at most a day. */
 bool arguments_failback(const char *text, uint64_t *ret_ms);
 
 /* words.c: the command that these words are, by its own name or an exact synonym, or NULL; the second may be NULL. *ret_n: how many of them it takes. */
-const struct command *words_command(const char *first, const char *second, int *ret_n);
+const struct command *words_find_command(const char *first, const char *second, int *ret_n);
 /* What --output has to say for an option that is a synonym of it; NULL. */
-const char *words_format(const char *option);
+const char *words_find_output_format(const char *option);
 /* Whether it begins with a dash that a word processor or web page has put in the place of - or --. */
-bool words_has_dash(const char *word);
+bool words_has_unicode_dash(const char *word);
 /* One or two lines, in full, that are nearest to a line that is none; the caller frees them. */
-char *words_nearest(int argc, char **argv);
+char *words_suggest_command_lines(int argc, char **argv);
 
 /* options.c: the options that were given, as words for another program, which live as long as vipctl; behind the `n` that there are. */
 void options_pass_on(struct cli *cli, const char *words[], int n);
 /* host.c: the path of this program, or "". */
-char *own_path(char ret[PATH_MAX]);
+char *get_own_executable_path(char ret[PATH_MAX]);
 /* options.c: arguments of requests. A text under a key, unless it is NULL. */
 void args_put_text(struct vipd_args *args, struct vipd_value *map, const char *key, const char *text);
 /* Into the arguments themselves. */
@@ -269,7 +269,7 @@ void tell_warnings(struct cli *cli, const struct vipd_value *result);
 void show_effects(struct cli *cli, const struct vipd_value *result); /* these, and what becomes of connections to services */
 void show_dry_run(struct cli *cli, const struct vipd_value *result);
 /* run_service.c: which backends do not pass their check after a change, as far as that is known by then. */
-void service_tell(struct cli *cli, const struct vipd_reply *changed);
+void service_warn_about_failing_backends(struct cli *cli, const struct vipd_reply *changed);
 
 /* complain.c: to standard error as "vipctl: sentence" and the hint; with -o json also an object on standard output.
  * Returns the code. */
@@ -369,9 +369,9 @@ enum colour text_state_colour(const char *state);
 bool text_since(const char *text, int64_t *ret_ms); /* "10m", "now", "today", "@UNIX", "2026-01-31[ 12:30[:00]][Z]" to Unix ms */
 
 /* status.c, also for doctor: a problem, or another finding, behind a mark: its sentence, what follows, and the command. Returns how many lines. */
-unsigned status_problem(struct cli *cli, const struct vipd_value *row, const char *mark, enum colour of);
+unsigned status_print_problem(struct cli *cli, const struct vipd_value *row, const char *mark, enum colour of);
 /* All of them, up to the first row that is ok; of those that are alike the first few, and `all` shows the others. */
-unsigned status_problems(struct cli *cli, const struct vipd_value *rows, bool wide, const char *mark, const char *all);
+unsigned status_print_problems(struct cli *cli, const struct vipd_value *rows, bool wide, const char *mark, const char *all);
 
 /* run_*.c */
 int run_status(struct cli *cli);

@@ -56,7 +56,7 @@ void help_overview(FILE *to)
     fputs("usage: vipctl COMMAND [OPTION]...\n\nBegin with\n", to);
     for (size_t i = 0; i < LENGTH(first); i++) {
         int own;
-        line_of(to, words_command(first[i], NULL, &own));
+        line_of(to, words_find_command(first[i], NULL, &own));
     }
     FOR_FIRST(command, commands, commands_n) {
         if (!streq(command->group, group)) {
@@ -271,7 +271,7 @@ int run_help(struct cli *cli)
     }
     TEXT_PRINT(words, "%s%s%s", cli->args[0], cli->n_args > 1 ? " " : "",
              cli->n_args > 1 ? cli->args[1] : "");
-    const struct command *found = words_command(cli->args[0], cli->n_args > 1 ? cli->args[1] : NULL, &n);
+    const struct command *found = words_find_command(cli->args[0], cli->n_args > 1 ? cli->args[1] : NULL, &n);
     if (found != NULL && n == cli->n_args) {
         help_command(cli->out, found);
         return 0;

@@ -1,104 +1,144 @@
-/* What vipctl init and join do on this host: look whether it can become a node, and start vipd: by its unit; or, where no systemd runs or the files are
- * elsewhere, as a process of its own with --start. */
+/* Checks whether this host can become a node, and starts vipd, for `vipctl init` and `vipctl join`.
+ *
+ * vipd is normally started through its systemd unit. Where systemd does not run, or the files are not at
+ * their default paths, the option --start runs vipd as a plain process. */
 
-#include <poll.h>
 #include <ctype.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/host.h"
 
-#define CONFIG "/etc/vipd/vipd.yaml"
-#define DATA "/var/lib/vipd"
+#define DEFAULT_CONFIG_PATH "/etc/vipd/vipd.yaml"
+#define DEFAULT_DATA_PATH "/var/lib/vipd"
+#define UNIT_FILE "lib/systemd/system/vipd.service"
+#define OPTION_PATH_BYTES_MAX 1000 /* length limit of the values of --config and --data */
+#define EXEC_FAILED_STATUS 127     /* exit status of a child process whose exec() failed */
+#define SOCKET_POLL_INTERVAL_MS 100
+#define SOCKET_POLLS_MAX 150
+#define FATAL_REASON_SIZE 512
+#define LOG_TAIL_SIZE 8192
+#define CHECK_OUTPUT_SIZE 1024 /* bytes kept of the output of `vipd --check` */
 
-/* --------------------------------------------------------------------------------------------------------- programs */
-
-static void drain(int fd, char *output, size_t size)
+/* Reads a descriptor to its end and closes it. Bytes that do not fit into `output` are discarded. */
+static void read_until_eof(int fd, char *output, size_t size)
 {
-    char rest[512];
+    char discarded[512];
     size_t len = 0;
 
     for (;;) {
-        bool full = len + 1 >= size;
-        ssize_t n = read(fd, full ? rest : output + len, full ? sizeof rest : size - 1 - len);
-        if (n == 0 || (n < 0 && errno != EINTR)) {
+        bool is_full = len + 1 >= size;
+        char *destination = is_full ? discarded : output + len;
+        size_t capacity = is_full ? sizeof discarded : size - 1 - len;
+        ssize_t n = read(fd, destination, capacity);
+        if (n < 0 && errno == EINTR) {
+            continue;
+        }
+        if (n <= 0) {
             break;
         }
-        len += n > 0 && !full ? (size_t)n : 0;
+        if (!is_full) {
+            len += (size_t)n;
+        }
     }
     output[len] = '\0';
     close(fd);
 }
 
-int host_run(const char *const *words, const char *input, char *output, size_t size)
+/* Waits for a child process. Returns its exit status, or -1 if it was killed or could not exec its program.
+ */
+static int wait_for_exit_status(pid_t pid)
 {
-    int in[2], out[2] = { -1, -1 }, status;
+    int status;
 
-    if (pipe2(in, O_CLOEXEC) < 0) {
-        return -1;
-    }
-    if (output != NULL && pipe2(out, O_CLOEXEC) < 0) {
-        close(in[0]);
-        close(in[1]);
-        return -1;
-    }
-    fflush(NULL);
-    pid_t pid = fork();
-    if (pid == 0) {
-        dup2(in[0], STDIN_FILENO);
-        if (output != NULL) {
-            dup2(out[1], STDOUT_FILENO);
-        }
-        execvp(words[0], (char *const *)(uintptr_t)words);
-        _exit(127);
-    }
-    close(in[0]);
-    if (output != NULL) {
-        close(out[1]);
-        output[0] = '\0';
-    }
-    if (pid < 0) {
-        close(in[1]);
-        if (output != NULL) {
-            close(out[0]);
-        }
-        return -1;
-    }
-    void (*before)(int) = signal(SIGPIPE, SIG_IGN);
-    (void)file_write(in[1], input, input != NULL ? strlen(input) : 0);
-    close(in[1]);
-    signal(SIGPIPE, before);
-    if (output != NULL) {
-        drain(out[0], output, size);
-    }
     while (waitpid(pid, &status, 0) < 0) {
         if (errno != EINTR) {
             return -1;
         }
     }
-    return WIFEXITED(status) && WEXITSTATUS(status) != 127 ? WEXITSTATUS(status) : -1;
+    if (!WIFEXITED(status) || WEXITSTATUS(status) == EXEC_FAILED_STATUS) {
+        return -1;
+    }
+    return WEXITSTATUS(status);
 }
 
-const char *host_line(const char *text, const char *word, unsigned n, char *ret, size_t size)
+int host_run_program(const char *const *argv, const char *input, char *output, size_t size)
 {
-    size_t len = strlen(word);
+    int stdin_pipe[2];
+    int stdout_pipe[2] = {-1, -1};
 
-    for (const char *line = text; line != NULL && *line != '\0'; line = strchr(line, '\n')) {
-        line += *line == '\n';
-        if (strncmp(line, word, len) == 0 && line[len] == ' ' && n-- == 0) {
-            return text_format(ret, size, "%.*s", (int)strcspn(line + len + 1, "\n"), line + len + 1);
+    if (pipe2(stdin_pipe, O_CLOEXEC) < 0) {
+        return -1;
+    }
+    if (output != NULL && pipe2(stdout_pipe, O_CLOEXEC) < 0) {
+        close(stdin_pipe[0]);
+        close(stdin_pipe[1]);
+        return -1;
+    }
+
+    fflush(NULL);
+    pid_t pid = fork();
+    if (pid == 0) {
+        dup2(stdin_pipe[0], STDIN_FILENO);
+        if (output != NULL) {
+            dup2(stdout_pipe[1], STDOUT_FILENO);
         }
+        execvp(argv[0], (char *const *)(uintptr_t)argv);
+        _exit(EXEC_FAILED_STATUS);
+    }
+    close(stdin_pipe[0]);
+    if (output != NULL) {
+        close(stdout_pipe[1]);
+        output[0] = '\0';
+    }
+    if (pid < 0) {
+        close(stdin_pipe[1]);
+        if (output != NULL) {
+            close(stdout_pipe[0]);
+        }
+        return -1;
+    }
+
+    /* A write error is ignored: the program may exit without reading its input, and its exit status counts.
+     */
+    void (*previous_handler)(int) = signal(SIGPIPE, SIG_IGN);
+    (void)file_write(stdin_pipe[1], input, input != NULL ? strlen(input) : 0);
+    close(stdin_pipe[1]);
+    signal(SIGPIPE, previous_handler);
+
+    if (output != NULL) {
+        read_until_eof(stdout_pipe[0], output, size);
+    }
+    return wait_for_exit_status(pid);
+}
+
+const char *host_find_output_value(const char *output, const char *key, unsigned index, char *ret,
+                                   size_t size)
+{
+    size_t key_len = strlen(key);
+
+    for (const char *line = output; line != NULL && *line != '\0'; line = strchr(line, '\n')) {
+        if (*line == '\n') {
+            line++;
+        }
+        if (strncmp(line, key, key_len) != 0 || line[key_len] != ' ') {
+            continue;
+        }
+        if (index == 0) {
+            const char *value = line + key_len + 1;
+            return text_format(ret, size, "%.*s", (int)strcspn(value, "\n"), value);
+        }
+        index--;
     }
     return NULL;
 }
 
-/* ---------------------------------------------------------------------------------------------------- what is there */
-
-char *own_path(char ret[PATH_MAX])
+char *get_own_executable_path(char ret[PATH_MAX])
 {
     ssize_t len = readlink("/proc/self/exe", ret, PATH_MAX - 1);
 
@@ -106,55 +146,76 @@ char *own_path(char ret[PATH_MAX])
     return ret;
 }
 
-/* vipd beside this vipctl, as built or as installed; or where packages put it. */
-static bool find_vipd(char ret[PATH_MAX])
+/* Searches for vipd relative to this vipctl (in a build tree or an installation), and then in the directories
+ * that packages use. The path is made canonical, because messages show it. Returns false if there is no vipd.
+ */
+static bool find_vipd_executable(char ret[PATH_MAX])
 {
-    const char *folder = dirname(own_path((char[PATH_MAX]){ 0 }));
-    const char *places[] = { PHRASE("%s/vipd", folder), PHRASE("%s/../sbin/vipd", folder), "/usr/sbin/vipd", "/usr/local/sbin/vipd" };
+    char vipctl_path[PATH_MAX];
+    const char *directory = dirname(get_own_executable_path(vipctl_path));
+    const char *candidates[] = {PHRASE("%s/vipd", directory), PHRASE("%s/../sbin/vipd", directory),
+                                "/usr/sbin/vipd", "/usr/local/sbin/vipd"};
 
-    FOR_ALL(place, places) {
-        if (access(*place, X_OK) == 0 && realpath(*place, ret) != NULL) { /* it is shown */
+    FOR_ALL(candidate, candidates) {
+        if (access(*candidate, X_OK) == 0 && realpath(*candidate, ret) != NULL) {
             return true;
         }
     }
     return false;
 }
 
-bool host_installed(const struct host *host, const char *name, char ret[PATH_MAX])
+bool host_find_installed_file(const struct host *host, const char *name, char ret[PATH_MAX])
 {
-    return realpath(PHRASE("%.3000s/../%.1000s", dirname(PHRASE("%s", host->vipd)), name), ret) != NULL;
+    const char *vipd_directory = dirname(PHRASE("%s", host->vipd));
+
+    return realpath(PHRASE("%.3000s/../%.1000s", vipd_directory, name), ret) != NULL;
 }
 
-/* But for the credential of a host that asked to join before (vipd --join --data), and for what a new file system has. */
-static bool is_empty(const char *path)
+/* Returns whether a file in the data directory shows that this host was a node. An earlier attempt to join
+ * (`vipd --join --data`) leaves "credential" and "voters" behind, and a new file system has "lost+found". */
+static bool is_node_data_file(const char *name)
 {
-    static const char *const others[] = { ".", "..", "credential", "voters", "lost+found" };
-    DIR *dir = opendir(path);
-    bool empty = true;
+    static const char *const HARMLESS_NAMES[] = {".", "..", "credential", "voters", "lost+found"};
 
-    for (struct dirent *entry; dir != NULL && empty && (entry = readdir(dir)) != NULL;) {
-        empty = false;
-        FOR_ALL(other, others) {
-            empty = empty || streq(entry->d_name, *other);
+    FOR_ALL(harmless, HARMLESS_NAMES) {
+        if (streq(name, *harmless)) {
+            return false;
         }
     }
-    if (dir != NULL) {
-        closedir(dir);
-    }
-    return empty;
+    return true;
 }
 
-/* The host's own name, as far as a node can have it. */
-static void name_node(char ret[HOST_NAME_SIZE])
+static bool directory_has_node_data(const char *path)
 {
-    char name[256] = "";
+    DIR *dir = opendir(path);
+    bool has_data = false;
+
+    if (dir == NULL) {
+        return false;
+    }
+    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        if (is_node_data_file(entry->d_name)) {
+            has_data = true;
+            break;
+        }
+    }
+    closedir(dir);
+    return has_data;
+}
+
+/* Derives a node name from the first label of the host name, without the characters that a node name cannot
+ * have. */
+static void derive_node_name_from_hostname(char ret[HOST_NAME_SIZE])
+{
+    char hostname[256] = "";
     size_t len = 0;
 
-    (void)gethostname(name, sizeof name - 1);
-    if (streq(name, "(none)")) { /* as the kernel calls a host that has none */
-        name[0] = '\0';
+    /* After an error the host name is empty, and the fallback name below is used. */
+    (void)gethostname(hostname, sizeof hostname - 1);
+    if (streq(hostname, "(none)")) { /* The kernel reports "(none)" if no host name is set. */
+        hostname[0] = '\0';
     }
-    for (const char *at = name; *at != '\0' && *at != '.' && len < HOST_NAME_SIZE - 1; at++) {
+    for (const char *at = hostname; *at != '\0' && *at != '.' && len < HOST_NAME_SIZE - 1; at++) {
         if (isalnum((unsigned char)*at) || (len > 0 && (*at == '-' || *at == '_'))) {
             ret[len++] = *at;
         }
@@ -165,48 +226,83 @@ static void name_node(char ret[HOST_NAME_SIZE])
     }
 }
 
-/* 0; or the complaint that the option's value is no name for a node or a cluster. */
-static int check_name(struct cli *cli, const char *option, const char *of)
+static bool is_valid_node_or_cluster_name(const char *name)
 {
-    const char *name = arguments_option(cli, option);
-    bool good = name == NULL || (isalnum((unsigned char)name[0]) && strlen(name) < HOST_NAME_SIZE &&
-                                 name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-")] == '\0' &&
-                                 strcasecmp(name, "none") != 0 && strcasecmp(name, "all") != 0);
-
-    return good ? 0
-                : complain(cli, VIPD_USAGE, "1 to 63 letters, digits, '.', '_' and '-', the first a letter or digit",
-                           "\"%s\" is no name for a %s", name, of);
+    if (!isalnum((unsigned char)name[0])) {
+        return false;
+    }
+    if (strlen(name) >= HOST_NAME_SIZE) {
+        return false;
+    }
+    if (name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-")] != '\0') {
+        return false;
+    }
+    return strcasecmp(name, "none") != 0 && strcasecmp(name, "all") != 0;
 }
 
-/* There is a node's file: whose it is, and what to do. */
-static int refuse_file(struct cli *cli, const struct host *host)
+/* Validates an option, if it was given, as the name of a `kind` ("node" or "cluster"). Returns 0 or an exit
+ * code. */
+static int validate_name_option(struct cli *cli, const char *option, const char *kind)
 {
-    const char *words[] = { host->vipd, "--check", "-c", host->config, NULL };
-    char what[1024];
+    const char *name = arguments_option(cli, option);
 
-    if (host_run(words, NULL, what, sizeof what) != 0) { /* it has said why */
-        return complain(cli, VIPD_CONFLICT, "if it is this node's, mend what vipd says of it; else remove it, and this command makes a new one",
+    if (name != NULL && !is_valid_node_or_cluster_name(name)) {
+        return complain(cli, VIPD_USAGE,
+                        "1 to 63 letters, digits, '.', '_' and '-', the first a letter or digit",
+                        "\"%s\" is no name for a %s", name, kind);
+    }
+    return 0;
+}
+
+/* Returns advice for a user who runs init or join on a host that already is a node. */
+static const char *choose_existing_node_hint(const struct host *host)
+{
+    if (access(host->socket, F_OK) == 0) {
+        return "vipctl status tells how it is, and vipctl invite prints the line for the next host";
+    }
+    if (host->uses_systemd) {
+        return "systemctl enable --now vipd starts it";
+    }
+    return "start it with vipd -c and that file";
+}
+
+/* Prints the error that a configuration file already exists, with the node that it names. Returns the exit
+ * code. */
+static int report_existing_config(struct cli *cli, const struct host *host)
+{
+    const char *argv[] = {host->vipd, "--check", "-c", host->config, NULL};
+    char output[CHECK_OUTPUT_SIZE];
+
+    if (host_run_program(argv, NULL, output, sizeof output) != 0) {
+        /* vipd has already printed what is wrong with the file. */
+        return complain(cli, VIPD_CONFLICT,
+                        "if it is this node's, mend what vipd says of it; else remove it, and this command "
+                        "makes a new one",
                         "there is a file %s already, which vipd does not take", host->config);
     }
-    char *node = strstr(what, "node ");
+    char *node = strstr(output, "node ");
     if (node != NULL) {
         node[strcspn(node, ",\n")] = '\0';
     }
-    return complain(cli, VIPD_CONFLICT, PHRASE("%s; to begin anew, stop vipd and remove %.1000s and all in %.1000s",
-             access(host->socket, F_OK) == 0 ? "vipctl status tells how it is, and vipctl invite prints the line for the next host"
-             : host->systemd                 ? "systemctl enable --now vipd starts it"
-                                             : "start it with vipd -c and that file",
-             host->config, host->data), "this host is a node already: %s has %s", host->config, node != NULL ? node : "one");
+    const char *hint = PHRASE("%s; to begin anew, stop vipd and remove %.1000s and all in %.1000s",
+                              choose_existing_node_hint(host), host->config, host->data);
+    return complain(cli, VIPD_CONFLICT, hint, "this host is a node already: %s has %s", host->config,
+                    node != NULL ? node : "one");
 }
 
-/* The unit has ProtectHome=: systemd would find no program there. */
-static int check_place(struct cli *cli, const struct host *host)
+/* Rejects a vipd that is installed in a home directory: its unit sets ProtectHome=, so systemd would not find
+ * the executable. Returns 0 or an exit code. */
+static int check_systemd_can_execute_vipd(struct cli *cli, const struct host *host)
 {
-    static const char *const HOMES[] = { "/home/", "/root/", "/run/user/" };
+    static const char *const HOME_PREFIXES[] = {"/home/", "/root/", "/run/user/"};
     char unit[PATH_MAX];
 
-    for (size_t i = 0; i < LENGTH(HOMES) && host->systemd; i++) {
-        if (strncmp(host->vipd, HOMES[i], strlen(HOMES[i])) == 0 && host_installed(host, "lib/systemd/system/vipd.service", unit)) {
+    if (!host->uses_systemd) {
+        return 0;
+    }
+    FOR_ALL(prefix, HOME_PREFIXES) {
+        if (strncmp(host->vipd, *prefix, strlen(*prefix)) == 0 &&
+            host_find_installed_file(host, UNIT_FILE, unit)) {
             return complain(cli, VIPD_FAILED, "install it below /usr/local, or from its packages",
                             "systemd does not start %s, as its unit sees no home folders", host->vipd);
         }
@@ -214,221 +310,327 @@ static int check_place(struct cli *cli, const struct host *host)
     return 0;
 }
 
-/* It is a node already, or was one. */
-static int check_free(struct cli *cli, const struct host *host)
+/* Rejects a host that has the configuration file or the data of a node. Returns 0 or an exit code. */
+static int check_host_is_not_a_node(struct cli *cli, const struct host *host)
 {
     if (access(host->config, F_OK) == 0) {
-        return refuse_file(cli, host);
+        return report_existing_config(cli, host);
     }
-    if (!is_empty(host->data)) {
-        return complain(cli, VIPD_CONFLICT, PHRASE("put that node's %.1000s back, or, when nobody needs that data: vipctl node remove on its cluster, and here rm -r %.1000s/*",
-                 host->config, host->data), "%s has the data of a node that this host was", host->data);
+    if (directory_has_node_data(host->data)) {
+        const char *hint = PHRASE("put that node's %.1000s back, or, when nobody needs that data: vipctl "
+                                  "node remove on its cluster, and here rm -r %.1000s/*",
+                                  host->config, host->data);
+        return complain(cli, VIPD_CONFLICT, hint, "%s has the data of a node that this host was", host->data);
     }
     return 0;
 }
 
-static int place_files(struct cli *cli, struct host *host)
+static bool is_valid_path_option(const char *path)
 {
-    char folder[PATH_MAX], socket_folder[PATH_MAX];
+    return path[0] == '/' && strlen(path) <= OPTION_PATH_BYTES_MAX;
+}
 
-    if (host->config[0] != '/' || host->data[0] != '/' || strlen(host->config) > 1000 || strlen(host->data) > 1000) {
-        return complain(cli, VIPD_USAGE, "begin them with /", "--config and --data are absolute paths of up to 1000 bytes");
+/* Validates the paths that the user chose, derives the paths of the key file and the log file, and decides
+ * whether systemd runs vipd. Returns 0 or an exit code. */
+static int derive_file_paths(struct cli *cli, struct host *host)
+{
+    char config_directory[PATH_MAX];
+    char socket_directory[PATH_MAX];
+
+    if (!is_valid_path_option(host->config) || !is_valid_path_option(host->data)) {
+        return complain(cli, VIPD_USAGE, "begin them with /",
+                        "--config and --data are absolute paths of up to 1000 bytes");
     }
-    TEXT_COPY(folder, host->config);
-    dirname(folder);
-    TEXT_PRINT(host->key_file, "%.1000s/cluster.key", folder);
-    bool usual = streq(host->config, CONFIG);
-    TEXT_COPY(socket_folder, host->socket);
-    dirname(socket_folder);
-    if (!streq(host->socket, VIPD_SOCKET_DEFAULT) && !streq(folder, socket_folder) && access(socket_folder, F_OK) != 0) {
-        return complain(cli, VIPD_USAGE, "make it first, or leave -s out", "there is no directory %s for the daemon's socket", socket_folder);
+    bool has_default_config = streq(host->config, DEFAULT_CONFIG_PATH);
+    bool has_default_data = streq(host->data, DEFAULT_DATA_PATH);
+    bool has_default_socket = streq(host->socket, VIPD_SOCKET_DEFAULT);
+
+    TEXT_COPY(config_directory, host->config);
+    dirname(config_directory);
+    TEXT_PRINT(host->key_file, "%.1000s/cluster.key", config_directory);
+
+    TEXT_COPY(socket_directory, host->socket);
+    dirname(socket_directory);
+    if (!has_default_socket && !streq(config_directory, socket_directory) &&
+        access(socket_directory, F_OK) != 0) {
+        return complain(cli, VIPD_USAGE, "make it first, or leave -s out",
+                        "there is no directory %s for the daemon's socket", socket_directory);
     }
-    TEXT_PRINT(host->log, "%.1000s/vipd.log", usual ? "/var/log" : folder);
-    host->systemd = usual && streq(host->data, DATA) && streq(host->socket, VIPD_SOCKET_DEFAULT) && !host->start &&
-                    access("/run/systemd/system", F_OK) == 0;
+
+    TEXT_PRINT(host->log, "%.1000s/vipd.log", has_default_config ? "/var/log" : config_directory);
+    host->uses_systemd = has_default_config && has_default_data && has_default_socket &&
+                         !host->start_requested && access("/run/systemd/system", F_OK) == 0;
     return 0;
 }
 
-int host_open(struct cli *cli, struct host *ret)
+int host_prepare(struct cli *cli, struct host *ret)
 {
-    const char *name = arguments_option(cli, "name"), *config = arguments_option(cli, "config");
+    const char *name = arguments_option(cli, "name");
+    const char *config = arguments_option(cli, "config");
     const char *data = arguments_option(cli, "data");
 
-    *ret = (struct host){ .config = config != NULL ? config : CONFIG, .data = data != NULL ? data : DATA,
-                          .socket = cli->socket != NULL ? cli->socket : VIPD_SOCKET_DEFAULT,
-                          .start = has_option(cli, "start") };
-    int r = check_name(cli, "name", "node");
-    r = r != 0 ? r : check_name(cli, "cluster", "cluster");
-    if (r != 0) {
-        return r;
+    *ret = (struct host){
+        .config = config != NULL ? config : DEFAULT_CONFIG_PATH,
+        .data = data != NULL ? data : DEFAULT_DATA_PATH,
+        .socket = cli->socket != NULL ? cli->socket : VIPD_SOCKET_DEFAULT,
+        .start_requested = has_option(cli, "start"),
+    };
+    int err = validate_name_option(cli, "name", "node");
+    if (err != 0) {
+        return err;
+    }
+    err = validate_name_option(cli, "cluster", "cluster");
+    if (err != 0) {
+        return err;
     }
     if (name != NULL) {
         strcpy(ret->node, name);
     } else {
-        name_node(ret->node);
+        derive_node_name_from_hostname(ret->node);
     }
-    r = place_files(cli, ret);
-    if (r != 0) {
-        return r;
+    err = derive_file_paths(cli, ret);
+    if (err != 0) {
+        return err;
     }
     if (geteuid() != 0) {
-        return complain(cli, VIPD_FAILED, "become root first: sudo -s, or su -", "vipctl %s has to be run as root", cli->command->words);
+        return complain(cli, VIPD_FAILED, "become root first: sudo -s, or su -",
+                        "vipctl %s has to be run as root", cli->command->words);
     }
-    if (!find_vipd(ret->vipd)) {
-        return complain(cli, VIPD_FAILED, "install it first: apt install ./vipd_*.deb", "there is no vipd on this host, only vipctl");
+    if (!find_vipd_executable(ret->vipd)) {
+        return complain(cli, VIPD_FAILED, "install it first: apt install ./vipd_*.deb",
+                        "there is no vipd on this host, only vipctl");
     }
-    r = check_place(cli, ret);
-    return r != 0 ? r : check_free(cli, ret);
+    err = check_systemd_can_execute_vipd(cli, ret);
+    if (err != 0) {
+        return err;
+    }
+    return check_host_is_not_a_node(cli, ret);
 }
 
-int host_tried(struct cli *cli, const struct host *host, const char *at)
+void host_print_dry_run(struct cli *cli, const struct host *host, const char *endpoint)
 {
     if (is_json(cli)) {
         print_open(cli, NULL, '{');
         print_bool(cli, "dry_run", true);
         print_text(cli, "node", host->node);
-        if (at != NULL) {
-            print_text(cli, "address", at);
+        if (endpoint != NULL) {
+            print_text(cli, "address", endpoint);
         }
         print_close(cli);
-    } else {
-        say(cli, "this host would be node %s%s%s, with %s; nothing was changed (--dry-run)\n", host->node, at != NULL ? " at " : "",
-               at != NULL ? at : "", host->config);
+        return;
     }
-    return 0;
+    say(cli, "this host would be node %s", host->node);
+    if (endpoint != NULL) {
+        say(cli, " at %s", endpoint);
+    }
+    say(cli, ", with %s; nothing was changed (--dry-run)\n", host->config);
 }
 
-/* --------------------------------------------------------------------------------------------------------- its start */
-
-#define ANSWER_LOOKS 150 /* for its socket, 100 ms apart */
-#define REASON_SIZE 512
-
-/* ----------------------------------------------------------------------------------------------------- why it ended */
-
-/* Adds the value of a field of a log's line, which is in quotes, to what is there. */
-static void add_field(const char *line, const char *field, char ret[REASON_SIZE])
+/* Appends the quoted value of a field of a log line to `reason`, separated by ": ". `field_prefix` is the
+ * text before the value, including the opening quote. */
+static void append_log_field(const char *line, const char *field_prefix, char reason[FATAL_REASON_SIZE])
 {
-    const char *at = strstr(line, field);
-    size_t len = strlen(ret);
+    const char *at = strstr(line, field_prefix);
+    size_t len = strlen(reason);
 
     if (at == NULL) {
         return;
     }
-    len += len > 0 ? (size_t)snprintf(ret + len, REASON_SIZE - len, ": ") : 0;
-    for (at += strlen(field); *at != '\0' && *at != '"' && len + 1 < REASON_SIZE; at++) {
-        at += *at == '\\' && at[1] != '\0';
-        ret[len++] = *at;
+    if (len > 0) {
+        snprintf(reason + len, FATAL_REASON_SIZE - len, ": ");
+        len += strlen(": ");
     }
-    ret[len] = '\0';
+    for (at += strlen(field_prefix); *at != '\0' && *at != '"' && len + 1 < FATAL_REASON_SIZE; at++) {
+        if (*at == '\\' && at[1] != '\0') {
+            at++;
+        }
+        reason[len++] = *at;
+    }
+    reason[len] = '\0';
 }
 
-/* The last words of a vipd that cannot go on: ": listening on 10.1.0.1:7400: Address already in use", or "" where it left none. */
-static void find_reason(const struct host *host, char ret[REASON_SIZE])
+static void read_fatal_reason_from_journal(char reason[FATAL_REASON_SIZE])
 {
-    static const char *const SYNC[] = { "journalctl", "--sync", NULL }; /* it may not have read them yet */
-    static const char *const JOURNAL[] = { "journalctl", "-q", "-u", "vipd", "--since=-1min", "-rn1", /* without -r the oldest since then */
-                                          "-ojson", "VIPD_MSG_ID=fatal", NULL };
-    char text[8192] = "";
+    /* Without --sync, journald may not have read vipd's last messages yet. */
+    static const char *const SYNC_ARGV[] = {"journalctl", "--sync", NULL};
+    /* Without -r, journalctl would print the oldest message of the last minute instead of the newest. */
+    static const char *const QUERY_ARGV[] = {
+        "journalctl", "-q", "-u", "vipd", "--since=-1min", "-rn1", "-ojson", "VIPD_MSG_ID=fatal", NULL};
+    char entry[LOG_TAIL_SIZE] = "";
 
-    ret[0] = '\0';
-    if (host->systemd) {
-        (void)setenv("SYSTEMD_COLORS", "0", 1); /* what a user has there would be in the JSON, too */
-        (void)host_run(SYNC, NULL, NULL, 0);
-        (void)host_run(JOURNAL, NULL, text, sizeof text);
-        add_field(text, "\"VIPD_WHAT\":\"", ret);
-        add_field(text, "\"VIPD_ERROR\":\"", ret);
+    /* The user's setting of SYSTEMD_COLORS could put escape sequences into the JSON. If one of these steps
+     * fails, the reason stays empty. */
+    (void)setenv("SYSTEMD_COLORS", "0", 1);
+    (void)host_run_program(SYNC_ARGV, NULL, NULL, 0);
+    (void)host_run_program(QUERY_ARGV, NULL, entry, sizeof entry);
+    append_log_field(entry, "\"VIPD_WHAT\":\"", reason);
+    append_log_field(entry, "\"VIPD_ERROR\":\"", reason);
+}
+
+static void read_fatal_reason_from_log_file(const char *path, char reason[FATAL_REASON_SIZE])
+{
+    char tail[LOG_TAIL_SIZE];
+    AUTO_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) {
         return;
     }
-    AUTO_CLOSE int log = open(host->log, O_RDONLY | O_CLOEXEC);
-    off_t size = log < 0 ? 0 : lseek(log, 0, SEEK_END);
-    ssize_t n = log < 0 ? 0 : pread(log, text, sizeof text - 1, size > (off_t)sizeof text ? size - (off_t)sizeof text + 1 : 0);
-    text[n > 0 ? n : 0] = '\0';
-    const char *last = NULL;
-    for (const char *at = text; (at = strstr(at, " fatal: ")) != NULL; at++) {
-        last = at;
+    off_t size = lseek(fd, 0, SEEK_END);
+    off_t offset = size > (off_t)sizeof tail ? size - (off_t)sizeof tail + 1 : 0;
+    ssize_t len = pread(fd, tail, sizeof tail - 1, offset);
+    if (len <= 0) {
+        return;
     }
-    if (last != NULL) {
-        add_field(last, "(what=\"", ret);
-        add_field(last, " error=\"", ret);
+    tail[len] = '\0';
+
+    const char *last_fatal = NULL;
+    for (const char *at = strstr(tail, " fatal: "); at != NULL; at = strstr(at + 1, " fatal: ")) {
+        last_fatal = at;
+    }
+    if (last_fatal != NULL) {
+        append_log_field(last_fatal, "(what=\"", reason);
+        append_log_field(last_fatal, " error=\"", reason);
     }
 }
 
-/* ------------------------------------------------------------------------------------------------------- its start */
-
-static int start_unit(struct cli *cli, const struct host *host)
+/* Reads the last fatal error that vipd logged, such as "listening on 10.1.0.1:7400: Address already in use".
+ * The result is empty if vipd logged none. */
+static void read_fatal_reason(const struct host *host, char ret[FATAL_REASON_SIZE])
 {
-    static const char *const RELOAD[] = { "systemctl", "daemon-reload", NULL };
-    static const char *const KNOWN[] = { "systemctl", "show", "-PLoadState", "vipd.service", NULL };
-    static const char *const START[] = { "systemctl", "restart", "vipd.service", NULL };
-
-    const char *enable[] = { "systemctl", "--quiet", "enable", "vipd.service", NULL };
-    char reason[REASON_SIZE], state[64], unit[PATH_MAX];
-
-    (void)host_run(RELOAD, NULL, NULL, 0);
-    if (host_run(KNOWN, NULL, state, sizeof state) == 0 && strncmp(state, "not-found", 9) == 0 &&
-        host_installed(host, "lib/systemd/system/vipd.service", unit)) {
-        enable[3] = unit; /* systemd does not look there by itself */
+    ret[0] = '\0';
+    if (host->uses_systemd) {
+        read_fatal_reason_from_journal(ret);
+    } else {
+        read_fatal_reason_from_log_file(host->log, ret);
     }
-    if (host_run(enable, NULL, NULL, 0) != 0 || host_run(START, NULL, NULL, 0) != 0) {
-        find_reason(host, reason);
-        return complain(cli, VIPD_FAILED, "journalctl -u vipd tells more; the files stay, and systemctl enable --now vipd goes on",
-                        "systemd does not start vipd%s%s", reason[0] != '\0' ? ": " : "", reason);
-    }
-    return 0;
 }
 
-static int start_process(struct cli *cli, struct host *host)
+static bool is_unit_unknown_to_systemd(void)
 {
-    int log = open(host->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0640);
+    static const char *const ARGV[] = {"systemctl", "show", "-PLoadState", "vipd.service", NULL};
+    char load_state[64];
 
-    if (log < 0) {
+    if (host_run_program(ARGV, NULL, load_state, sizeof load_state) != 0) {
+        return false;
+    }
+    return strncmp(load_state, "not-found", strlen("not-found")) == 0;
+}
+
+/* Enables and restarts vipd.service. Returns false if systemctl fails. */
+static bool enable_and_restart_unit(const struct host *host)
+{
+    static const char *const RELOAD_ARGV[] = {"systemctl", "daemon-reload", NULL};
+    static const char *const RESTART_ARGV[] = {"systemctl", "restart", "vipd.service", NULL};
+    const char *unit = "vipd.service";
+    char unit_path[PATH_MAX];
+
+    /* If the reload fails and that matters, the next steps fail as well. */
+    (void)host_run_program(RELOAD_ARGV, NULL, NULL, 0);
+    if (is_unit_unknown_to_systemd() && host_find_installed_file(host, UNIT_FILE, unit_path)) {
+        /* vipd is installed under a prefix that systemd does not search, so the unit is enabled by its path.
+         */
+        unit = unit_path;
+    }
+    const char *enable_argv[] = {"systemctl", "--quiet", "enable", unit, NULL};
+    if (host_run_program(enable_argv, NULL, NULL, 0) != 0) {
+        return false;
+    }
+    return host_run_program(RESTART_ARGV, NULL, NULL, 0) == 0;
+}
+
+static int start_vipd_with_systemd(struct cli *cli, const struct host *host)
+{
+    char reason[FATAL_REASON_SIZE];
+
+    if (enable_and_restart_unit(host)) {
+        return 0;
+    }
+    read_fatal_reason(host, reason);
+    return complain(cli, VIPD_FAILED,
+                    "journalctl -u vipd tells more; the files stay, and systemctl enable --now vipd goes on",
+                    "systemd does not start vipd%s%s", reason[0] != '\0' ? ": " : "", reason);
+}
+
+static int start_vipd_as_process(struct cli *cli, struct host *host)
+{
+    int log_fd = open(host->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0640);
+
+    if (log_fd < 0) {
         return complain(cli, VIPD_FAILED, NULL, "%s: %s", host->log, strerror(errno));
     }
     fflush(cli->out);
     host->pid = fork();
     if (host->pid == 0) {
-        int null = open("/dev/null", O_RDONLY);
+        int null_fd = open("/dev/null", O_RDONLY);
         setsid();
-        dup2(null, STDIN_FILENO);
-        dup2(log, STDOUT_FILENO);
-        dup2(log, STDERR_FILENO);
+        dup2(null_fd, STDIN_FILENO);
+        dup2(log_fd, STDOUT_FILENO);
+        dup2(log_fd, STDERR_FILENO);
         if (chdir("/") == 0) {
             execl(host->vipd, "vipd", "-c", host->config, (char *)NULL);
         }
-        _exit(127);
+        _exit(EXEC_FAILED_STATUS);
     }
-    close(log);
-    return host->pid > 0 ? 0 : complain(cli, VIPD_FAILED, NULL, "starting vipd: %s", strerror(errno));
+    close(log_fd);
+    if (host->pid < 0) {
+        return complain(cli, VIPD_FAILED, NULL, "starting vipd: %s", strerror(errno));
+    }
+    return 0;
 }
 
-int host_died(struct cli *cli, struct host *host)
+int host_check_daemon_is_alive(struct cli *cli, struct host *host)
 {
-    char reason[REASON_SIZE];
+    char reason[FATAL_REASON_SIZE];
     int status;
 
-    if (host->pid <= 0 || waitpid(host->pid, &status, WNOHANG) != host->pid) {
+    if (host->pid <= 0) {
+        return 0;
+    }
+    if (waitpid(host->pid, &status, WNOHANG) != host->pid) {
         return 0;
     }
     host->pid = 0;
-    find_reason(host, reason);
-    return complain(cli, VIPD_FAILED, PHRASE("%.1000s tells more; the files stay, and %.1000s -c %.1000s goes on", host->log, host->vipd, host->config), "vipd ended at once%s%s", reason[0] != '\0' ? ": " : "", reason);
+    read_fatal_reason(host, reason);
+    const char *hint = PHRASE("%.1000s tells more; the files stay, and %.1000s -c %.1000s goes on", host->log,
+                              host->vipd, host->config);
+    return complain(cli, VIPD_FAILED, hint, "vipd ended at once%s%s", reason[0] != '\0' ? ": " : "", reason);
 }
 
-int host_start(struct cli *cli, struct host *host)
+static int wait_for_control_socket(struct cli *cli, struct host *host)
 {
-    if (!host->systemd && !host->start) {
+    for (int n_polls = 0; access(host->socket, F_OK) < 0; n_polls++) {
+        int err = host_check_daemon_is_alive(cli, host);
+        if (err != 0) {
+            return err;
+        }
+        if (n_polls == SOCKET_POLLS_MAX) {
+            return complain(cli, VIPD_TIMEOUT, host->uses_systemd ? "journalctl -u vipd" : host->log,
+                            "vipd was started, but does not answer");
+        }
+        (void)poll(NULL, 0, SOCKET_POLL_INTERVAL_MS);
+    }
+    return 0;
+}
+
+int host_start_daemon(struct cli *cli, struct host *host)
+{
+    int err;
+
+    if (host->uses_systemd) {
+        err = start_vipd_with_systemd(cli, host);
+    } else if (host->start_requested) {
+        err = start_vipd_as_process(cli, host);
+    } else {
         if (!is_json(cli)) {
-            say(cli, "Now start vipd:  %s -c %s\n(systemd does not run it here; --start would have started it, too)\n", host->vipd, host->config);
+            say(cli,
+                "Now start vipd:  %s -c %s\n(systemd does not run it here; --start would have started it, "
+                "too)\n",
+                host->vipd, host->config);
         }
-        return HOST_LEFT;
+        return HOST_NOT_STARTED;
     }
-    int r = host->systemd ? start_unit(cli, host) : start_process(cli, host);
-    for (int looks = 0; r == 0 && access(host->socket, F_OK) < 0; looks++) {
-        r = host_died(cli, host);
-        if (r == 0 && looks == ANSWER_LOOKS) {
-            r = complain(cli, VIPD_TIMEOUT, host->systemd ? "journalctl -u vipd" : host->log, "vipd was started, but does not answer");
-        }
-        (void)poll(NULL, 0, 100);
+    if (err != 0) {
+        return err;
     }
-    return r;
+    return wait_for_control_socket(cli, host);
 }

@@ -1,71 +1,98 @@
 #ifndef VIPD_CLI_HOST_H
 #define VIPD_CLI_HOST_H
 
-/* What vipctl init and join do on this host: look whether it can become a node, write its files, start vipd. */
+/* The steps that `vipctl init` and `vipctl join` share: check that this host can become a node, write the
+ * node's files, and start vipd.
+ *
+ * Where a function here returns an exit code, it has already printed the error. */
 
 #include <net/if.h>
 
 #include "cli/cli.h"
 
-#define HOST_NAME_SIZE 64 /* of a node or a cluster, with the NUL */
-#define HOST_AT_SIZE 64   /* "[ADDRESS]:PORT", with the NUL */
-#define HOST_KEYS_SIZE 160 /* two keys, a line each, with the NUL */
+#define HOST_NAME_SIZE 64     /* bytes of a node name or cluster name, including the NUL */
+#define HOST_ENDPOINT_SIZE 64 /* bytes of "[ADDRESS]:PORT", including the NUL */
+#define HOST_KEYS_SIZE 160    /* bytes of two cluster keys, one per line, including the NUL */
 
+/* The result of host_start_daemon() when the user has to start vipd by hand. */
+#define HOST_NOT_STARTED (-1)
+
+/* The paths and settings with which this host is set up as a node. */
 struct host
 {
-    const char *config;  /* path of the node's file */
-    const char *data;
-    const char *socket;
-    char key_file[PATH_MAX]; /* beside the file, as is the log */
-    char log[PATH_MAX];
-    char vipd[PATH_MAX];
+    const char *config;      /* path of the node's configuration file */
+    const char *data;        /* path of the data directory */
+    const char *socket;      /* path of the daemon's control socket */
+    char key_file[PATH_MAX]; /* path of the cluster key, in the directory of the configuration file */
+    char log[PATH_MAX];      /* path of vipd's log file, used only without systemd */
+    char vipd[PATH_MAX];     /* path of the vipd executable */
     char node[HOST_NAME_SIZE];
-    bool systemd; /* its unit runs vipd: files belong to the unit's user */
-    bool start;   /* without systemd: start vipd all the same */
-    pid_t pid;    /* of the vipd that was started so */
+    bool uses_systemd;    /* systemd runs vipd, so the key must belong to the user of the unit */
+    bool start_requested; /* --start was given: vipctl starts vipd itself, without systemd */
+    pid_t pid;            /* process id of the vipd that --start has started, or 0 */
 };
 
-/* What stands in the node's file; the rest is as in docs/vipd.yaml.example. */
-struct host_file
+/* The values for a new node's configuration file. Everything else is copied from docs/vipd.yaml.example. */
+struct host_config
 {
-    const char *cluster, *listen;
-    const char *members; /* NULL: it founds a cluster; else "A:P, B:P" */
-    const char *timing;  /* NULL: default */
+    const char *cluster;
+    const char *listen;
+    const char *members; /* endpoints to join, as "A:P, B:P"; NULL to bootstrap a new cluster */
+    const char *timing;  /* name of the timing profile; NULL for the default */
     bool witness;
 };
 
-/* host.c: reads the command's options (name, config, data, start) and looks at the host. 0, or an exit code after the complaint: no
- * root, no vipd, or it is a node already, or has the data of one. */
-int host_open(struct cli *cli, struct host *ret);
-/* --dry-run: what would be made. `at` may be NULL. Returns 0. */
-int host_tried(struct cli *cli, const struct host *host, const char *at);
-/* Runs a program and waits for it. `input` (may be NULL) is its standard input; what it prints, up to size - 1 bytes, and a NUL go to
- * output (may be NULL: it goes where vipctl's own does). Its exit status, or -1: it could not be run, or was killed. */
-int host_run(const char *const *words, const char *input, char *output, size_t size);
-/* The file `name` of the installation that vipd belongs to, like "lib/systemd/system/vipd.service"; false: it has none. */
-bool host_installed(const struct host *host, const char *name, char ret[PATH_MAX]);
-/* With text of host_run(): the rest of the line that begins with `word` and a blank, the n-th one; NULL. */
-const char *host_line(const char *text, const char *word, unsigned n, char *ret, size_t size);
+/* Fills in *ret from the options --name, --config, --data and --start, and checks that this host can become a
+ * node. Returns 0, or an exit code if the user is not root, vipd is not installed, or the host already has
+ * the configuration or the data of a node. */
+int host_prepare(struct cli *cli, struct host *ret);
 
-/* host_address.c: "ADDRESS:PORT" by which the other nodes reach this host: what `given` means, an address or a name, with or without a port; NULL: found
- * out. *ret_dev is its interface. 0, or an exit code after the complaint. */
-int host_address(struct cli *cli, const char *given, char ret[HOST_AT_SIZE], char ret_dev[IF_NAMESIZE]);
+/* Prints the result of --dry-run: the node that this host would become. `endpoint` may be NULL. */
+void host_print_dry_run(struct cli *cli, const struct host *host, const char *endpoint);
 
-/* 0; or the complaint that something else listens at "ADDRESS:PORT". */
-int host_port_is_free(struct cli *cli, const char *at);
+/* Runs a program and waits for it to exit. `input` is written to its standard input, and may be NULL. Up to
+ * size - 1 bytes of its standard output and a NUL are stored in `output`; if `output` is NULL, the program
+ * inherits vipctl's standard output. Returns the exit status, or -1 if the program could not be run or was
+ * killed. */
+int host_run_program(const char *const *argv, const char *input, char *output, size_t size);
 
-/* host_files.c: the key (lines of it; NULL: a new one, or the one that is there) and then the node's file. */
-int host_write(struct cli *cli, const struct host *host, const struct host_file *file, const char *keys);
+/* Resolves `name`, such as "lib/systemd/system/vipd.service", relative to the prefix under which vipd is
+ * installed. Returns false if there is no such file. */
+bool host_find_installed_file(const struct host *host, const char *name, char ret[PATH_MAX]);
 
-/* 0; or why the node's file cannot be written: known before a cluster adds this host. */
-int host_can_write(struct cli *cli, const struct host *host);
-/* 0; or the complaint that there is a key: one that joins gets the cluster's. */
-int host_lacks_key(struct cli *cli, const struct host *host);
+/* Finds the lines of a program's output that begin with `key` and a space, and copies the rest of line number
+ * `index` among them (counted from 0) to `ret`. Returns `ret`, or NULL if there is no such line. */
+const char *host_find_output_value(const char *output, const char *key, unsigned index, char *ret,
+                                   size_t size);
 
-/* Starts vipd and waits until it answers. 0; an exit code after the complaint; HOST_LEFT: by hand, and that was said. */
-#define HOST_LEFT (-1)
-int host_start(struct cli *cli, struct host *host);
-/* Why it does not run any more, as a complaint; 0: it runs. */
-int host_died(struct cli *cli, struct host *host);
+/* Determines the "ADDRESS:PORT" at which the other nodes reach this host, and the interface of that address.
+ * `given` is an address or a host name, with or without a port; if it is NULL, the address is detected.
+ * Returns 0 or an exit code. */
+int host_resolve_endpoint(struct cli *cli, const char *given, char ret[HOST_ENDPOINT_SIZE],
+                          char ret_dev[IF_NAMESIZE]);
+
+/* Checks that no other program uses "ADDRESS:PORT", with TCP or UDP. Returns 0 or an exit code. */
+int host_check_port_is_free(struct cli *cli, const char *endpoint);
+
+/* Writes the key file, and then the configuration file. `keys` has one key per line; if it is NULL, an
+ * existing key file is kept, or a new key is generated. Returns 0 or an exit code. */
+int host_write_files(struct cli *cli, const struct host *host, const struct host_config *config,
+                     const char *keys);
+
+/* Checks that the configuration file could be written, so that a failure shows before a cluster adds this
+ * host. Returns 0 or an exit code. */
+int host_check_config_is_writable(struct cli *cli, const struct host *host);
+
+/* Checks that there is no key file yet, because a joining host receives the cluster's key. Returns 0 or an
+ * exit code. */
+int host_check_no_key_file(struct cli *cli, const struct host *host);
+
+/* Starts vipd and waits until its control socket exists. Returns 0, an exit code, or HOST_NOT_STARTED after
+ * printing how to start vipd by hand. */
+int host_start_daemon(struct cli *cli, struct host *host);
+
+/* Checks whether the vipd that --start has started is still running. Returns 0 if it is, or if vipctl has
+ * started no process; otherwise an exit code. */
+int host_check_daemon_is_alive(struct cli *cli, struct host *host);
 
 #endif

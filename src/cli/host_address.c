@@ -1,4 +1,5 @@
-/* The address by which the other nodes reach this host: named by the user, or found out. */
+/* Determines the address at which the other nodes reach this host. The user gives it with --address, or it is
+ * detected from the default route and the interfaces. */
 
 #include "cli/host.h"
 
@@ -9,201 +10,359 @@
 
 #include "base/socket_address.h"
 
-#define PORT 7400
-#define NAME_SIZE 256
+#define DEFAULT_PEER_PORT 7400
+#define DNS_NAME_SIZE 256
+#define ADDRESS_LIST_SIZE 512
+#define ANY_FAMILY 0
 
-/* ------------------------------------------------------------------------------------------------- this host's own */
-
-struct own
+/* The addresses of this host that a search has found. */
+struct address_matches
 {
-    struct addr address; /* the last one that was taken */
-    char dev[IF_NAMESIZE];
-    char all[512]; /* "10.1.0.1 (eth0), 10.2.0.1 (eth1)" */
-    unsigned n;
+    unsigned count;
+    struct addr last_address;
+    char last_dev[IF_NAMESIZE];
+    char list[ADDRESS_LIST_SIZE]; /* all matches, for error messages: "10.1.0.1 (eth0), 10.2.0.1 (eth1)" */
 };
 
-static bool is_loopback(const struct addr *addr)
+static bool is_loopback_address(const struct addr *addr)
 {
-    return addr->family == 4 ? addr->bytes[0] == 127 : memcmp(addr->bytes, &in6addr_loopback, sizeof in6addr_loopback) == 0;
+    if (addr->family == 4) {
+        return addr->bytes[0] == 127;
+    }
+    return memcmp(addr->bytes, &in6addr_loopback, sizeof in6addr_loopback) == 0;
 }
 
-/* Another host can reach it: neither loopback nor link-local. */
-static bool is_global(const struct addr *addr)
+/* Returns whether other hosts can reach the address, which means that it is neither loopback nor link-local.
+ */
+static bool is_global_address(const struct addr *addr)
 {
-    return !is_loopback(addr) && !addr_is_link_local(addr) && !(addr->family == 4 && addr->bytes[0] == 169 && addr->bytes[1] == 254);
+    bool is_ipv4_link_local = addr->family == 4 && addr->bytes[0] == 169 && addr->bytes[1] == 254;
+
+    return !is_loopback_address(addr) && !addr_is_link_local(addr) && !is_ipv4_link_local;
 }
 
-static void take(struct own *own, const struct addr *address, const char *dev)
+static void add_address_match(struct address_matches *matches, const struct addr *address, const char *dev)
 {
-    size_t len = strlen(own->all);
+    size_t len = strlen(matches->list);
 
-    snprintf(own->all + len, sizeof own->all - len, "%s%s (%s)", len > 0 ? ", " : "", ADDR_TEXT(address), dev);
-    own->address = *address;
-    TEXT_COPY(own->dev, dev);
-    own->n++;
+    snprintf(matches->list + len, sizeof matches->list - len, "%s%s (%s)", len > 0 ? ", " : "",
+             ADDR_TEXT(address), dev);
+    matches->last_address = *address;
+    TEXT_COPY(matches->last_dev, dev);
+    matches->count++;
 }
 
-/* Those of a family (0: any) that are up; `only` (may be NULL): that one, if it is there. */
-static void look_for(int family, const struct addr *only, struct own *own)
+/* Extracts the address of an entry of getifaddrs(). Returns false unless it is a global address on an
+ * interface that is up. */
+static bool get_usable_interface_address(const struct ifaddrs *entry, struct endpoint *ret)
 {
-    struct ifaddrs *all = NULL;
+    if (entry->ifa_addr == NULL || (entry->ifa_flags & IFF_UP) == 0) {
+        return false;
+    }
+    if (!sockaddr_to(entry->ifa_addr, ret)) {
+        return false;
+    }
+    return is_global_address(&ret->addr);
+}
+
+/* Adds all usable addresses of a family (4, 6 or ANY_FAMILY) to `matches`. Global addresses on the loopback
+ * interface are skipped: they exist in routed networks, but a user who wants one of them names it explicitly.
+ */
+static void collect_local_addresses(int family, struct address_matches *matches)
+{
+    struct ifaddrs *entries = NULL;
     struct endpoint found;
 
-    (void)getifaddrs(&all);
-    for (const struct ifaddrs *at = all; at != NULL && (only == NULL || own->n == 0); at = at->ifa_next) {
-        /* lo has addresses for others, too, where they are routed to hosts; nobody means them who names none */
-        if (at->ifa_addr != NULL && sockaddr_to(at->ifa_addr, &found) && is_global(&found.addr) && (at->ifa_flags & IFF_UP) != 0 &&
-            (only != NULL ? addr_equal(&found.addr, only) : (at->ifa_flags & IFF_LOOPBACK) == 0) && (family == 0 || found.addr.family == family)) {
-            take(own, &found.addr, at->ifa_name);
+    if (getifaddrs(&entries) < 0) {
+        return;
+    }
+    for (const struct ifaddrs *entry = entries; entry != NULL; entry = entry->ifa_next) {
+        if ((entry->ifa_flags & IFF_LOOPBACK) != 0 || !get_usable_interface_address(entry, &found)) {
+            continue;
+        }
+        if (family == ANY_FAMILY || found.addr.family == family) {
+            add_address_match(matches, &found.addr, entry->ifa_name);
         }
     }
-    freeifaddrs(all);
+    freeifaddrs(entries);
 }
 
-/* The address by which packets would leave for `to`, which no packet is sent to; false: there is no route. */
-static bool source_for(const char *to, struct endpoint *ret)
+/* Adds `address` to `matches` if it is a usable address of this host, on any interface. */
+static void match_local_address(const struct addr *address, struct address_matches *matches)
 {
-    struct sockaddr_storage address = { 0 };
-    socklen_t len = endpoint_parse(to, ret) == 0 ? sockaddr_from(ret, &address) : 0;
+    struct ifaddrs *entries = NULL;
+    struct endpoint found;
+
+    if (getifaddrs(&entries) < 0) {
+        return;
+    }
+    for (const struct ifaddrs *entry = entries; entry != NULL; entry = entry->ifa_next) {
+        if (get_usable_interface_address(entry, &found) && addr_equal(&found.addr, address)) {
+            add_address_match(matches, &found.addr, entry->ifa_name);
+            break;
+        }
+    }
+    freeifaddrs(entries);
+}
+
+/* Gets the source address that the kernel would choose for packets to `destination`, without sending any.
+ * Returns false if there is no route. */
+static bool get_route_source_address(const char *destination, struct endpoint *ret)
+{
+    struct sockaddr_storage address = {0};
+    const int preference = IPV6_PREFER_SRC_PUBLIC;
+
+    if (endpoint_parse(destination, ret) != 0) {
+        return false;
+    }
+    socklen_t len = sockaddr_from(ret, &address);
     AUTO_CLOSE int fd = socket(address.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    int lasting = IPV6_PREFER_SRC_PUBLIC;
-
-    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting, sizeof lasting); /* not one that changes every day (RFC 8981) */
-    return fd >= 0 && connect(fd, (struct sockaddr *)&address, len) == 0 && getsockname(fd, (struct sockaddr *)&address, &len) == 0 && sockaddr_to(&address, ret);
+    if (fd < 0) {
+        return false;
+    }
+    /* A temporary IPv6 address (RFC 8981) changes every day, so it must not be chosen. An IPv4 socket rejects
+     * this option, which does no harm. */
+    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &preference, sizeof preference);
+    if (connect(fd, (struct sockaddr *)&address, len) != 0) {
+        return false;
+    }
+    if (getsockname(fd, (struct sockaddr *)&address, &len) != 0) {
+        return false;
+    }
+    return sockaddr_to(&address, ret);
 }
 
-/* The address that the default route uses, or the only one of its family. */
-static int find(struct cli *cli, struct own *own)
+/* Gets the source address of the IPv4 default route, or else that of the IPv6 default route. It looks up the
+ * routes to the documentation prefixes (RFC 5737, RFC 3849), which only a default route matches. */
+static bool get_default_route_source_address(struct endpoint *ret)
 {
-    struct endpoint route;
-
-    /* addresses of documentation (RFC 5737, 3849): a route to them is the default route */
-    if (source_for("192.0.2.1:9", &route) || source_for("[2001:db8::1]:9", &route)) {
-        look_for(0, &route.addr, own);
+    if (get_route_source_address("192.0.2.1:9", ret)) {
+        return true;
     }
-    for (int family = 4; own->n == 0 && family <= 6; family += 2) {
-        look_for(family, NULL, own);
-    }
-    return own->n == 1   ? 0
-           : own->n == 0 ? complain(cli, VIPD_FAILED, "give it one that the other nodes can reach, or name it with --address",
-                                    "this host has no address that other hosts could reach")
-                         : complain(cli, VIPD_USAGE, "--address ADDRESS names the one that the other nodes reach",
-                                    "this host has several addresses: %s", own->all);
+    return get_route_source_address("[2001:db8::1]:9", ret);
 }
 
-/* ------------------------------------------------------------------------------------------------ what the user says */
-
-/* "10.1.0.1", "10.1.0.1/24", "10.1.0.1:7400", "fd00::1", "[fd00::1]:7400", "a.example.com:7400" */
-static bool split(const char *text, char host[NAME_SIZE], unsigned *port)
+/* Detects this host's address: the source address of the default route, else the only IPv4 address, else the
+ * only IPv6 address. Returns 0 or an exit code. */
+static int detect_node_address(struct cli *cli, struct address_matches *matches)
 {
-    struct in6_addr bytes;
+    struct endpoint source;
+
+    if (get_default_route_source_address(&source)) {
+        match_local_address(&source.addr, matches);
+    }
+    if (matches->count == 0) {
+        collect_local_addresses(4, matches);
+    }
+    if (matches->count == 0) {
+        collect_local_addresses(6, matches);
+    }
+    if (matches->count == 0) {
+        return complain(cli, VIPD_FAILED,
+                        "give it one that the other nodes can reach, or name it with --address",
+                        "this host has no address that other hosts could reach");
+    }
+    if (matches->count > 1) {
+        return complain(cli, VIPD_USAGE, "--address ADDRESS names the one that the other nodes reach",
+                        "this host has several addresses: %s", matches->list);
+    }
+    return 0;
+}
+
+static bool parse_port_number(const char *digits, unsigned *ret)
+{
     char *end;
-    size_t len = text[0] == '[' ? strcspn(text, "]") : strcspn(text, "/");
-    const char *rest = text + len + (text[0] == '[' && text[len] == ']');
 
-    snprintf(host, NAME_SIZE, "%.*s", (int)(len < NAME_SIZE ? len : NAME_SIZE - 1), text);
-    if (text[0] == '[') {
+    if (digits[0] < '0' || digits[0] > '9') {
+        return false;
+    }
+    unsigned long port = strtoul(digits, &end, 10);
+    if (*end != '\0') {
+        return false;
+    }
+    if (port == 0 || port > UINT16_MAX) {
+        return false;
+    }
+    *ret = (unsigned)port;
+    return true;
+}
+
+/* Splits the value of --address into host and port; *port is unchanged if the value has no port. The accepted
+ * forms are "10.1.0.1", "10.1.0.1/24", "10.1.0.1:7400", "fd00::1", "[fd00::1]:7400" and "a.example.com:7400".
+ * Returns false if the value is malformed. */
+static bool split_host_and_port(const char *text, char host[DNS_NAME_SIZE], unsigned *port)
+{
+    bool is_bracketed = text[0] == '[';
+    size_t len = strcspn(text, is_bracketed ? "]" : "/");
+    const char *suffix = text + len;
+    struct in6_addr ipv6;
+
+    snprintf(host, DNS_NAME_SIZE, "%.*s", (int)MIN(len, DNS_NAME_SIZE - 1), text);
+    if (is_bracketed) {
         memmove(host, host + 1, strlen(host));
-    } else if (*rest == '/') {
-        return rest[1 + strspn(rest + 1, "0123456789")] == '\0'; /* as `ip address` shows it */
-    } else if (inet_pton(AF_INET6, host, &bytes) != 1 && (end = strrchr(host, ':')) != NULL) {
-        rest = text + (end - host);
-        *end = '\0';
-    }
-    if (*rest == ':') {
-        unsigned long n = strtoul(rest + 1, &end, 10);
-        *port = (unsigned)n;
-        return rest[1] >= '0' && rest[1] <= '9' && *end == '\0' && n > 0 && n <= UINT16_MAX && host[0] != '\0';
-    }
-    return *rest == '\0' && host[0] != '\0';
-}
-
-/* `name`: what was given for the address, or NULL. */
-static int refuse(struct cli *cli, const char *name, const struct addr *address)
-{
-    struct own own = { .n = 0 };
-
-    look_for(0, NULL, &own);
-    const char *hint = PHRASE(own.n > 0 ? "it has %s" : "it has none yet", own.all);
-
-    return name == NULL ? complain(cli, VIPD_USAGE, hint, "this host has no address %s that others can reach", ADDR_TEXT(address))
-                        : complain(cli, VIPD_USAGE, hint, "%s is %s: this host has no such address", name, ADDR_TEXT(address));
-}
-
-/* The first of the name's addresses that this host has; or, as many hosts call themselves 127.0.1.1, the one that is found out. */
-static int look_up(struct cli *cli, const char *name, struct own *own)
-{
-    struct addrinfo *all = NULL;
-    struct endpoint found = { 0 };
-    bool self = false;
-    int r = getaddrinfo(name, NULL, &(struct addrinfo){ .ai_socktype = SOCK_STREAM }, &all);
-
-    if (r != 0) {
-        return complain(cli, VIPD_USAGE, "--address wants one of this host's addresses, like 10.1.0.1", "\"%s\" is no address, and no known name: %s",
-                        name, gai_strerror(r));
-    }
-    for (const struct addrinfo *at = all; at != NULL && own->n == 0; at = at->ai_next) {
-        if (sockaddr_to(at->ai_addr, &found)) {
-            self = self || is_loopback(&found.addr);
-            look_for(0, &found.addr, own);
+        if (*suffix == ']') {
+            suffix++;
+        }
+    } else if (*suffix == '/') {
+        /* A prefix length is ignored, so that users can paste an address from `ip address`. */
+        return suffix[1 + strspn(suffix + 1, "0123456789")] == '\0';
+    } else if (inet_pton(AF_INET6, host, &ipv6) != 1) {
+        char *colon = strrchr(host, ':');
+        if (colon != NULL) {
+            suffix = text + (colon - host);
+            *colon = '\0';
         }
     }
-    freeaddrinfo(all);
-    return own->n > 0 ? 0 : self ? find(cli, own) : refuse(cli, name, &found.addr);
+
+    if (host[0] == '\0') {
+        return false;
+    }
+    if (*suffix == ':') {
+        return parse_port_number(suffix + 1, port);
+    }
+    return *suffix == '\0';
 }
 
-static int understand(struct cli *cli, const char *given, struct own *own, unsigned *port)
+/* Prints the error that this host does not have `address`. `name` is the host name that resolved to the
+ * address, or NULL if the user gave the address itself. Returns the exit code. */
+static int report_address_not_local(struct cli *cli, const char *name, const struct addr *address)
 {
-    char name[NAME_SIZE];
-    struct addr address;
-    bool good = split(given, name, port), is_name = name[strspn(name, "0123456789.")] != '\0' && strchr(name, ':') == NULL;
+    struct address_matches local = {.count = 0};
 
-    if (!good || (!is_name && addr_parse(name, &address) != 0)) {
-        return complain(cli, VIPD_USAGE, "ADDRESS or ADDRESS:PORT, like 10.1.0.1 or [2001:db8::1]:7400", "\"%s\" is no address for a node", given);
+    collect_local_addresses(ANY_FAMILY, &local);
+    const char *hint = local.count > 0 ? PHRASE("it has %s", local.list) : "it has none yet";
+    if (name == NULL) {
+        return complain(cli, VIPD_USAGE, hint, "this host has no address %s that others can reach",
+                        ADDR_TEXT(address));
     }
-    if (is_name) {
-        return look_up(cli, name, own);
+    return complain(cli, VIPD_USAGE, hint, "%s is %s: this host has no such address", name,
+                    ADDR_TEXT(address));
+}
+
+/* Resolves a host name, and selects the first of its addresses that this host has. Many hosts resolve their
+ * own name to 127.0.1.1; the address is then detected as if no name was given. Returns 0 or an exit code. */
+static int resolve_host_name(struct cli *cli, const char *name, struct address_matches *matches)
+{
+    struct addrinfo *results = NULL;
+    struct endpoint found = {0};
+    bool resolves_to_loopback = false;
+    int err = getaddrinfo(name, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &results);
+
+    if (err != 0) {
+        return complain(cli, VIPD_USAGE, "--address wants one of this host's addresses, like 10.1.0.1",
+                        "\"%s\" is no address, and no known name: %s", name, gai_strerror(err));
     }
-    if (is_loopback(&address)) {
-        fprintf(stderr, "vipctl: %s is this host's alone: nodes on other hosts do not reach it\n", ADDR_TEXT(&address));
-        take(own, &address, "lo");
+    for (const struct addrinfo *result = results; result != NULL && matches->count == 0;
+         result = result->ai_next) {
+        if (!sockaddr_to(result->ai_addr, &found)) {
+            continue;
+        }
+        if (is_loopback_address(&found.addr)) {
+            resolves_to_loopback = true;
+        }
+        match_local_address(&found.addr, matches);
+    }
+    freeaddrinfo(results);
+
+    if (matches->count > 0) {
         return 0;
     }
-    look_for(0, &address, own);
-    return own->n > 0 ? 0 : refuse(cli, NULL, &address);
+    if (resolves_to_loopback) {
+        return detect_node_address(cli, matches);
+    }
+    return report_address_not_local(cli, name, &found.addr);
 }
 
-/* As vipd listens: connections that ended a moment ago do not matter. */
-static bool is_in_use(const struct endpoint *at, int type)
+static int report_malformed_address(struct cli *cli, const char *given)
+{
+    return complain(cli, VIPD_USAGE, "ADDRESS or ADDRESS:PORT, like 10.1.0.1 or [2001:db8::1]:7400",
+                    "\"%s\" is no address for a node", given);
+}
+
+/* Parses the value of --address, and finds the local address that it stands for. Returns 0 or an exit code.
+ */
+static int resolve_address_option(struct cli *cli, const char *given, struct address_matches *matches,
+                                  unsigned *port)
+{
+    char host[DNS_NAME_SIZE];
+    struct addr address;
+
+    if (!split_host_and_port(given, host, port)) {
+        return report_malformed_address(cli, given);
+    }
+    bool is_host_name = host[strspn(host, "0123456789.")] != '\0' && strchr(host, ':') == NULL;
+    if (is_host_name) {
+        return resolve_host_name(cli, host, matches);
+    }
+    if (addr_parse(host, &address) != 0) {
+        return report_malformed_address(cli, given);
+    }
+    if (is_loopback_address(&address)) {
+        fprintf(stderr, "vipctl: %s is this host's alone: nodes on other hosts do not reach it\n",
+                ADDR_TEXT(&address));
+        add_address_match(matches, &address, "lo");
+        return 0;
+    }
+    match_local_address(&address, matches);
+    if (matches->count == 0) {
+        return report_address_not_local(cli, NULL, &address);
+    }
+    return 0;
+}
+
+/* Returns whether a socket of `type` cannot be bound to the endpoint because another socket uses it. */
+static bool is_endpoint_in_use(const struct endpoint *endpoint, int type)
 {
     struct sockaddr_storage address;
-    socklen_t len = sockaddr_from(at, &address);
+    socklen_t len = sockaddr_from(endpoint, &address);
     AUTO_CLOSE int fd = socket(address.ss_family, type | SOCK_CLOEXEC, 0);
-    int stream = type == SOCK_STREAM;
+    const int is_tcp = type == SOCK_STREAM;
 
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &stream, sizeof stream);
-    return fd >= 0 && (bind(fd, (struct sockaddr *)&address, len) < 0 || (stream && listen(fd, 1) < 0)) && errno == EADDRINUSE;
-}
-
-int host_port_is_free(struct cli *cli, const char *at)
-{
-    struct endpoint own;
-
-    return endpoint_parse(at, &own) != 0 || (!is_in_use(&own, SOCK_STREAM) && !is_in_use(&own, SOCK_DGRAM))
-               ? 0
-               : complain(cli, VIPD_CONFLICT, "ss -lntup shows by which program; --address ADDRESS:PORT takes another port",
-                          "%s is in use on this host, TCP or UDP", at);
-}
-
-int host_address(struct cli *cli, const char *given, char ret[HOST_AT_SIZE], char ret_dev[IF_NAMESIZE])
-{
-    struct own own = { .n = 0 };
-    unsigned port = PORT;
-    int r = given == NULL ? find(cli, &own) : understand(cli, given, &own, &port);
-
-    if (r == 0) {
-        endpoint_format(&(struct endpoint){ own.address, (uint16_t)port }, ret);
-        text_copy(ret_dev, IF_NAMESIZE, own.dev);
+    if (fd < 0) {
+        return false;
     }
-    return r;
+    /* vipd sets SO_REUSEADDR on its TCP socket too, so connections in TIME_WAIT are no obstacle. */
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &is_tcp, sizeof is_tcp);
+    if (bind(fd, (struct sockaddr *)&address, len) < 0) {
+        return errno == EADDRINUSE;
+    }
+    if (is_tcp && listen(fd, 1) < 0) {
+        return errno == EADDRINUSE;
+    }
+    return false;
+}
+
+int host_check_port_is_free(struct cli *cli, const char *endpoint)
+{
+    struct endpoint parsed;
+
+    if (endpoint_parse(endpoint, &parsed) != 0) {
+        return 0;
+    }
+    if (is_endpoint_in_use(&parsed, SOCK_STREAM) || is_endpoint_in_use(&parsed, SOCK_DGRAM)) {
+        return complain(cli, VIPD_CONFLICT,
+                        "ss -lntup shows by which program; --address ADDRESS:PORT takes another port",
+                        "%s is in use on this host, TCP or UDP", endpoint);
+    }
+    return 0;
+}
+
+int host_resolve_endpoint(struct cli *cli, const char *given, char ret[HOST_ENDPOINT_SIZE],
+                          char ret_dev[IF_NAMESIZE])
+{
+    struct address_matches matches = {.count = 0};
+    unsigned port = DEFAULT_PEER_PORT;
+    int err;
+
+    if (given == NULL) {
+        err = detect_node_address(cli, &matches);
+    } else {
+        err = resolve_address_option(cli, given, &matches, &port);
+    }
+    if (err != 0) {
+        return err;
+    }
+    endpoint_format(&(struct endpoint){matches.last_address, (uint16_t)port}, ret);
+    text_copy(ret_dev, IF_NAMESIZE, matches.last_dev);
+    return 0;
 }

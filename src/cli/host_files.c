@@ -1,5 +1,7 @@
-/* The node's file, which is docs/vipd.yaml.example with this node's values, and the key beside it. Nothing is overwritten. The
- * file comes last: where it is, all is there. */
+/* Writes the configuration file and the key file of a new node.
+ *
+ * The configuration is docs/vipd.yaml.example with this node's values filled in. No existing file is
+ * overwritten. The configuration file is written last, so a host that has it also has the key. */
 
 #include "cli/host.h"
 
@@ -9,216 +11,341 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "vipd_yaml.h" /* generated: VIPD_YAML */
+#include "vipd_yaml.h" /* The build generates this header, which defines the template VIPD_YAML. */
 
 #define SERVICE_USER "vipd"
 
-/* --------------------------------------------------------------------------------------------------------- its text */
-
-struct line
+/* A top-level key of the configuration template, and the value that replaces the example value. */
+struct template_value
 {
-    const char *key, *value;
-    bool is_text; /* not a truth value */
+    const char *key;
+    const char *value; /* NULL to keep the template's line */
+    bool is_string;    /* false for a boolean, which must not be quoted */
 };
 
-/* In quotes where YAML would take it for something else. */
-static void put_text(FILE *to, const char *text)
+/* Writes a YAML string, in quotes if a parser could otherwise read it as another type or as syntax. */
+static void write_yaml_string(FILE *out, const char *text)
 {
     size_t plain = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-:");
 
-    if (text[plain] == '\0' && text[0] != '\0' && text[0] != '-' && text[plain - 1] != ':' && !yaml_is_ambiguous(text)) {
-        fputs(text, to);
+    if (text[plain] == '\0' && text[0] != '\0' && text[0] != '-' && text[plain - 1] != ':' &&
+        !yaml_is_ambiguous(text)) {
+        fputs(text, out);
     } else {
-        json_text(to, text);
+        json_text(out, text);
     }
 }
 
-static void put_line(FILE *to, const struct line *lines, const char *line, size_t len)
+/* Copies one line of the template, and substitutes the value if `values` has one for the line's key. */
+static void write_template_line(FILE *out, const struct template_value *values, size_t n_values,
+                                const char *line, size_t len)
 {
-    for (; lines->key != NULL; lines++) {
-        size_t key = strlen(lines->key);
-        if (lines->value != NULL && key < len && strncmp(line, lines->key, key) == 0 && line[key] == ':') {
-            fprintf(to, "%s: ", lines->key);
-            lines->is_text ? put_text(to, lines->value) : (void)fputs(lines->value, to);
-            fputc('\n', to);
-            return;
+    FOR_FIRST(entry, values, n_values) {
+        size_t key_len = strlen(entry->key);
+        if (entry->value == NULL || key_len >= len) {
+            continue;
         }
+        if (strncmp(line, entry->key, key_len) != 0 || line[key_len] != ':') {
+            continue;
+        }
+        fprintf(out, "%s: ", entry->key);
+        if (entry->is_string) {
+            write_yaml_string(out, entry->value);
+        } else {
+            fputs(entry->value, out);
+        }
+        fputc('\n', out);
+        return;
     }
-    fprintf(to, "%.*s\n", (int)len, line);
+    fprintf(out, "%.*s\n", (int)len, line);
 }
 
-/* "A:P, [B]:P" as YAML's list. */
-static void put_join(FILE *to, const char *members)
+/* Writes the line "join: [...]" for a comma-separated list of endpoints. */
+static void write_join_list(FILE *out, const char *members)
 {
-    fputs("join: [", to);
+    fputs("join: [", out);
     for (const char *at = members; *at != '\0';) {
         size_t len = strcspn(at, ",");
-        fprintf(to, "\"%.*s\"%s", (int)len, at, at[len] != '\0' ? ", " : "");
+        fprintf(out, "\"%.*s\"%s", (int)len, at, at[len] != '\0' ? ", " : "");
         at += len;
         at += strspn(at, ", ");
     }
-    fputs("]\n", to);
+    fputs("]\n", out);
 }
 
-static void put_file(FILE *to, const struct host *host, const struct host_file *file)
+/* Writes the configuration. For a new cluster, the section "peers:" lists only this node. For a joining host,
+ * that section is commented out, and "join:" lists the members. */
+static void write_config_from_template(FILE *out, const struct host *host, const struct host_config *config)
 {
-    const struct line lines[] = {
-        { "cluster", file->cluster, true }, { "node", host->node, true },         { "listen", file->listen, true },
-        { "data", host->data, true },       { "key-file", host->key_file, true }, { "control", host->socket, true },
-        { "timing", file->timing, true },   { "witness", file->witness ? "true" : NULL, false }, { NULL, NULL, false },
+    const struct template_value values[] = {
+        {"cluster", config->cluster, true}, {"node", host->node, true},
+        {"listen", config->listen, true},   {"data", host->data, true},
+        {"key-file", host->key_file, true}, {"control", host->socket, true},
+        {"timing", config->timing, true},   {"witness", config->witness ? "true" : NULL, false},
     };
-    bool in_peers = false;
+    bool is_joining = config->members != NULL;
+    bool in_peers_section = false;
 
-    for (const char *at = VIPD_YAML; *at != '\0';) {
-        size_t len = strcspn(at, "\n");
-        bool more = in_peers && at[0] == ' ';
-        in_peers = more || strncmp(at, "peers:", 6) == 0;
-        if (file->members != NULL && in_peers) {
-            fprintf(to, "# %.*s\n", (int)len, at);
-        } else if (file->members != NULL && strncmp(at, "# join:", 7) == 0) {
-            put_join(to, file->members);
-        } else if (in_peers && !more) {
-            fputs("peers:\n  ", to);
-            put_text(to, host->node);
-            fputs(": ", to);
-            put_text(to, file->listen);
-            fputc('\n', to);
-        } else if (!more) {
-            put_line(to, lines, at, len);
+    for (const char *line = VIPD_YAML; *line != '\0';) {
+        size_t len = strcspn(line, "\n");
+        bool is_peer_entry = in_peers_section && line[0] == ' ';
+
+        in_peers_section = is_peer_entry || strncmp(line, "peers:", strlen("peers:")) == 0;
+        if (is_joining && in_peers_section) {
+            fprintf(out, "# %.*s\n", (int)len, line);
+        } else if (is_joining && strncmp(line, "# join:", strlen("# join:")) == 0) {
+            write_join_list(out, config->members);
+        } else if (in_peers_section && !is_peer_entry) {
+            fputs("peers:\n  ", out);
+            write_yaml_string(out, host->node);
+            fputs(": ", out);
+            write_yaml_string(out, config->listen);
+            fputc('\n', out);
+        } else if (!is_peer_entry) {
+            write_template_line(out, values, LENGTH(values), line, len);
         }
-        at += len + (at[len] == '\n');
+        line += len;
+        if (*line == '\n') {
+            line++;
+        }
     }
 }
 
-/* --------------------------------------------------------------------------------------------------------- on disk */
-
-int write_new(struct cli *cli, const char *path, const char *text, mode_t mode, const struct passwd *owner)
+/* Writes `text` to a new file, sets its owner and mode, and flushes it to the disk. Returns 0 or a negative
+ * errno. */
+static int write_and_sync_file(int fd, const char *text, mode_t mode, const struct passwd *owner)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    int error = fd < 0 ? errno : -file_write(fd, text, strlen(text));
+    int err = file_write(fd, text, strlen(text));
 
-    if (error == 0 && ((owner != NULL && fchown(fd, owner->pw_uid, owner->pw_gid) < 0) || fchmod(fd, mode) < 0 || fsync(fd) < 0)) {
-        error = errno;
+    if (err < 0) {
+        return err;
     }
-    if (fd >= 0 && close(fd) < 0 && error == 0) {
-        error = errno;
+    if (owner != NULL && fchown(fd, owner->pw_uid, owner->pw_gid) < 0) {
+        return -errno;
     }
-    if (error != 0 && fd >= 0) {
-        unlink(path);
+    if (fchmod(fd, mode) < 0) {
+        return -errno;
     }
-    return error == 0 ? 0 : complain(cli, error == EEXIST ? VIPD_CONFLICT : VIPD_FAILED,
-                                    error == EEXIST ? "nothing is overwritten: name another one, or remove it first" : error == ENOENT ? "make its directory first" : NULL,
-                                    "%s: %s", path, strerror(error));
-}
-
-/* The directory of the files, which may be new, and its parents. */
-static int make_folder(struct cli *cli, const char *file)
-{
-    char path[PATH_MAX];
-
-    TEXT_COPY(path, file);
-    for (char *at = path + 1; (at = strchr(at, '/')) != NULL; at++) {
-        *at = '\0';
-        if (mkdir(path, 0755) < 0 ? errno != EEXIST : chmod(path, 0755) < 0) { /* whatever the umask: the service runs as another user */
-            return complain(cli, VIPD_FAILED, NULL, "%s: %s", path, strerror(errno));
-        }
-        *at = '/';
+    if (fsync(fd) < 0) {
+        return -errno;
     }
     return 0;
 }
 
-int host_can_write(struct cli *cli, const struct host *host)
+/* Prints why a new file could not be written; `err` is a negative errno. Returns the exit code. */
+static int report_write_error(struct cli *cli, const char *path, int err)
+{
+    if (err == -EEXIST) {
+        return complain(cli, VIPD_CONFLICT, "nothing is overwritten: name another one, or remove it first",
+                        "%s: %s", path, strerror(-err));
+    }
+    return complain(cli, VIPD_FAILED, err == -ENOENT ? "make its directory first" : NULL, "%s: %s", path,
+                    strerror(-err));
+}
+
+int write_new_file(struct cli *cli, const char *path, const char *text, mode_t mode,
+                   const struct passwd *owner)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+    if (fd < 0) {
+        return report_write_error(cli, path, -errno);
+    }
+    int err = write_and_sync_file(fd, text, mode, owner);
+    if (close(fd) < 0 && err == 0) {
+        err = -errno;
+    }
+    if (err < 0) {
+        unlink(path);
+        return report_write_error(cli, path, err);
+    }
+    return 0;
+}
+
+/* Creates a directory unless it exists. Its mode is 0755 whatever the umask is, because the service runs as
+ * another user. Returns 0 or a negative errno. */
+static int create_world_readable_directory(const char *path)
+{
+    if (mkdir(path, 0755) < 0) {
+        return errno == EEXIST ? 0 : -errno;
+    }
+    if (chmod(path, 0755) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
+/* Creates the missing directories above a file. Returns 0 or an exit code. */
+static int create_parent_directories(struct cli *cli, const char *file)
 {
     char path[PATH_MAX];
 
-    TEXT_PRINT(path, "%.1000s.%d", host->config, (int)getpid());
-    int r = make_folder(cli, path);
-    r = r != 0 ? r : write_new(cli, path, VIPD_YAML, 0600, NULL);
-    if (r == 0) {
-        unlink(path);
+    TEXT_COPY(path, file);
+    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        int err = create_world_readable_directory(path);
+        if (err < 0) {
+            return complain(cli, VIPD_FAILED, NULL, "%s: %s", path, strerror(-err));
+        }
+        *slash = '/';
     }
-    return r;
+    return 0;
 }
 
-/* The user of the unit; made by systemd-sysusers where a package has not done it. */
-static int find_owner(struct cli *cli, const struct host *host, const struct passwd **ret)
+int host_check_config_is_writable(struct cli *cli, const struct host *host)
 {
-    char users[PATH_MAX]; /* systemd looks below /usr and /usr/local alone */
-    const char *words[] = { "systemd-sysusers", host_installed(host, "lib/sysusers.d/vipd.conf", users) ? users : NULL, NULL };
+    char trial_path[PATH_MAX];
 
+    TEXT_PRINT(trial_path, "%.1000s.%d", host->config, (int)getpid());
+    int err = create_parent_directories(cli, trial_path);
+    if (err != 0) {
+        return err;
+    }
+    err = write_new_file(cli, trial_path, VIPD_YAML, 0600, NULL);
+    if (err != 0) {
+        return err;
+    }
+    unlink(trial_path);
+    return 0;
+}
+
+/* Runs systemd-sysusers to create the service user. Returns whether the program succeeded. */
+static bool create_service_user(const struct host *host)
+{
+    const char *argv[] = {"systemd-sysusers", NULL, NULL};
+    char definition[PATH_MAX];
+
+    /* systemd-sysusers searches only /usr and /usr/local, and vipd may be installed under another prefix. */
+    if (host_find_installed_file(host, "lib/sysusers.d/vipd.conf", definition)) {
+        argv[1] = definition;
+    }
+    return host_run_program(argv, NULL, NULL, 0) == 0;
+}
+
+/* Finds the user who must own the key file, and creates that user if no package has done so. Without systemd,
+ * root starts vipd, and *ret is NULL. Returns 0 or an exit code. */
+static int find_key_file_owner(struct cli *cli, const struct host *host, const struct passwd **ret)
+{
     *ret = NULL;
-    if (!host->systemd) {
-        return 0; /* root starts it */
+    if (!host->uses_systemd) {
+        return 0;
     }
     *ret = getpwnam(SERVICE_USER);
-    if (*ret == NULL && host_run(words, NULL, NULL, 0) == 0) {
+    if (*ret == NULL && create_service_user(host)) {
         *ret = getpwnam(SERVICE_USER);
     }
-    return *ret != NULL ? 0
-                        : complain(cli, VIPD_FAILED, "systemd-sysusers makes it, once vipd is installed: its unit runs as that user",
-                                   "there is no user " SERVICE_USER);
+    if (*ret == NULL) {
+        return complain(cli, VIPD_FAILED,
+                        "systemd-sysusers makes it, once vipd is installed: its unit runs as that user",
+                        "there is no user " SERVICE_USER);
+    }
+    return 0;
 }
 
-int host_lacks_key(struct cli *cli, const struct host *host)
+int host_check_no_key_file(struct cli *cli, const struct host *host)
 {
-    return access(host->key_file, F_OK) != 0
-               ? 0
-               : complain(cli, VIPD_CONFLICT, PHRASE("move it away: mv %.1000s /root/", host->key_file), "there is a key %s already, perhaps of another cluster", host->key_file);
+    if (access(host->key_file, F_OK) == 0) {
+        return complain(cli, VIPD_CONFLICT, PHRASE("move it away: mv %.1000s /root/", host->key_file),
+                        "there is a key %s already, perhaps of another cluster", host->key_file);
+    }
+    return 0;
 }
 
-static int write_key(struct cli *cli, const struct host *host, const char *keys, const struct passwd *owner)
+/* Writes `keys` to the key file. If `keys` is NULL, an existing file is kept, or a new key is generated.
+ * Returns 0 or an exit code. */
+static int write_key_file(struct cli *cli, const struct host *host, const char *keys,
+                          const struct passwd *owner)
 {
-    char text[HOST_KEYS_SIZE];
+    char new_key[HOST_KEYS_SIZE];
 
     if (access(host->key_file, F_OK) == 0) {
-        if (keys == NULL) {
-            return owner == NULL || chown(host->key_file, owner->pw_uid, owner->pw_gid) == 0
-                       ? 0
-                       : complain(cli, VIPD_FAILED, NULL, "%s: %s", host->key_file, strerror(errno));
+        if (keys != NULL) {
+            return host_check_no_key_file(cli, host);
         }
-        return host_lacks_key(cli, host);
+        if (owner != NULL && chown(host->key_file, owner->pw_uid, owner->pw_gid) != 0) {
+            return complain(cli, VIPD_FAILED, NULL, "%s: %s", host->key_file, strerror(errno));
+        }
+        return 0;
     }
-    if (keys == NULL && !random_key(text)) {
+    if (keys != NULL) {
+        return write_new_file(cli, host->key_file, keys, 0600, owner);
+    }
+    if (!random_key(new_key)) {
         return complain(cli, VIPD_FAILED, NULL, "no random numbers: %s", strerror(errno));
     }
-    int r = write_new(cli, host->key_file, keys != NULL ? keys : text, 0600, owner);
-    explicit_bzero(text, sizeof text);
-    return r;
+    int err = write_new_file(cli, host->key_file, new_key, 0600, owner);
+    explicit_bzero(new_key, sizeof new_key);
+    return err;
 }
 
-int host_write(struct cli *cli, const struct host *host, const struct host_file *file, const char *keys)
+/* Returns the text of the configuration file, which the caller frees, or NULL if there is no memory. */
+static char *format_config_file(const struct host *host, const struct host_config *config)
 {
-    const char *words[] = { host->vipd, "--check", "-c", host->config, NULL };
-    const struct passwd *owner;
-    char *text = NULL, said[1024];
+    char *text = NULL;
     size_t len = 0;
-    int r = find_owner(cli, host, &owner);
-    bool had_key = access(host->key_file, F_OK) == 0;
+    FILE *out = open_memstream(&text, &len);
 
-    r = r != 0 ? r : make_folder(cli, host->config);
-    r = r != 0 ? r : write_key(cli, host, keys, owner);
-    if (r != 0) {
-        return r;
+    if (out == NULL) {
+        return NULL;
     }
-    FILE *memory = open_memstream(&text, &len);
-    if (memory != NULL) {
-        put_file(memory, host, file);
-    }
-    if (memory == NULL || fclose(memory) != 0) {
+    write_config_from_template(out, host, config);
+    if (fclose(out) != 0) {
         free(text);
+        return NULL;
+    }
+    return text;
+}
+
+/* Writes the configuration file and runs `vipd --check` on it. A file that vipd rejects is removed again.
+ * Returns 0 or an exit code. */
+static int write_and_validate_config(struct cli *cli, const struct host *host, const char *text)
+{
+    const char *check_argv[] = {host->vipd, "--check", "-c", host->config, NULL};
+    char ignored_output[1024];
+    int err = write_new_file(cli, host->config, text, 0644, NULL);
+
+    if (err != 0) {
+        return err;
+    }
+    int status = host_run_program(check_argv, NULL, ignored_output, sizeof ignored_output);
+    if (status == 0) {
+        return 0;
+    }
+    unlink(host->config);
+    if (status < 0) {
+        return complain(cli, VIPD_FAILED, "install it again", "%s cannot be run", host->vipd);
+    }
+    /* vipd has already printed which value it rejects. */
+    return complain(cli, VIPD_FAILED, "give that option another value; nothing was left behind",
+                    "vipd does not take the file that was made for it");
+}
+
+int host_write_files(struct cli *cli, const struct host *host, const struct host_config *config,
+                     const char *keys)
+{
+    const struct passwd *owner;
+    int err = find_key_file_owner(cli, host, &owner);
+
+    if (err != 0) {
+        return err;
+    }
+    bool had_key_file = access(host->key_file, F_OK) == 0;
+    err = create_parent_directories(cli, host->config);
+    if (err != 0) {
+        return err;
+    }
+    err = write_key_file(cli, host, keys, owner);
+    if (err != 0) {
+        return err;
+    }
+    char *text = format_config_file(host, config);
+    if (text == NULL) {
         return complain(cli, VIPD_FAILED, NULL, "no memory");
     }
-    r = write_new(cli, host->config, text, 0644, NULL);
+    err = write_and_validate_config(cli, host, text);
     free(text);
-    int checked = r == 0 ? host_run(words, NULL, said, sizeof said) : 0;
-    if (checked != 0) { /* it has said why */
-        unlink(host->config);
-        r = checked < 0 ? complain(cli, VIPD_FAILED, "install it again", "%s cannot be run", host->vipd)
-                        : complain(cli, VIPD_FAILED, "give that option another value; nothing was left behind",
-                                   "vipd does not take the file that was made for it");
+    if (err != 0 && !had_key_file) {
+        unlink(host->key_file); /* A leftover key file would make the next `vipctl join` fail. */
     }
-    if (r != 0 && !had_key) {
-        unlink(host->key_file); /* it would be in the way of the next try */
-    }
-    return r;
+    return err;
 }

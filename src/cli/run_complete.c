@@ -214,7 +214,7 @@ int run_complete(struct cli *cli)
             plain[n < 2 ? n : 2] = word;
             n++;
             if (n <= 2) {
-                command = words_command(plain[0], plain[1], &own);
+                command = words_find_command(plain[0], plain[1], &own);
             }
         }
     }

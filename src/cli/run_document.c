@@ -500,7 +500,7 @@ int run_export(struct cli *cli)
         print_close(cli);
     }
     if (get_bool(result, "secrets")) {
-        secret_printed("the URLs of webhooks, which are passwords");
+        secret_warn_if_output_is_readable("the URLs of webhooks, which are passwords");
     }
     return r;
 }

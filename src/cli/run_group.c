@@ -1,97 +1,125 @@
-/* vipctl group list, group show, hook list */
+/* Implements the commands `vipctl group list`, `vipctl group show` and `vipctl hook list`. */
 
 #include "cli/cli.h"
 
-/* ----------------------------------------------------------------------------------------------------------- groups */
-
-static const char *cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+/* One user hook of one VIP. The strings point into the daemon's reply. */
+struct vip_hook_entry
 {
-    *ret = streq(key, "held") && get_uint(row, "held") != get_uint(row, "vips") ? COLOUR_WARN : COLOUR_NONE;
+    const char *event;
+    const char *program;
+    const char *vip;
+    uint64_t timeout_ms;
+};
+
+static const char *format_group_list_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
+                                          enum colour *ret)
+{
+    bool has_unheld_vips = get_uint(row, "held") != get_uint(row, "vips");
+
+    *ret = streq(key, "held") && has_unheld_vips ? COLOUR_WARN : COLOUR_NONE;
     return NULL;
 }
 
 int run_group_list(struct cli *cli)
 {
-    return cli_rows(cli, "group.list", NULL, "no groups; --group of vipctl vip set begins one",
-                    "GROUP:name >VIPS:vips >HELD:held OWNER:owner:- PREFER:prefer REQUIRE:require FAILBACK:failback", cell);
+    return cli_rows(
+        cli, "group.list", NULL, "no groups; --group of vipctl vip set begins one",
+        "GROUP:name >VIPS:vips >HELD:held OWNER:owner:- PREFER:prefer REQUIRE:require FAILBACK:failback",
+        format_group_list_cell);
 }
 
-static const char *field(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+static const char *format_group_field(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
+                                      enum colour *ret)
 {
-    snprintf(buf, TEXT_SIZE, "%ju, %ju held", get_uint(row, "vips"), get_uint(row, "held"));
-    return streq(key, "vips") ? buf : NULL;
-}
-
-static void show_group(struct cli *cli, const struct vipd_value *row)
-{
-    fields_show(cli, "name:name owner:owner:- vips:vips prefer:prefer require:require failback:failback", row, field);
-    FOR_EACH (hook, vipd_get(row, "hooks")) {
-        say(cli, "%-12s%s: %s, at most %ju ms\n", "hook", vipd_key(hook), get_text(hook, "run"), get_uint(hook, "timeout_ms"));
+    if (streq(key, "vips")) {
+        return text_format(buf, TEXT_SIZE, "%ju, %ju held", get_uint(row, "vips"), get_uint(row, "held"));
     }
-    FOR_EACH (name, vipd_get(row, "members")) {
+    return NULL;
+}
+
+static void print_group_details(struct cli *cli, const struct vipd_value *row)
+{
+    fields_show(cli, "name:name owner:owner:- vips:vips prefer:prefer require:require failback:failback", row,
+                format_group_field);
+    FOR_EACH(hook, vipd_get(row, "hooks")) {
+        say(cli, "%-12s%s: %s, at most %ju ms\n", "hook", vipd_key(hook), get_text(hook, "run"),
+            get_uint(hook, "timeout_ms"));
+    }
+    FOR_EACH(name, vipd_get(row, "members")) {
         say(cli, "%-12s%s\n", "vip", vipd_text(name, "?"));
     }
 }
 
 int run_group_show(struct cli *cli)
 {
-    return cli_show(cli, "group.show", args_named(cli), show_group);
+    return cli_show(cli, "group.show", args_named(cli), print_group_details);
 }
 
-/* ------------------------------------------------------------------------------------------------------------ hooks */
-
-struct hook
+/* Orders user hooks by program, event and timeout. Equal hooks of different VIPs compare as equal. */
+static int compare_hook_entries(const void *a, const void *b)
 {
-    const char *when, *run, *vip;
-    uint64_t timeout_ms;
-};
+    const struct vip_hook_entry *left = a;
+    const struct vip_hook_entry *right = b;
+    int order = strcmp(left->program, right->program);
 
-static int compare(const void *a, const void *b)
-{
-    const struct hook *x = a, *y = b;
-    int r = strcmp(x->run, y->run);
-
-    r = r != 0 ? r : strcmp(x->when, y->when);
-    return r != 0 ? r : (x->timeout_ms > y->timeout_ms) - (x->timeout_ms < y->timeout_ms);
+    if (order != 0) {
+        return order;
+    }
+    order = strcmp(left->event, right->event);
+    if (order != 0) {
+        return order;
+    }
+    if (left->timeout_ms == right->timeout_ms) {
+        return 0;
+    }
+    return left->timeout_ms < right->timeout_ms ? -1 : 1;
 }
 
-/* The hooks of all VIPs, those that are the same beside each other; NULL: no memory. */
-static struct hook *gather(const struct vipd_value *rows, size_t *ret_n)
+/* Collects the user hooks of all VIPs, sorted so that equal hooks are adjacent. Returns false if there is no
+ * memory. The caller frees *ret, which is NULL if there are no hooks. */
+static bool collect_sorted_hooks(const struct vipd_value *vips, struct vip_hook_entry **ret, size_t *ret_n)
 {
-    struct hook *hooks = NULL;
+    struct vip_hook_entry *hooks = NULL;
     size_t n = 0;
 
-    FOR_EACH (row, rows) {
-        FOR_EACH (of, vipd_get(row, "hooks")) {
+    FOR_EACH(vip, vips) {
+        FOR_EACH(hook, vipd_get(vip, "hooks")) {
             if (!HEAP_GROW(hooks, n)) {
                 free(hooks);
-                return NULL;
+                return false;
             }
-            hooks[n++] = (struct hook){ vipd_key(of), get_text(of, "run"), get_text(row, "name"),
-                                        get_uint(of, "timeout_ms") };
+            hooks[n++] = (struct vip_hook_entry){
+                .event = vipd_key(hook),
+                .program = get_text(hook, "run"),
+                .vip = get_text(vip, "name"),
+                .timeout_ms = get_uint(hook, "timeout_ms"),
+            };
         }
     }
     if (n > 0) {
-        qsort(hooks, n, sizeof *hooks, compare);
+        qsort(hooks, n, sizeof *hooks, compare_hook_entries);
     }
+    *ret = hooks;
     *ret_n = n;
-    return hooks != NULL ? hooks : calloc(1, sizeof *hooks);
+    return true;
 }
 
-/* A row for those that are the same. */
-static void show_hooks(struct cli *cli, const struct hook *hooks, size_t n)
+/* Prints one row for each distinct user hook, with the VIPs that have it. `hooks` must be sorted. */
+static void print_hook_table(struct cli *cli, const struct vip_hook_entry *hooks, size_t n)
 {
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *rows = vipd_new_array(args);
 
-    for (size_t at = 0; at < n;) {
-        struct vipd_value *row = vipd_new_map(args), *vips = vipd_new_array(args);
-        const struct hook *hook = &hooks[at];
-        args_put_text(args, row, "run", hook->run);
-        args_put_text(args, row, "when", hook->when);
+    for (size_t i = 0; i < n;) {
+        struct vipd_value *row = vipd_new_map(args);
+        struct vipd_value *vips = vipd_new_array(args);
+        const struct vip_hook_entry *hook = &hooks[i];
+
+        args_put_text(args, row, "run", hook->program);
+        args_put_text(args, row, "when", hook->event);
         vipd_put(args, row, "timeout_ms", vipd_new_int(args, (int64_t)hook->timeout_ms));
-        for (; at < n && compare(hook, &hooks[at]) == 0; at++) {
-            vipd_push(args, vips, vipd_new_text(args, hooks[at].vip));
+        for (; i < n && compare_hook_entries(hook, &hooks[i]) == 0; i++) {
+            vipd_push(args, vips, vipd_new_text(args, hooks[i].vip));
         }
         vipd_put(args, row, "vips", vips);
         if (cli->local) {
@@ -107,18 +135,17 @@ static void show_hooks(struct cli *cli, const struct hook *hooks, size_t n)
 int run_hook_list(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    size_t n = 0;
-    int r = cli_list(cli, "vip.list", NULL, 0, &reply);
+    struct vip_hook_entry *hooks;
+    size_t n_hooks;
+    int err = cli_list(cli, "vip.list", NULL, 0, &reply);
 
-    if (r != 0) {
-        return r;
+    if (err != 0) {
+        return err;
     }
-    struct hook *hooks = gather(vipd_reply_result(reply), &n);
-    if (hooks == NULL) {
-        r = complain(cli, VIPD_FAILED, NULL, "no memory");
-    } else {
-        show_hooks(cli, hooks, n);
+    if (!collect_sorted_hooks(vipd_reply_result(reply), &hooks, &n_hooks)) {
+        return complain(cli, VIPD_FAILED, NULL, "no memory");
     }
+    print_hook_table(cli, hooks, n_hooks);
     free(hooks);
-    return r;
+    return 0;
 }

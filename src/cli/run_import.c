@@ -1,4 +1,5 @@
-/* vipctl import: configurations of keepalived and others as a document. It asks no daemon and changes no cluster. */
+/* `vipctl import` converts configurations of keepalived and other programs to a cluster document. It contacts
+ * no daemon and changes no cluster. */
 
 #include <fcntl.h>
 #include <glob.h>
@@ -10,16 +11,19 @@
 #include "cli/cli.h"
 #include "import/import.h"
 
-#define PATH_SIZE 4096
+#define IMPORT_PATH_SIZE 4096
+#define IMPORT_NODE_NAME_SIZE 64
 
-/* ------------------------------------------------------------------------------------------------------- its files */
-
-/* All of a file, or of standard input, up to one byte more than an import takes. */
-static int read_all(const char *path, char **ret_bytes, size_t *ret_size)
+/* Reads a file, or standard input for "-". It reads up to one byte more than IMPORT_FILE_MAX, so that the
+ * importer detects a file that is too large. Returns 0 or a negative errno. The caller frees *ret_bytes. */
+static int read_import_file(const char *path, char **ret_bytes, size_t *ret_size)
 {
     char *bytes = malloc(IMPORT_FILE_MAX + 1);
-    ssize_t n = bytes == NULL ? -ENOMEM : read_whole(path, bytes, IMPORT_FILE_MAX + 1);
 
+    if (bytes == NULL) {
+        return -ENOMEM;
+    }
+    ssize_t n = read_whole(path, bytes, IMPORT_FILE_MAX + 1);
     if (n < 0) {
         free(bytes);
         return (int)n;
@@ -29,195 +33,311 @@ static int read_all(const char *path, char **ret_bytes, size_t *ret_size)
     return 0;
 }
 
-/* Regular files only: a pipe or a device that an include names would be waited for. */
-static int read_included(void *user, const char *path, char **ret_bytes, size_t *ret_size)
+/* Reads the file of an include directive. Only regular files are accepted, because a pipe or a device could
+ * block. */
+static int read_included_file(void *user, const char *path, char **ret_bytes, size_t *ret_size)
 {
     struct stat status;
 
     if (stat(path, &status) < 0) {
         return -errno;
     }
-    return S_ISREG(status.st_mode) ? read_all(path, ret_bytes, ret_size) : S_ISDIR(status.st_mode) ? -EISDIR : -EINVAL;
+    if (S_ISDIR(status.st_mode)) {
+        return -EISDIR;
+    }
+    if (!S_ISREG(status.st_mode)) {
+        return -EINVAL;
+    }
+    return read_import_file(path, ret_bytes, ret_size);
 }
 
-static int match_included(void *user, const char *pattern, char ***ret_paths, size_t *ret_n)
+static int expand_include_pattern(void *user, const char *pattern, char ***ret_paths, size_t *ret_n)
 {
-    glob_t found;
-    int r = glob(pattern, GLOB_BRACE | GLOB_NOMAGIC, NULL, &found);
-    size_t n = 0;
+    glob_t matches;
+    int err = glob(pattern, GLOB_BRACE | GLOB_NOMAGIC, NULL, &matches);
 
     *ret_paths = NULL;
     *ret_n = 0;
-    if (r != 0) {
-        return r == GLOB_NOMATCH ? 0 : r == GLOB_NOSPACE ? -ENOMEM : -EACCES;
+    if (err == GLOB_NOMATCH) {
+        return 0;
     }
-    char **paths = calloc(found.gl_pathc + 1, sizeof *paths);
-    for (size_t i = 0; paths != NULL && i < found.gl_pathc; i++) {
+    if (err != 0) {
+        return err == GLOB_NOSPACE ? -ENOMEM : -EACCES;
+    }
+    char **paths = calloc(matches.gl_pathc + 1, sizeof *paths);
+    if (paths == NULL) {
+        globfree(&matches);
+        return -ENOMEM;
+    }
+    size_t n = 0;
+    for (size_t i = 0; i < matches.gl_pathc; i++) {
         struct stat status;
 
-        if (stat(found.gl_pathv[i], &status) == 0 && !S_ISDIR(status.st_mode)) { /* GLOB_NOMAGIC returns what is not there */
-            paths[n] = strdup(found.gl_pathv[i]);
-            n += paths[n] != NULL;
+        /* With GLOB_NOMAGIC, glob() returns a pattern without wildcards even if that file does not exist. */
+        if (stat(matches.gl_pathv[i], &status) != 0 || S_ISDIR(status.st_mode)) {
+            continue;
+        }
+        paths[n] = strdup(matches.gl_pathv[i]);
+        if (paths[n] != NULL) {
+            n++;
         }
     }
-    globfree(&found);
+    globfree(&matches);
     *ret_paths = paths;
     *ret_n = n;
-    return paths != NULL ? 0 : -ENOMEM;
+    return 0;
 }
 
-/* "FILE" or "NODE=FILE"; a file of that whole name comes first. 0, or an exit code after the complaint. */
-static int add_file(struct cli *cli, struct import *import, const char *word, char node[64])
+/* Prints why an input file cannot be read; `err` is a negative errno. Returns the exit code. */
+static int report_unreadable_input(struct cli *cli, const char *path, int err)
 {
-    const char *equals = strchr(word, '='), *slash = strchr(word, '/'), *path = word;
-    bool is_named = equals != NULL && equals > word && (slash == NULL || slash > equals) && access(word, F_OK) != 0;
+    if (err != -ENOENT) {
+        return complain(cli, VIPD_FAILED, NULL, "cannot read %s: %s", path, file_error(-err));
+    }
+    const char *hint = streq(path, "/etc/keepalived/keepalived.conf")
+                           ? "copy it from a host that runs keepalived"
+                           : "as a rule, keepalived has it in /etc/keepalived/keepalived.conf";
+    return complain(cli, VIPD_NOT_FOUND, hint, "cannot read %s: %s", path, file_error(-err));
+}
+
+/* Passes the file of an argument "FILE" or "NODE=FILE" to the importer. If a file exists whose name is the
+ * whole argument, the argument is not split. `node` must outlive the import. Returns 0 or an exit code. */
+static int import_file_argument(struct cli *cli, struct import *import, const char *argument,
+                                char node[IMPORT_NODE_NAME_SIZE])
+{
+    const char *equals = strchr(argument, '=');
+    const char *slash = strchr(argument, '/');
+    const char *path = argument;
+    bool names_node = equals != NULL && equals > argument && (slash == NULL || slash > equals) &&
+                      access(argument, F_OK) != 0;
     char *bytes = NULL;
     size_t size = 0;
 
-    if (is_named) {
-        if ((size_t)(equals - word) >= 64) {
-            return complain(cli, VIPD_USAGE, "a node's name has at most 63 bytes", "\"%s\" is no name of a node", word);
+    if (names_node) {
+        if ((size_t)(equals - argument) >= IMPORT_NODE_NAME_SIZE) {
+            return complain(cli, VIPD_USAGE, "a node's name has at most 63 bytes",
+                            "\"%s\" is no name of a node", argument);
         }
-        snprintf(node, 64, "%.*s", (int)(equals - word), word);
+        snprintf(node, IMPORT_NODE_NAME_SIZE, "%.*s", (int)(equals - argument), argument);
         path = equals + 1;
     }
-    int r = read_all(path, &bytes, &size);
-    if (r < 0) {
-        const char *usual = "/etc/keepalived/keepalived.conf";
-        const char *hint = streq(path, usual) ? "copy it from a host that runs keepalived" : "as a rule, keepalived has it in /etc/keepalived/keepalived.conf";
-        return complain(cli, r == -ENOENT ? VIPD_NOT_FOUND : VIPD_FAILED, r == -ENOENT ? hint : NULL, "cannot read %s: %s", path, file_error(-r));
+    int err = read_import_file(path, &bytes, &size);
+    if (err < 0) {
+        return report_unreadable_input(cli, path, err);
     }
-    import_file(import, is_named ? node : NULL, streq(path, "-") ? "stdin" : path, bytes, size);
+    import_file(import, names_node ? node : NULL, streq(path, "-") ? "stdin" : path, bytes, size);
     free(bytes);
     return 0;
 }
 
-/* ------------------------------------------------------------------------------------------------------ what it says */
-
-static const char *const WEIGHTS[] = {
-    [IMPORT_NOTE] = "note", [IMPORT_LOST] = "not brought over", [IMPORT_WARNING] = "warning", [IMPORT_ERROR] = "error"};
-
-static void tell_notes(const struct import *import)
+/* Returns the name of a note's severity, as it appears in JSON or in a message on standard error. */
+static const char *get_note_severity_name(enum import_weight weight, bool for_json)
 {
-    size_t n;
-    const struct import_note *notes = import_notes(import, &n);
+    switch (weight) {
+    case IMPORT_NOTE:
+        return "note";
+    case IMPORT_LOST:
+        return for_json ? "lost" : "not brought over";
+    case IMPORT_WARNING:
+        return "warning";
+    case IMPORT_ERROR:
+        return "error";
+    }
+    abort();
+}
 
-    FOR_FIRST(note, notes, n) {
-        char word[128], text[2048], file[PATH_SIZE];
+static void print_import_notes(const struct import *import)
+{
+    size_t n_notes;
+    const struct import_note *notes = import_notes(import, &n_notes);
+
+    FOR_FIRST(note, notes, n_notes) {
+        char keyword[128];
+        char text[2048];
+        char file[IMPORT_PATH_SIZE];
 
         fprintf(stderr, "%s:", utf8_reveal(note->file, file, sizeof file));
         if (note->line > 0) {
             fprintf(stderr, "%d:", note->line);
         }
         if (note->keyword[0] != '\0') {
-            fprintf(stderr, " %s:", utf8_reveal(note->keyword, word, sizeof word));
+            fprintf(stderr, " %s:", utf8_reveal(note->keyword, keyword, sizeof keyword));
         }
-        fprintf(stderr, " %s: %s\n", WEIGHTS[note->weight], utf8_reveal(note->text, text, sizeof text));
+        fprintf(stderr, " %s: %s\n", get_note_severity_name(note->weight, false),
+                utf8_reveal(note->text, text, sizeof text));
     }
 }
 
-static void write_json(struct cli *cli, const struct import *import, bool is_done)
+/* Returns the note that explains why an import failed: the first error, or else the last note, or else NULL.
+ */
+static const struct import_note *find_failure_note(const struct import_note *notes, size_t n_notes)
 {
-    static const char *const WORDS[] = {[IMPORT_NOTE] = "note", [IMPORT_LOST] = "lost", [IMPORT_WARNING] = "warning", [IMPORT_ERROR] = "error"};
-    size_t n;
-    const struct import_note *notes = import_notes(import, &n), *error = NULL;
+    FOR_FIRST(note, notes, n_notes) {
+        if (note->weight == IMPORT_ERROR) {
+            return note;
+        }
+    }
+    return n_notes > 0 ? &notes[n_notes - 1] : NULL;
+}
+
+static void print_import_as_json(struct cli *cli, const struct import *import, bool succeeded)
+{
+    size_t n_notes;
+    size_t n_files;
+    const struct import_note *notes = import_notes(import, &n_notes);
+    const struct import_product *files = import_products(import, &n_files);
 
     print_open(cli, NULL, '{');
-    print_text(cli, "document", is_done ? import_document(import) : NULL);
+    print_text(cli, "document", succeeded ? import_document(import) : NULL);
+
     print_open(cli, "notes", '[');
-    for (size_t i = 0; i < n; i++) {
-        error = error == NULL || error->weight != IMPORT_ERROR ? &notes[i] : error;
+    FOR_FIRST(note, notes, n_notes) {
         print_open(cli, NULL, '{');
-        print_text(cli, "kind", WORDS[notes[i].weight]);
-        print_text(cli, "file", notes[i].file);
-        print_uint(cli, "line", (uint64_t)notes[i].line);
-        print_text(cli, "keyword", notes[i].keyword);
-        print_text(cli, "text", notes[i].text);
+        print_text(cli, "kind", get_note_severity_name(note->weight, true));
+        print_text(cli, "file", note->file);
+        print_uint(cli, "line", (uint64_t)note->line);
+        print_text(cli, "keyword", note->keyword);
+        print_text(cli, "text", note->text);
         print_close(cli);
     }
     print_close(cli);
-    const struct import_product *products = import_products(import, &n);
+
     print_open(cli, "files", '[');
-    for (size_t i = 0; i < n && is_done; i++) {
-        print_open(cli, NULL, '{');
-        print_text(cli, "path", products[i].path);
-        print_bool(cli, "program", products[i].is_program);
-        print_text(cli, "text", products[i].text);
-        print_close(cli);
+    if (succeeded) {
+        FOR_FIRST(file, files, n_files) {
+            print_open(cli, NULL, '{');
+            print_text(cli, "path", file->path);
+            print_bool(cli, "program", file->is_program);
+            print_text(cli, "text", file->text);
+            print_close(cli);
+        }
     }
     print_close(cli);
-    if (!is_done && error != NULL) { /* as every command tells why it failed */
-        print_text(cli, "error", PHRASE("%s:%d: %s", error->file, error->line, error->text));
+
+    const struct import_note *failure = find_failure_note(notes, n_notes);
+    if (!succeeded && failure != NULL) {
+        /* Every vipctl command reports a failure with the keys "error" and "code". */
+        print_text(cli, "error", PHRASE("%s:%d: %s", failure->file, failure->line, failure->text));
         print_uint(cli, "code", VIPD_USAGE);
     }
     print_close(cli);
 }
 
-/* ------------------------------------------------------------------------------------------------------- node files */
-
-/* Makes the directory, unless it is there. */
-static int make_directory(struct cli *cli, const char *path)
+static int create_directory_if_missing(struct cli *cli, const char *path)
 {
-    return mkdir(path, 0755) == 0 || errno == EEXIST ? 0 : complain(cli, VIPD_FAILED, NULL, "%s: %s", path, strerror(errno));
+    if (mkdir(path, 0755) != 0 && errno != EEXIST) {
+        return complain(cli, VIPD_FAILED, NULL, "%s: %s", path, strerror(errno));
+    }
+    return 0;
 }
 
-static int write_products(struct cli *cli, const struct import *import, const char *directory)
+/* Writes one generated file below `directory`, and creates its subdirectory if necessary. Returns 0 or an
+ * exit code. */
+static int write_node_file(struct cli *cli, const struct import_product *file, const char *directory)
 {
-    size_t n;
-    const struct import_product *products = import_products(import, &n);
-    int r = make_directory(cli, directory);
+    const char *slash = strchr(file->path, '/');
+    char path[IMPORT_PATH_SIZE];
+    int err = 0;
 
-    for (size_t i = 0; i < n && r == 0; i++) {
-        char path[PATH_SIZE];
-        const char *slash = strchr(products[i].path, '/');
-
-        if (slash != NULL) {
-            TEXT_PRINT(path, "%s/%.*s", directory, (int)(slash - products[i].path), products[i].path);
-            r = make_directory(cli, path);
-        }
-        if (TEXT_PRINT(path, "%s/%s", directory, products[i].path) >= (int)sizeof path) {
-            return complain(cli, VIPD_USAGE, NULL, "%s is too long for a path", directory);
-        }
-        r = r != 0 ? r : write_new(cli, path, products[i].text, products[i].is_program ? 0755 : 0644, NULL);
+    if (slash != NULL) {
+        TEXT_PRINT(path, "%s/%.*s", directory, (int)(slash - file->path), file->path);
+        err = create_directory_if_missing(cli, path);
     }
-    if (r == 0 && n > 0) {
-        fprintf(stderr, "%s: %zu file%s for the nodes\n", directory, n, plural(n));
+    /* A path that is too long is a usage error, even if it has already made mkdir() fail. */
+    if (TEXT_PRINT(path, "%s/%s", directory, file->path) >= (int)sizeof path) {
+        return complain(cli, VIPD_USAGE, NULL, "%s is too long for a path", directory);
     }
-    return r;
+    if (err != 0) {
+        return err;
+    }
+    return write_new_file(cli, path, file->text, file->is_program ? 0755 : 0644, NULL);
 }
 
-/* ------------------------------------------------------------------------------------------------------------ import */
-
-int run_import(struct cli *cli)
+/* Writes the files that the import has generated for the nodes (option --nodes). Returns 0 or an exit code.
+ */
+static int write_node_files(struct cli *cli, const struct import *import, const char *directory)
 {
-    static const struct import_access ACCESS = {NULL, read_included, match_included};
-    const char *directory = arguments_option(cli, "nodes"), *cluster = arguments_option(cli, "cluster");
-    struct import *import = import_new(&ACCESS, directory == NULL ? NULL : cluster != NULL ? cluster : "prod");
-    char(*nodes)[64] = calloc((size_t)cli->n_args, sizeof *nodes);
-    int r = nodes == NULL ? complain(cli, VIPD_FAILED, NULL, "no memory") : 0;
+    size_t n_files;
+    const struct import_product *files = import_products(import, &n_files);
+    int err = create_directory_if_missing(cli, directory);
+
+    if (err != 0) {
+        return err;
+    }
+    FOR_FIRST(file, files, n_files) {
+        err = write_node_file(cli, file, directory);
+        if (err != 0) {
+            return err;
+        }
+    }
+    if (n_files > 0) {
+        fprintf(stderr, "%s: %zu file%s for the nodes\n", directory, n_files, plural(n_files));
+    }
+    return 0;
+}
+
+/* Imports the files of all arguments and prints the result. `nodes` has space for one node name per argument.
+ * Returns the exit code. */
+static int import_and_print_document(struct cli *cli, struct import *import,
+                                     char (*nodes)[IMPORT_NODE_NAME_SIZE])
+{
+    const char *directory = arguments_option(cli, "nodes");
 
     if (has_option(cli, "no-probe")) {
         import_no_probe(import);
     }
-    for (int i = 0; i < cli->n_args && r == 0; i++) {
-        r = add_file(cli, import, cli->args[i], nodes[i]);
+    for (int i = 0; i < cli->n_args; i++) {
+        int err = import_file_argument(cli, import, cli->args[i], nodes[i]);
+        if (err != 0) {
+            return err;
+        }
     }
-    if (r == 0) {
-        bool is_done = import_finish(import);
+    bool succeeded = import_finish(import);
+    fflush(cli->out);
+    print_import_notes(import);
+    if (!succeeded) {
+        if (is_json(cli)) {
+            print_import_as_json(cli, import, false);
+        }
+        return VIPD_USAGE;
+    }
 
-        fflush(cli->out);
-        tell_notes(import);
-        r = is_done ? 0 : VIPD_USAGE;
-        if (is_done && directory != NULL) {
-            r = write_products(cli, import, directory);
-        }
-        if (is_json(cli) && (r == 0 || !is_done)) {
-            write_json(cli, import, is_done);
-        } else if (r == 0) {
-            fputs(import_document(import), cli->out);
+    if (directory != NULL) {
+        int err = write_node_files(cli, import, directory);
+        if (err != 0) {
+            return err;
         }
     }
+    if (is_json(cli)) {
+        print_import_as_json(cli, import, true);
+    } else {
+        fputs(import_document(import), cli->out);
+    }
+    return 0;
+}
+
+/* Returns the cluster name for the generated node files, or NULL if --nodes does not request such files. */
+static const char *get_node_files_cluster_name(struct cli *cli)
+{
+    const char *cluster = arguments_option(cli, "cluster");
+
+    if (!has_option(cli, "nodes")) {
+        return NULL;
+    }
+    return cluster != NULL ? cluster : "prod";
+}
+
+int run_import(struct cli *cli)
+{
+    static const struct import_access FILE_ACCESS = {NULL, read_included_file, expand_include_pattern};
+    char(*nodes)[IMPORT_NODE_NAME_SIZE] = calloc((size_t)cli->n_args, sizeof *nodes);
+
+    if (nodes == NULL) {
+        return complain(cli, VIPD_FAILED, NULL, "no memory");
+    }
+    struct import *import = import_new(&FILE_ACCESS, get_node_files_cluster_name(cli));
+    int err = import_and_print_document(cli, import, nodes);
     free(nodes);
     import_free(import);
-    return r;
+    return err;
 }

@@ -1,25 +1,37 @@
-/* vipctl init, invite */
+/* `vipctl init` makes this host the first node of a new cluster. `vipctl invite` prints an invitation, the
+ * token with which further hosts join. */
 
 #include <poll.h>
 #include <unistd.h>
 
 #include "cli/host.h"
 
-#define FOUNDED_LOOKS 100 /* 100 ms apart */
-#define TTL_MAX_MS 86400000
+#define LEADER_POLL_INTERVAL_MS 100
+#define LEADER_POLLS_MAX 100
+#define INVITATION_TTL_MIN_MS 60000
+#define INVITATION_TTL_DEFAULT_MS 3600000
+#define INVITATION_TTL_MAX_MS 86400000
+#define INVITATION_DESCRIPTION "an invitation, with which everybody can join"
 
-/* ----------------------------------------------------------------------------------------------------------- invite */
+static bool parse_invitation_ttl(const char *text, uint64_t *ret_ms)
+{
+    if (!arguments_duration(text, INVITATION_TTL_MAX_MS, ret_ms)) {
+        return false;
+    }
+    return *ret_ms >= INVITATION_TTL_MIN_MS;
+}
 
-static int invite(struct cli *cli, struct vipd_reply **ret)
+/* Requests an invitation from the daemon, valid for the time that --ttl gives. Returns 0 or an exit code. */
+static int request_invitation(struct cli *cli, struct vipd_reply **ret)
 {
     const char *ttl = arguments_option(cli, "ttl");
-    uint64_t ttl_ms = 3600000;
+    uint64_t ttl_ms = INVITATION_TTL_DEFAULT_MS;
 
-    if (ttl != NULL && (!arguments_duration(ttl, TTL_MAX_MS, &ttl_ms) || ttl_ms < 60000)) {
-        return complain(cli, VIPD_USAGE, "for example 1h: 1m to 24h", "\"%s\" is no time for which an invitation can be good", ttl);
+    if (ttl != NULL && !parse_invitation_ttl(ttl, &ttl_ms)) {
+        return complain(cli, VIPD_USAGE, "for example 1h: 1m to 24h",
+                        "\"%s\" is no time for which an invitation can be good", ttl);
     }
     struct vipd_args *args = vipd_args_new();
-
     args_int(args, "ttl_ms", ttl_ms);
     return cli_call(cli, "invite", args, ret);
 }
@@ -27,10 +39,10 @@ static int invite(struct cli *cli, struct vipd_reply **ret)
 int run_invite(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    int r = invite(cli, &reply);
+    int err = request_invitation(cli, &reply);
 
-    if (r != 0) {
-        return r;
+    if (err != 0) {
+        return err;
     }
     const struct vipd_value *result = vipd_reply_result(reply);
     if (is_json(cli)) {
@@ -39,42 +51,54 @@ int run_invite(struct cli *cli)
         say(cli, "%s\n", get_text(result, "token"));
         if (isatty(STDOUT_FILENO)) {
             fflush(cli->out);
-            fprintf(stderr, "\non each new host, until %s:  vipctl join %s\n", TIME(get_int(result, "until_ms")), get_text(result, "token"));
+            fprintf(stderr, "\non each new host, until %s:  vipctl join %s\n",
+                    TIME(get_int(result, "until_ms")), get_text(result, "token"));
         }
     }
-    secret_printed("an invitation, with which everybody can join");
+    secret_warn_if_output_is_readable(INVITATION_DESCRIPTION);
     return 0;
 }
 
-/* ------------------------------------------------------------------------------------------------------------- init */
-
-/* Until the cluster is founded: this node leads alone. */
-static int wait_founded(struct cli *cli, struct host *host)
+static bool cluster_has_leader(struct cli *cli)
 {
-    for (int looks = 0; looks < FOUNDED_LOOKS; looks++) {
-        struct vipd_reply *reply = NULL;
-        int r = cli_ask(cli, "leader", NULL, &reply);
-        bool done = r == 0 && vipd_reply_code(reply) == VIPD_DONE && !vipd_reply_local(reply);
-        vipd_reply_free(reply);
-        r = done ? 0 : host_died(cli, host);
-        if (done || r != 0) {
-            return r;
-        }
-        (void)poll(NULL, 0, 100);
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+
+    if (cli_ask(cli, "leader", NULL, &reply) != 0) {
+        return false;
     }
-    return complain(cli, VIPD_TIMEOUT, "vipctl doctor tells what it waits for; then vipctl invite prints the line for the next host",
-                    "vipd runs, but does not lead yet");
+    return vipd_reply_code(reply) == VIPD_DONE && !vipd_reply_local(reply);
 }
 
-static int show(struct cli *cli, const struct host *host, const struct host_file *file, const struct vipd_value *invitation)
+/* Waits until the new cluster has bootstrapped, with this node as its leader. Returns 0 or an exit code. */
+static int wait_for_bootstrap(struct cli *cli, struct host *host)
+{
+    for (int n_polls = 0; n_polls < LEADER_POLLS_MAX; n_polls++) {
+        if (cluster_has_leader(cli)) {
+            return 0;
+        }
+        int err = host_check_daemon_is_alive(cli, host);
+        if (err != 0) {
+            return err;
+        }
+        (void)poll(NULL, 0, LEADER_POLL_INTERVAL_MS);
+    }
+    return complain(
+        cli, VIPD_TIMEOUT,
+        "vipctl doctor tells what it waits for; then vipctl invite prints the line for the next host",
+        "vipd runs, but does not lead yet");
+}
+
+/* Prints the outcome of `vipctl init`. `invitation` is NULL if vipd was not started. */
+static void print_init_result(struct cli *cli, const struct host *host, const struct host_config *config,
+                              const struct vipd_value *invitation)
 {
     const char *token = get_text_or(invitation, "token", NULL);
 
     if (is_json(cli)) {
         print_open(cli, NULL, '{');
-        print_text(cli, "cluster", file->cluster);
+        print_text(cli, "cluster", config->cluster);
         print_text(cli, "node", host->node);
-        print_text(cli, "address", file->listen);
+        print_text(cli, "address", config->listen);
         print_text(cli, "file", host->config);
         print_text(cli, "token", token);
         print_uint(cli, "until_ms", get_uint(invitation, "until_ms"));
@@ -82,47 +106,82 @@ static int show(struct cli *cli, const struct host *host, const struct host_file
         print_uint(cli, "pid", (uint64_t)host->pid);
         print_close(cli);
     } else if (token != NULL) {
-        say(cli, "vipd runs. On each further host, until %s:\n\n    vipctl join %s\n\n"
-               "Three nodes make a cluster that survives the death of any of them. With two, let a third host only vote:\n"
-               "join it with --witness. Nodes reach each other at this port, TCP and UDP.\n",
-               TIME(get_int(invitation, "until_ms")), token);
+        say(cli,
+            "vipd runs. On each further host, until %s:\n\n    vipctl join %s\n\n"
+            "Three nodes make a cluster that survives the death of any of them. With two, let a third host "
+            "only vote:\n"
+            "join it with --witness. Nodes reach each other at this port, TCP and UDP.\n",
+            TIME(get_int(invitation, "until_ms")), token);
     } else {
         say(cli, "Then `vipctl invite` prints what the next host needs to join.\n");
     }
+}
+
+/* Starts vipd, waits until it leads, and prints an invitation for the next hosts. Returns the exit code. */
+static int start_new_cluster(struct cli *cli, struct host *host, const struct host_config *config)
+{
+    AUTO_REPLY struct vipd_reply *invitation = NULL;
+    int err = host_start_daemon(cli, host);
+
+    if (err == HOST_NOT_STARTED) {
+        print_init_result(cli, host, config, NULL);
+        return 0;
+    }
+    if (err != 0) {
+        return err;
+    }
+    err = wait_for_bootstrap(cli, host);
+    if (err != 0) {
+        return err;
+    }
+    err = request_invitation(cli, &invitation);
+    if (err != 0) {
+        return err;
+    }
+    print_init_result(cli, host, config, vipd_reply_result(invitation));
+    secret_warn_if_output_is_readable(INVITATION_DESCRIPTION);
     return 0;
 }
 
 int run_init(struct cli *cli)
 {
     struct host host;
-    char at[HOST_AT_SIZE], dev[IF_NAMESIZE];
-    const char *cluster = arguments_option(cli, "cluster");
-    struct host_file file = { .cluster = cluster != NULL ? cluster : "vipd", .listen = at, .timing = arguments_option(cli, "timing") };
-    AUTO_REPLY struct vipd_reply *reply = NULL;
-    int r = host_open(cli, &host);
+    char endpoint[HOST_ENDPOINT_SIZE];
+    char dev[IF_NAMESIZE];
+    int err = host_prepare(cli, &host);
 
-    r = r != 0 ? r : host_address(cli, arguments_option(cli, "address"), at, dev);
-    r = r != 0 ? r : host_port_is_free(cli, at);
-    if (r == 0 && cli->options.dry_run) {
-        return host_tried(cli, &host, at);
+    if (err != 0) {
+        return err;
     }
-    r = r != 0 ? r : host_write(cli, &host, &file, NULL);
-    if (r != 0) {
-        return r;
+    err = host_resolve_endpoint(cli, arguments_option(cli, "address"), endpoint, dev);
+    if (err != 0) {
+        return err;
+    }
+    err = host_check_port_is_free(cli, endpoint);
+    if (err != 0) {
+        return err;
+    }
+    if (cli->options.dry_run) {
+        host_print_dry_run(cli, &host, endpoint);
+        return 0;
+    }
+
+    const char *cluster = arguments_option(cli, "cluster");
+    const struct host_config config = {
+        .cluster = cluster != NULL ? cluster : "vipd",
+        .listen = endpoint,
+        .timing = arguments_option(cli, "timing"),
+    };
+    err = host_write_files(cli, &host, &config, NULL);
+    if (err != 0) {
+        return err;
     }
     if (!is_json(cli)) {
-        say(cli, "This host is node %s of cluster %s, at %s%s%s%s.\nIts file is %s, the cluster's key %s.\n", host.node, file.cluster, at,
-               dev[0] != '\0' ? " (" : "", dev, dev[0] != '\0' ? ")" : "", host.config, host.key_file);
+        say(cli, "This host is node %s of cluster %s, at %s", host.node, config.cluster, endpoint);
+        if (dev[0] != '\0') {
+            say(cli, " (%s)", dev);
+        }
+        say(cli, ".\nIts file is %s, the cluster's key %s.\n", host.config, host.key_file);
     }
-    r = host_start(cli, &host);
-    if (r == HOST_LEFT) {
-        return show(cli, &host, &file, NULL);
-    }
-    r = r != 0 ? r : wait_founded(cli, &host);
-    r = r != 0 ? r : invite(cli, &reply);
-    r = r != 0 ? r : show(cli, &host, &file, vipd_reply_result(reply));
-    if (r == 0) {
-        secret_printed("an invitation, with which everybody can join");
-    }
-    return r;
+    return start_new_cluster(cli, &host, &config);
 }

@@ -1,7 +1,9 @@
-/* vipctl join: all of it, until this host is a node that is up.
+/* `vipctl join` adds this host to a cluster, starts vipd, and waits until the new node is up.
  *
- * The invitation is a secret for an hour. It is taken out of this process' arguments at once, goes to vipd through a pipe, and is
- * written nowhere. sudo would log it: so without root's rights vipctl calls sudo itself, and hands it over in a pipe as well. */
+ * The invitation is a secret for as long as it is valid (an hour by default). It is erased from the arguments
+ * of this process at once, passed to vipd through a pipe, and never written to a file. sudo would log an
+ * invitation on its command line, so an unprivileged vipctl runs sudo itself and passes the invitation
+ * through a pipe, too. */
 
 #include <poll.h>
 #include <unistd.h>
@@ -9,266 +11,399 @@
 #include "base/secret.h"
 #include "cli/host.h"
 
-#define PREFIX SECRET_INVITATION
-#define UP_MS 60000
-#define PATIENCE_MS 3000 /* then it says what it waits for */
-#define VOTER_MS 15000   /* longer, where others are just being promoted */
-#define CLOCK_OFF_MS 60000
+#define NODE_UP_TIMEOUT_MS 60000
+#define FIREWALL_HINT_DELAY_MS 3000 /* time without heartbeats before vipctl prints what it waits for */
+#define PROMOTION_TIMEOUT_MS                                                                                 \
+    15000 /* time to wait for three voters, which includes promotions of other nodes */
+#define STATUS_REQUEST_TIMEOUT_MS 1000
+#define STATUS_POLL_INTERVAL_MS 100
+#define CLOCK_SKEW_WARNING_MS 60000
+#define REDUNDANT_VOTERS_MIN 3
 
-/* -------------------------------------------------------------------------------------------------------- the token */
+#define WRAPPED_LINE_CHARS_MIN 40 /* minimum length of the first line of a line-wrapped invitation */
+#define OPTION_CHARS_MAX 16       /* A longer argument that begins with a dash is a piece of an invitation. */
 
-#define LINE_LEAST 40   /* characters of a part that is not the last one */
-#define OPTION_LONGEST 16 /* of a word that begins with a dash, and is an option: the parts may have dashes, too */
+#define JOIN_OUTPUT_SIZE 8192 /* bytes kept of the output of `vipd --join` */
+#define JOIN_VALUE_SIZE 1024  /* bytes kept of one line of the output of `vipd --join` */
+#define CLUSTER_KEYS_MAX 2    /* A cluster has two keys while its key is being rotated. */
 
-/* Of an invitation that a mail program broke into several lines, pasted into one command: `vipctl join vipd1:AAAA... BBBB...`. */
-static bool is_part(const char *word)
+/* The cluster's reply to a join request, as `vipd --join` prints it. */
+struct join_reply
 {
-    size_t len = strlen(word);
-
-    return len > 0 && strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") == len &&
-           (word[0] != '-' || len > OPTION_LONGEST);
-}
-
-int arguments_join_parts(int argc, char **argv)
-{
-    int first = 1, n = 0;
-    size_t size = 1;
-
-    while (first < argc && (strstr(argv[first], PREFIX) == NULL || strlen(argv[first]) < LINE_LEAST)) {
-        first++;
-    }
-    while (first + n < argc && (n == 0 || is_part(argv[first + n]))) {
-        size += strlen(argv[first + n++]);
-    }
-    char *whole = n > 1 ? calloc(1, size) : NULL; /* for as long as vipctl runs, as argv */
-    if (whole == NULL) {
-        return argc;
-    }
-    for (int i = first; i < first + n; i++) {
-        strcat(whole, argv[i]);
-        explicit_bzero(argv[i], strlen(argv[i])); /* it is a secret, which `ps` shows */
-    }
-    argv[first] = whole;
-    memmove(&argv[first + 1], &argv[first + n], (size_t)(argc - first - n + 1) * sizeof *argv);
-    fprintf(stderr, "vipctl: the word%s behind %s... %s taken for the rest of the invitation\n", n > 2 ? "s" : "", PREFIX, n > 2 ? "are" : "is");
-    return argc - n + 1;
-}
-
-static const struct secret INVITATION = {
-    "invitation", PREFIX, "on a member, vipctl invite prints one, which begins with " PREFIX "; a file that has it will do, too"
+    char cluster[JOIN_VALUE_SIZE];
+    char listen[JOIN_VALUE_SIZE];
+    char members[JOIN_VALUE_SIZE];
+    char replying_node[JOIN_VALUE_SIZE];
+    char keys[HOST_KEYS_SIZE];
+    int64_t remote_time_ms; /* Unix time on the replying node, or 0 if unknown */
 };
 
-/* The same command as root. Does not return, unless there is no sudo. */
-static void call_sudo(struct cli *cli, const char *token)
+/* The state of the cluster while vipctl waits for the new node to come up. */
+struct join_progress
 {
-    const char *words[2 * CLI_OPTIONS_MAX + 8] = { "sudo", "--", own_path((char[PATH_MAX]){ 0 }), "join", "-" };
-    int pipe_fds[2];
-
-    options_pass_on(cli, words, 5);
-    if (pipe(pipe_fds) == 0 && write(pipe_fds[1], token, strlen(token)) == (ssize_t)strlen(token)) { /* a pipe takes it at once */
-        close(pipe_fds[1]);
-        dup2(pipe_fds[0], STDIN_FILENO);
-        execvp(words[0], (char *const *)(uintptr_t)words);
-    }
-}
-
-/* ------------------------------------------------------------------------------------------------------- the cluster */
-
-struct answer
-{
-    char cluster[1024], listen[1024], members[1024], by[1024], keys[HOST_KEYS_SIZE];
-    int64_t at_ms;
-};
-
-static int ask_cluster(struct cli *cli, const struct host *host, const char *token, struct answer *ret)
-{
-    const char *address = arguments_option(cli, "address");
-    char whom[256], text[8192], line[1024], error[1024], own[HOST_AT_SIZE] = "", dev[IF_NAMESIZE];
-    int r = address != NULL ? host_address(cli, address, own, dev) : 0;
-
-    if (r != 0) {
-        return r;
-    }
-    TEXT_PRINT(whom, "%s%s%s", host->node, address != NULL ? "=" : "", own);
-    const char *words[] = { host->vipd, "--join", whom, "--data", host->data, NULL };
-    r = host_run(words, token, text, sizeof text);
-    if (r != 0) {
-        const char *hint = host_line(text, "hint", 0, line, sizeof line), *why = host_line(text, "error", 0, error, sizeof error);
-        if (r == VIPD_CONFLICT && hint == NULL) {
-            TEXT_PRINT(line, "if that was this host, and its data is lost: vipctl node remove %s --wait on a member, and join again; else --name or --address gives it another one", host->node);
-            hint = line;
-        }
-        return complain(cli, r < 0 ? VIPD_FAILED : (enum vipd_code)r, hint, "%s", why != NULL ? why : "vipd could not ask the cluster");
-    }
-    for (unsigned i = 0; i < 2; i++) {
-        const char *key = host_line(text, "key", i, line, sizeof line);
-        size_t len = strlen(ret->keys);
-        if (key != NULL) {
-            snprintf(ret->keys + len, sizeof ret->keys - len, "%s\n", key);
-        }
-    }
-    explicit_bzero(line, sizeof line);
-    (void)host_line(text, "members", 0, ret->members, sizeof ret->members);
-    (void)host_line(text, "listen", 0, ret->listen, sizeof ret->listen);
-    (void)host_line(text, "by", 0, ret->by, sizeof ret->by);
-    (void)host_line(text, "cluster", 0, ret->cluster, sizeof ret->cluster);
-    const char *at = host_line(text, "at", 0, line, sizeof line);
-    ret->at_ms = at != NULL ? strtoll(at, NULL, 10) : 0;
-    explicit_bzero(text, sizeof text);
-    return 0;
-}
-
-static void judge_clock(const struct answer *answer)
-{
-    int64_t now = wall_ms(), off = now - answer->at_ms;
-
-    if (answer->at_ms != 0 && (off > CLOCK_OFF_MS || off < -CLOCK_OFF_MS)) {
-        fprintf(stderr, "vipctl: this host's clock says %s, that of node %s %s: set the wrong one (timedatectl set-ntp true), or logs and history are hard to compare\n",
-                TIME(now), answer->by, TIME(answer->at_ms));
-    }
-}
-
-/* ---------------------------------------------------------------------------------------------------------- waiting */
-
-struct cluster
-{
-    bool up;   /* this node; it hears the others, too */
-    unsigned nodes, voters;
+    bool is_up; /* the leader reports this node as up, and this node reports a quorum */
+    unsigned n_nodes;
+    unsigned n_voters;
     char role[32];
 };
 
-static void look(struct cli *cli, const struct host *host, struct cluster *ret)
+static const struct secret INVITATION = {
+    .what = "invitation",
+    .mark = SECRET_INVITATION,
+    .hint = "on a member, vipctl invite prints one, which begins with " SECRET_INVITATION
+            "; a file that has it will do, too",
+};
+
+static bool is_start_of_wrapped_invitation(const char *word)
+{
+    return strstr(word, SECRET_INVITATION) != NULL && strlen(word) >= WRAPPED_LINE_CHARS_MIN;
+}
+
+/* Returns whether an argument can be the continuation of an invitation that a mail program has wrapped into
+ * several lines, as in `vipctl join vipd1:AAAA... BBBB...`. */
+static bool is_invitation_continuation(const char *word)
+{
+    size_t len = strlen(word);
+
+    return len > 0 &&
+           strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") == len &&
+           (word[0] != '-' || len > OPTION_CHARS_MAX);
+}
+
+int arguments_merge_wrapped_invitation(int argc, char **argv)
+{
+    int first = 1;
+
+    while (first < argc && !is_start_of_wrapped_invitation(argv[first])) {
+        first++;
+    }
+    if (first >= argc) {
+        return argc;
+    }
+    int n_parts = 1;
+    size_t size = strlen(argv[first]) + 1;
+    while (first + n_parts < argc && is_invitation_continuation(argv[first + n_parts])) {
+        size += strlen(argv[first + n_parts]);
+        n_parts++;
+    }
+    if (n_parts == 1) {
+        return argc;
+    }
+
+    /* The joined string becomes a part of argv, so it is never freed. */
+    char *invitation = calloc(1, size);
+    if (invitation == NULL) {
+        return argc;
+    }
+    for (int i = first; i < first + n_parts; i++) {
+        strcat(invitation, argv[i]);
+        explicit_bzero(argv[i], strlen(argv[i])); /* `ps` would show the secret in the original arguments. */
+    }
+    argv[first] = invitation;
+    memmove(&argv[first + 1], &argv[first + n_parts], (size_t)(argc - first - n_parts + 1) * sizeof *argv);
+    fprintf(stderr, "vipctl: the word%s behind %s... %s taken for the rest of the invitation\n",
+            n_parts > 2 ? "s" : "", SECRET_INVITATION, n_parts > 2 ? "are" : "is");
+    return argc - n_parts + 1;
+}
+
+/* Replaces this process with `sudo vipctl join -`, which reads the invitation from its standard input.
+ * Returns only if sudo cannot be run. */
+static void reexec_with_sudo(struct cli *cli, const char *token)
+{
+    char vipctl_path[PATH_MAX];
+    const char *argv[2 * CLI_OPTIONS_MAX + 8] = {"sudo", "--", get_own_executable_path(vipctl_path), "join",
+                                                 "-"};
+    int pipe_fds[2];
+
+    options_pass_on(cli, argv, 5);
+    if (pipe(pipe_fds) != 0) {
+        return;
+    }
+    /* The invitation fits into the pipe's buffer, so this write does not block. */
+    if (write(pipe_fds[1], token, strlen(token)) != (ssize_t)strlen(token)) {
+        return;
+    }
+    close(pipe_fds[1]);
+    dup2(pipe_fds[0], STDIN_FILENO);
+    execvp(argv[0], (char *const *)(uintptr_t)argv);
+}
+
+/* Prints the error and the hint from the output of a `vipd --join` that exited with `status`. Returns the
+ * exit code. */
+static int report_join_failure(struct cli *cli, const struct host *host, int status, const char *output)
+{
+    char hint_buffer[JOIN_VALUE_SIZE];
+    char error_buffer[JOIN_VALUE_SIZE];
+    const char *hint = host_find_output_value(output, "hint", 0, hint_buffer, sizeof hint_buffer);
+    const char *error = host_find_output_value(output, "error", 0, error_buffer, sizeof error_buffer);
+
+    if (status == VIPD_CONFLICT && hint == NULL) {
+        TEXT_PRINT(hint_buffer,
+                   "if that was this host, and its data is lost: vipctl node remove %s --wait on a member, "
+                   "and join again; else --name or --address gives it another one",
+                   host->node);
+        hint = hint_buffer;
+    }
+    return complain(cli, status < 0 ? VIPD_FAILED : (enum vipd_code)status, hint, "%s",
+                    error != NULL ? error : "vipd could not ask the cluster");
+}
+
+/* Parses the output of a successful `vipd --join`. A field whose line is missing keeps its value. */
+static void parse_join_reply(const char *output, struct join_reply *reply)
+{
+    char value[JOIN_VALUE_SIZE];
+
+    for (unsigned i = 0; i < CLUSTER_KEYS_MAX; i++) {
+        const char *key = host_find_output_value(output, "key", i, value, sizeof value);
+        size_t len = strlen(reply->keys);
+        if (key != NULL) {
+            snprintf(reply->keys + len, sizeof reply->keys - len, "%s\n", key);
+        }
+    }
+    explicit_bzero(value, sizeof value);
+    (void)host_find_output_value(output, "members", 0, reply->members, sizeof reply->members);
+    (void)host_find_output_value(output, "listen", 0, reply->listen, sizeof reply->listen);
+    (void)host_find_output_value(output, "by", 0, reply->replying_node, sizeof reply->replying_node);
+    (void)host_find_output_value(output, "cluster", 0, reply->cluster, sizeof reply->cluster);
+    const char *remote_time = host_find_output_value(output, "at", 0, value, sizeof value);
+    if (remote_time != NULL) {
+        reply->remote_time_ms = strtoll(remote_time, NULL, 10);
+    }
+}
+
+/* Runs `vipd --join`, which presents the invitation to a member and has this host added to the cluster.
+ * *reply must be zeroed. Returns 0 or an exit code. */
+static int send_join_request(struct cli *cli, const struct host *host, const char *token,
+                             struct join_reply *reply)
+{
+    const char *address = arguments_option(cli, "address");
+    char node_argument[256];
+    char output[JOIN_OUTPUT_SIZE];
+
+    if (address == NULL) {
+        TEXT_COPY(node_argument, host->node);
+    } else {
+        char endpoint[HOST_ENDPOINT_SIZE];
+        char dev[IF_NAMESIZE];
+        int err = host_resolve_endpoint(cli, address, endpoint, dev);
+        if (err != 0) {
+            return err;
+        }
+        TEXT_PRINT(node_argument, "%s=%s", host->node, endpoint);
+    }
+
+    const char *argv[] = {host->vipd, "--join", node_argument, "--data", host->data, NULL};
+    int status = host_run_program(argv, token, output, sizeof output);
+    if (status != 0) {
+        return report_join_failure(cli, host, status, output);
+    }
+    parse_join_reply(output, reply);
+    explicit_bzero(output, sizeof output);
+    return 0;
+}
+
+static void warn_about_clock_skew(const struct join_reply *reply)
+{
+    int64_t local_time_ms = wall_ms();
+    int64_t skew_ms = local_time_ms - reply->remote_time_ms;
+
+    if (reply->remote_time_ms != 0 && (skew_ms > CLOCK_SKEW_WARNING_MS || skew_ms < -CLOCK_SKEW_WARNING_MS)) {
+        fprintf(stderr,
+                "vipctl: this host's clock says %s, that of node %s %s: set the wrong one (timedatectl "
+                "set-ntp true), or logs and history are hard to compare\n",
+                TIME(local_time_ms), reply->replying_node, TIME(reply->remote_time_ms));
+    }
+}
+
+/* Returns whether the local daemon reports a quorum. The leader's view is not enough, because the other nodes
+ * may receive the heartbeats of a node that receives none itself. */
+static bool local_node_has_quorum(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    int r = cli_ask(cli, "node.list", NULL, &reply);
 
-    *ret = (struct cluster){ .nodes = 0 };
-    if (r == 0 && vipd_reply_code(reply) == VIPD_DONE && !vipd_reply_local(reply)) {
-        const struct vipd_value *rows = vipd_get(vipd_reply_result(reply), "rows");
-        FOR_EACH (row, rows) {
-            const char *role = get_text(row, "role");
-            ret->nodes++;
-            ret->voters += streq(role, "voter");
-            if (has_text(row, "name", host->node)) {
-                ret->up = has_text(row, "status", "up");
-                TEXT_COPY(ret->role, role);
+    if (cli_ask(cli, "daemon", NULL, &reply) != 0) {
+        return false;
+    }
+    return get_bool(vipd_reply_result(reply), "quorum");
+}
+
+/* Fills in *ret from the leader's list of nodes. *ret is all zero if no leader replies. */
+static void query_join_progress(struct cli *cli, const struct host *host, struct join_progress *ret)
+{
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+    int err = cli_ask(cli, "node.list", NULL, &reply);
+
+    *ret = (struct join_progress){.is_up = false};
+    if (err != 0 || vipd_reply_code(reply) != VIPD_DONE || vipd_reply_local(reply)) {
+        return;
+    }
+    FOR_EACH(row, vipd_get(vipd_reply_result(reply), "rows")) {
+        const char *role = get_text(row, "role");
+        ret->n_nodes++;
+        if (streq(role, "voter")) {
+            ret->n_voters++;
+        }
+        if (has_text(row, "name", host->node)) {
+            ret->is_up = has_text(row, "status", "up");
+            TEXT_COPY(ret->role, role);
+        }
+    }
+    if (ret->is_up) {
+        ret->is_up = local_node_has_quorum(cli);
+    }
+}
+
+/* Waits until the new node is up. In a cluster of three or more nodes it also waits for three voters, because
+ * nodes that joined earlier may be promoted after this one. Returns 0 or an exit code. */
+static int wait_until_node_is_up(struct cli *cli, struct host *host, const char *listen,
+                                 struct join_progress *ret)
+{
+    uint64_t timeout_ms = cli->options.timeout_ms != 0 ? cli->options.timeout_ms : NODE_UP_TIMEOUT_MS;
+    uint64_t start_ms = now_ms();
+    uint64_t first_up_ms = 0;
+    bool printed_firewall_hint = false;
+
+    cli->options.timeout_ms = STATUS_REQUEST_TIMEOUT_MS;
+    for (;;) {
+        int err = host_check_daemon_is_alive(cli, host);
+        if (err != 0) {
+            return err;
+        }
+        query_join_progress(cli, host, ret);
+        uint64_t now = now_ms();
+        if (ret->is_up) {
+            if (first_up_ms == 0) {
+                first_up_ms = now;
+            }
+            bool expects_promotions =
+                ret->n_nodes >= REDUNDANT_VOTERS_MIN && ret->n_voters < REDUNDANT_VOTERS_MIN;
+            if (!expects_promotions || now - first_up_ms > PROMOTION_TIMEOUT_MS) {
+                return 0;
+            }
+        } else {
+            if (!printed_firewall_hint && now - start_ms > FIREWALL_HINT_DELAY_MS) {
+                /* The join request has passed over TCP, so the hint names only UDP. */
+                fprintf(stderr,
+                        "vipctl: waiting for heartbeats between this node and the others: firewalls, here "
+                        "and there, have to let UDP pass to port %s\n",
+                        strrchr(listen, ':') + 1);
+                printed_firewall_hint = true;
+            }
+            if (now - start_ms > timeout_ms) {
+                return complain(cli, VIPD_TIMEOUT,
+                                "look at vipctl doctor here: where it finds no node, a firewall may drop "
+                                "what comes to this port, TCP or UDP",
+                                "the cluster has this node, at %s, but they do not hear each other yet",
+                                listen);
             }
         }
+        (void)poll(NULL, 0, STATUS_POLL_INTERVAL_MS);
     }
 }
 
-/* By its own word: others may hear a node that hears nobody. */
-static bool has_quorum(struct cli *cli)
-{
-    AUTO_REPLY struct vipd_reply *reply = NULL;
-    bool has = cli_ask(cli, "daemon", NULL, &reply) == 0 && get_bool(vipd_reply_result(reply), "quorum");
-
-    return has;
-}
-
-/* Until it is up and, if the cluster is one that makes it a voter, votes: and those before it, which may be promoted after it. */
-static int wait_up(struct cli *cli, struct host *host, const char *listen, struct cluster *ret)
-{
-    uint64_t limit_ms = cli->options.timeout_ms != 0 ? cli->options.timeout_ms : UP_MS, begun = now_ms(), up = 0;
-    bool told = false;
-
-    cli->options.timeout_ms = 1000; /* of one look */
-    for (;;) {
-        int r = host_died(cli, host);
-        if (r != 0) {
-            return r;
-        }
-        look(cli, host, ret);
-        ret->up = ret->up && has_quorum(cli);
-        uint64_t now = now_ms();
-        up = ret->up && up == 0 ? now : up;
-        if (ret->up && (ret->nodes < 3 || ret->voters >= 3 || now - up > VOTER_MS)) {
-            return 0;
-        }
-        if (!ret->up && !told && now - begun > PATIENCE_MS) { /* the cluster has answered by TCP */
-            fprintf(stderr, "vipctl: waiting for heartbeats between this node and the others: firewalls, here and there, have to let UDP pass to port %s\n",
-                    strrchr(listen, ':') + 1);
-            told = true;
-        }
-        if (!ret->up && now - begun > limit_ms) {
-            return complain(cli, VIPD_TIMEOUT, "look at vipctl doctor here: where it finds no node, a firewall may drop what comes to this port, TCP or UDP",
-                            "the cluster has this node, at %s, but they do not hear each other yet", listen);
-        }
-        (void)poll(NULL, 0, 100);
-    }
-}
-
-static void show(struct cli *cli, const struct host *host, const struct answer *answer, const struct cluster *cluster)
+static void print_join_result(struct cli *cli, const struct host *host, const struct join_reply *reply,
+                              const struct join_progress *progress)
 {
     if (is_json(cli)) {
         print_open(cli, NULL, '{');
-        print_text(cli, "cluster", answer->cluster);
+        print_text(cli, "cluster", reply->cluster);
         print_text(cli, "node", host->node);
-        print_text(cli, "address", answer->listen);
-        print_text(cli, "role", cluster->role);
-        print_uint(cli, "nodes", cluster->nodes);
-        print_uint(cli, "voters", cluster->voters);
+        print_text(cli, "address", reply->listen);
+        print_text(cli, "role", progress->role);
+        print_uint(cli, "nodes", progress->n_nodes);
+        print_uint(cli, "voters", progress->n_voters);
         print_uint(cli, "pid", (uint64_t)host->pid);
         print_close(cli);
         return;
     }
-    say(cli, "It is up, a %s: %u node%s, of which %u vote%s.\n", has_option(cli, "witness") ? "witness" : cluster->role, cluster->nodes, plural(cluster->nodes), cluster->voters,
-           cluster->voters == 1 ? "s" : "");
-    if (cluster->nodes == 2) {
-        say(cli, "With two nodes, VIPs still depend on one of them: neither is a majority without the other. Join a third host; one that\n"
-               "only votes will do (a witness): add --witness to the line of vipctl invite\n");
+    say(cli, "It is up, a %s: %u node%s, of which %u vote%s.\n",
+        has_option(cli, "witness") ? "witness" : progress->role, progress->n_nodes, plural(progress->n_nodes),
+        progress->n_voters, progress->n_voters == 1 ? "s" : "");
+    if (progress->n_nodes == 2) {
+        say(cli, "With two nodes, VIPs still depend on one of them: neither is a majority without the other. "
+                 "Join a third host; one that\n"
+                 "only votes will do (a witness): add --witness to the line of vipctl invite\n");
     }
 }
 
-static int join(struct cli *cli, struct host *host, const char *token)
+/* Starts vipd on a host that the cluster has added, and waits until the node is up. Returns the exit code. */
+static int start_joined_node(struct cli *cli, struct host *host, const struct join_reply *reply)
 {
-    static struct answer answer;
-    struct cluster cluster;
-    int r = host_lacks_key(cli, host); /* before the cluster adds this host */
+    struct join_progress progress = {.is_up = false};
+    int err = host_start_daemon(cli, host);
 
-    r = r != 0 ? r : host_can_write(cli, host);
-    r = r != 0 ? r : ask_cluster(cli, host, token, &answer);
-    if (r != 0) {
-        return r;
-    }
-    judge_clock(&answer);
-    const struct host_file file = { .cluster = answer.cluster, .listen = answer.listen, .members = answer.members,
-                                    .witness = has_option(cli, "witness") };
-    r = host_write(cli, host, &file, answer.keys);
-    explicit_bzero(answer.keys, sizeof answer.keys);
-    if (r != 0) {
-        return r;
-    }
-    if (!is_json(cli)) {
-        say(cli, "This host is node %s of cluster %s, at %s.\nIts file is %s, the cluster's key %s.\n", host->node, answer.cluster,
-               answer.listen, host->config, host->key_file);
-    }
-    r = host_start(cli, host);
-    if (r == HOST_LEFT) {
+    if (err == HOST_NOT_STARTED) {
         return 0;
     }
-    r = r != 0 ? r : wait_up(cli, host, answer.listen, &cluster);
-    if (r == 0) {
-        show(cli, host, &answer, &cluster);
+    if (err != 0) {
+        return err;
     }
-    return r;
+    err = wait_until_node_is_up(cli, host, reply->listen, &progress);
+    if (err != 0) {
+        return err;
+    }
+    print_join_result(cli, host, reply, &progress);
+    return 0;
+}
+
+static int join_cluster(struct cli *cli, const char *token)
+{
+    struct host host;
+    struct join_reply reply = {.remote_time_ms = 0};
+    int err = host_prepare(cli, &host);
+
+    if (err != 0) {
+        return err;
+    }
+    if (cli->options.dry_run) {
+        host_print_dry_run(cli, &host, NULL);
+        return 0;
+    }
+
+    /* The local checks come first, so that the cluster does not add a host that cannot write its files. */
+    err = host_check_no_key_file(cli, &host);
+    if (err != 0) {
+        return err;
+    }
+    err = host_check_config_is_writable(cli, &host);
+    if (err != 0) {
+        return err;
+    }
+    err = send_join_request(cli, &host, token, &reply);
+    if (err != 0) {
+        return err;
+    }
+    warn_about_clock_skew(&reply);
+
+    const struct host_config config = {
+        .cluster = reply.cluster,
+        .listen = reply.listen,
+        .members = reply.members,
+        .witness = has_option(cli, "witness"),
+    };
+    err = host_write_files(cli, &host, &config, reply.keys);
+    explicit_bzero(reply.keys, sizeof reply.keys);
+    if (err != 0) {
+        return err;
+    }
+    if (!is_json(cli)) {
+        say(cli, "This host is node %s of cluster %s, at %s.\nIts file is %s, the cluster's key %s.\n",
+            host.node, reply.cluster, reply.listen, host.config, host.key_file);
+    }
+    return start_joined_node(cli, &host, &reply);
 }
 
 int run_join(struct cli *cli)
 {
     char token[SECRET_SIZE];
-    struct host host;
-    int r = secret_take(cli, &INVITATION, cli->n_args > 0 ? cli->args[0] : NULL, token);
+    int err = secret_read_argument(cli, &INVITATION, cli->n_args > 0 ? cli->args[0] : NULL, token);
 
-    if (r == 0 && geteuid() != 0) {
-        call_sudo(cli, token);
-    }
-    r = r != 0 ? r : host_open(cli, &host);
-    if (r == 0 && cli->options.dry_run) {
-        r = host_tried(cli, &host, NULL);
-    } else {
-        r = r != 0 ? r : join(cli, &host, token);
+    if (err == 0) {
+        if (geteuid() != 0) {
+            reexec_with_sudo(cli, token);
+        }
+        err = join_cluster(cli, token);
     }
     explicit_bzero(token, sizeof token);
-    return r;
+    return err;
 }

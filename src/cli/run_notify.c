@@ -1,68 +1,101 @@
-/* vipctl notify ... */
+/* Implements the commands `vipctl notify add`, `set`, `del`, `test`, `list` and `show`. */
 
 #include <poll.h>
 
 #include "cli/cli.h"
 
-/* --------------------------------------------------------------------------------------------------------- changes */
+#define TEST_TIMEOUT_MS                                                                                      \
+    40000u /* default timeout of `notify test`, longer than one delivery attempt may take */
+#define TEST_POLL_INTERVAL_MS 100
+#define RETRY_TIME_TOLERANCE_MS                                                                              \
+    1000 /* If the next retry moves by more than this, another attempt has failed. */
+#define DELIVERY_PENDING (-1)
 
-/* Options, and the keys that a document has for them. */
-static const char *const keys[][2] = {
-    { "mail", "mail" }, { "webhook", "webhook" }, { "exec", "exec" }, { "severity", "severity" },
-    { "vip", "vips" },  { "group", "groups" },    { "node", "nodes" },
+/* Each row has the name of an option and the key that a cluster document uses for it. */
+static const char *const OPTION_KEYS[][2] = {
+    {"mail", "mail"}, {"webhook", "webhook"}, {"exec", "exec"},  {"severity", "severity"},
+    {"vip", "vips"},  {"group", "groups"},    {"node", "nodes"},
 };
 
-/* --webhook with a file that has the URL, or -: standard input. */
-static int take_url(struct cli *cli, char ret[SECRET_SIZE])
+/* The counters of a notification at the time when a test message was requested. */
+struct delivery_baseline
+{
+    uint64_t test_event; /* number of the event that carries the test message */
+    uint64_t n_lost;
+    uint64_t n_failed_attempts;
+    int64_t next_attempt_ms;
+};
+
+/* Replaces a value of --webhook that is a file name, or "-" for standard input, with the URL that is read
+ * from there. The URL is stored in `storage`. Returns 0 or an exit code. */
+static int read_webhook_url_from_file(struct cli *cli, char storage[SECRET_SIZE])
 {
     static const struct secret URL = {
-        "URL", "://", "for example https://hooks.slack.com/services/...; a file that has it, or - for standard input"
+        .what = "URL",
+        .mark = "://",
+        .hint =
+            "for example https://hooks.slack.com/services/...; a file that has it, or - for standard input",
     };
 
     FOR_FIRST(given, cli->given, cli->n_given) {
-        if (streq(given->option->name, "webhook") && given->value[0] != '\0' && strstr(given->value, URL.mark) == NULL) {
-            int r = secret_take(cli, &URL, given->value, ret);
-            if (r != 0) {
-                return r;
-            }
-            char *at = strstr(ret, URL.mark);
-            while (at > ret && (unsigned char)at[-1] > ' ') {
-                at--;
-            }
-            at[strcspn(at, " \t\r\n")] = '\0';
-            given->value = at;
+        if (!streq(given->option->name, "webhook") || given->value[0] == '\0' ||
+            strstr(given->value, URL.mark) != NULL) {
+            continue;
         }
+        int err = secret_read_argument(cli, &URL, given->value, storage);
+        if (err != 0) {
+            return err;
+        }
+        /* The URL is the word that contains "://"; the file may have other text around it. */
+        char *url = strstr(storage, URL.mark);
+        while (url > storage && (unsigned char)url[-1] > ' ') {
+            url--;
+        }
+        url[strcspn(url, " \t\r\n")] = '\0';
+        given->value = url;
     }
     return 0;
 }
 
-static int define(struct cli *cli, const char *op, const char *done)
+/* Returns the key for a destination that is given without an option, as in `notify add ops ops@example.com`.
+ */
+static const char *classify_destination(const char *destination)
+{
+    if (strstr(destination, "://") != NULL) {
+        return "webhook";
+    }
+    if (strchr(destination, '@') != NULL) {
+        return "mail";
+    }
+    return "exec";
+}
+
+static int send_notification_definition(struct cli *cli, const char *op, const char *success_message)
 {
     char url[SECRET_SIZE];
-    int r = take_url(cli, url);
+    int err = read_webhook_url_from_file(cli, url);
 
-    if (r != 0) {
-        return r;
+    if (err != 0) {
+        return err;
     }
     struct vipd_args *args = args_named(cli);
-    struct vipd_value *set = vipd_new_map(args);
-    const char *to = cli->n_args > 1 ? cli->args[1] : NULL;
+    struct vipd_value *attributes = vipd_new_map(args);
 
-    args_put_lists(cli, args, set, keys, LENGTH(keys));
-    if (to != NULL) { /* `notify add ops ops@example.com` */
-        vipd_put(args, set, strstr(to, "://") != NULL ? "webhook" : strchr(to, '@') != NULL ? "mail" : "exec", vipd_new_text(args, to));
+    args_put_lists(cli, args, attributes, OPTION_KEYS, LENGTH(OPTION_KEYS));
+    if (cli->n_args > 1) {
+        vipd_put(args, attributes, classify_destination(cli->args[1]), vipd_new_text(args, cli->args[1]));
     }
-    return cli_define(cli, op, "notification", args, "set", set, done);
+    return cli_define(cli, op, "notification", args, "set", attributes, success_message);
 }
 
 int run_notify_add(struct cli *cli)
 {
-    return define(cli, "notify.add", "added; vipctl notify test tries it");
+    return send_notification_definition(cli, "notify.add", "added; vipctl notify test tries it");
 }
 
 int run_notify_set(struct cli *cli)
 {
-    return define(cli, "notify.set", "changed");
+    return send_notification_definition(cli, "notify.set", "changed");
 }
 
 int run_notify_del(struct cli *cli)
@@ -70,136 +103,155 @@ int run_notify_del(struct cli *cli)
     return cli_delete(cli, "notify.del", "notification", "notify.show");
 }
 
-/* ------------------------------------------------------------------------------------------------------------ test */
-
-#define TEST_MS 40000u /* when no --timeout is given: longer than one try may take */
-#define LOOK_MS 100
-
-/* What the row of before says of it. */
-struct before
+/* Compares the current row of a notification with the baseline. Returns 0 if the test message was delivered,
+ * DELIVERY_PENDING if there is no result yet, or an exit code after printing why the delivery failed. */
+static int check_test_delivery(struct cli *cli, const char *name, const struct vipd_value *row,
+                               const struct delivery_baseline *baseline)
 {
-    uint64_t event, lost, tries;
-    int64_t next_ms;
-};
+    uint64_t n_failed_attempts = get_uint(row, "tries");
+    bool was_rescheduled = get_int(row, "next_ms") > baseline->next_attempt_ms + RETRY_TIME_TOLERANCE_MS;
 
-/* 0: it is out; -1: nothing is known yet; else an exit code after the complaint. */
-static int look(struct cli *cli, const char *name, const struct before *before, struct vipd_reply **ret)
-{
-    vipd_reply_free(*ret);
-    *ret = NULL;
-    int r = cli_call(cli, "notify.show", args_texts("name", name, NULL), ret);
-    if (r != 0) {
-        return r;
+    if (get_uint(row, "lost") > baseline->n_lost) {
+        return complain(cli, VIPD_FAILED, "vipctl notify test tries it again",
+                        "notification %s was not delivered: %s", name, get_text(row, "lost_why"));
     }
-    const struct vipd_value *row = vipd_reply_result(*ret);
-    uint64_t tries = get_uint(row, "tries");
-    bool lost = get_uint(row, "lost") > before->lost;
-    bool tried = tries > 0 && (tries != before->tries || get_int(row, "next_ms") > before->next_ms + 1000);
-    if (lost || tried) {
-        r = complain(cli, VIPD_FAILED, lost ? "vipctl notify test tries it again" : "it is tried again; vipctl notify show tells how that goes",
-                     "notification %s was not delivered: %s", name, get_text(row, lost ? "lost_why" : "why"));
-    } else if (get_uint(row, "told") <= before->event) {
-        r = -1;
+    if (n_failed_attempts > 0 && (n_failed_attempts != baseline->n_failed_attempts || was_rescheduled)) {
+        return complain(cli, VIPD_FAILED, "it is tried again; vipctl notify show tells how that goes",
+                        "notification %s was not delivered: %s", name, get_text(row, "why"));
     }
-    return r;
+    if (get_uint(row, "told") <= baseline->test_event) {
+        return DELIVERY_PENDING;
+    }
+    return 0;
 }
 
-static int follow(struct cli *cli, const char *name, const struct before *before)
+/* Polls the daemon until the test message is delivered or has failed, and prints the result. Returns the exit
+ * code. */
+static int wait_for_test_delivery(struct cli *cli, const char *name, const struct delivery_baseline *baseline)
 {
-    uint64_t begun = now_ms(), until = begun + (cli->options.timeout_ms > 0 ? cli->options.timeout_ms : TEST_MS);
-    AUTO_REPLY struct vipd_reply *reply = NULL;
-    int r;
+    uint64_t start_ms = now_ms();
+    uint64_t deadline_ms =
+        start_ms + (cli->options.timeout_ms > 0 ? cli->options.timeout_ms : TEST_TIMEOUT_MS);
 
     cli->options.timeout_ms = 0;
-    while ((r = look(cli, name, before, &reply)) < 0) {
-        if (now_ms() > until) {
-            return complain(cli, VIPD_TIMEOUT, "vipctl notify show tells how it goes on", "notification %s: no answer yet", name);
+    for (;;) {
+        AUTO_REPLY struct vipd_reply *reply = NULL;
+        int err = cli_call(cli, "notify.show", args_texts("name", name, NULL), &reply);
+        if (err != 0) {
+            return err;
         }
-        (void)poll(NULL, 0, LOOK_MS);
+        const struct vipd_value *row = vipd_reply_result(reply);
+        err = check_test_delivery(cli, name, row, baseline);
+        if (err == 0) {
+            if (is_json(cli)) {
+                print_map(cli, row, NULL);
+            } else {
+                say(cli, "notification %s: delivered to %s after %s\n", name, get_text(row, "to"),
+                    DURATION(now_ms() - start_ms));
+            }
+            return 0;
+        }
+        if (err != DELIVERY_PENDING) {
+            return err;
+        }
+        if (now_ms() > deadline_ms) {
+            return complain(cli, VIPD_TIMEOUT, "vipctl notify show tells how it goes on",
+                            "notification %s: no answer yet", name);
+        }
+        (void)poll(NULL, 0, TEST_POLL_INTERVAL_MS);
     }
-    if (r == 0 && is_json(cli)) {
-        print_map(cli, vipd_reply_result(reply), NULL);
-    } else if (r == 0) {
-        say(cli, "notification %s: delivered to %s after %s\n", name, get_text(vipd_reply_result(reply), "to"),
-               DURATION(now_ms() - begun));
-    }
-    return r;
 }
 
 int run_notify_test(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    int r = cli_call(cli, "notify.test", args_named(cli), &reply);
-    if (r != 0) {
-        return r;
+    int err = cli_call(cli, "notify.test", args_named(cli), &reply);
+
+    if (err != 0) {
+        return err;
     }
-    const struct vipd_value *result = vipd_reply_result(reply), *row = vipd_get(result, "notification");
-    struct before before = { .event = get_uint(result, "event"), .lost = get_uint(row, "lost"),
-                             .tries = get_uint(row, "tries"), .next_ms = get_int(row, "next_ms") };
     if (cli->options.dry_run) {
         cli_changed(cli, reply, NULL, NULL);
-    } else {
-        r = follow(cli, cli->args[0], &before);
+        return 0;
     }
-    return r;
+    const struct vipd_value *result = vipd_reply_result(reply);
+    const struct vipd_value *row = vipd_get(result, "notification");
+    const struct delivery_baseline baseline = {
+        .test_event = get_uint(result, "event"),
+        .n_lost = get_uint(row, "lost"),
+        .n_failed_attempts = get_uint(row, "tries"),
+        .next_attempt_ms = get_int(row, "next_ms"),
+    };
+    return wait_for_test_delivery(cli, cli->args[0], &baseline);
 }
 
-/* --------------------------------------------------------------------------------------------------------- showing */
-
-/* "vips web,db; nodes a" */
-static const char *only_of(const struct vipd_value *row, char buf[TEXT_SIZE])
+/* Formats the filters of a notification, such as "vips web, db; nodes a". Returns "all" if it has no filter.
+ */
+static const char *format_notification_filters(const struct vipd_value *row, char buf[TEXT_SIZE])
 {
-    static const char *const lists[] = { "vips", "groups", "nodes" };
+    static const char *const FILTER_KEYS[] = {"vips", "groups", "nodes"};
     struct buffer text = buffer_of(buf, TEXT_SIZE);
 
-    for (size_t i = 0; i < LENGTH(lists); i++) {
-        const struct vipd_value *list = vipd_get(row, lists[i]);
-        if (vipd_count(list) > 0) {
-            buffer_print(buffer_next(&text, "; "), "%s %.150s", lists[i], JOIN(list));
+    FOR_ALL(key, FILTER_KEYS) {
+        const struct vipd_value *names = vipd_get(row, *key);
+        if (vipd_count(names) > 0) {
+            buffer_print(buffer_next(&text, "; "), "%s %.150s", *key, JOIN(names));
         }
     }
     return buf[0] != '\0' ? buf : "all";
 }
 
-static const char *cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+static const char *format_notification_cell(const struct vipd_value *row, const char *key,
+                                            char buf[TEXT_SIZE], enum colour *ret)
 {
     if (streq(key, "only")) {
-        return only_of(row, buf);
+        return format_notification_filters(row, buf);
     }
     if (!streq(key, "state")) {
         return NULL;
     }
-    bool fails = has_text(row, key, "failing");
-    *ret = fails ? COLOUR_BAD : get_uint(row, "lost") > 0 ? COLOUR_WARN : COLOUR_NONE;
-    return text_format(buf, TEXT_SIZE, "%.10s%s%.200s", get_text(row, key), fails ? ": " : "", fails ? get_text(row, "why") : "");
+    if (has_text(row, "state", "failing")) {
+        *ret = COLOUR_BAD;
+        return text_format(buf, TEXT_SIZE, "failing: %.200s", get_text(row, "why"));
+    }
+    *ret = get_uint(row, "lost") > 0 ? COLOUR_WARN : COLOUR_NONE;
+    return text_format(buf, TEXT_SIZE, "%.10s", get_text(row, "state"));
 }
 
 int run_notify_list(struct cli *cli)
 {
-    return cli_rows(cli, "notify.list", NULL, "nobody is notified: vipctl notify add ops --mail ops@example.com",
-                    "NAME:name BY:way TO:to SEVERITY:severity ONLY:only >SENT:sent >LOST:lost STATE:state", cell);
+    return cli_rows(cli, "notify.list", NULL,
+                    "nobody is notified: vipctl notify add ops --mail ops@example.com",
+                    "NAME:name BY:way TO:to SEVERITY:severity ONLY:only >SENT:sent >LOST:lost STATE:state",
+                    format_notification_cell);
 }
 
-static void show_one(struct cli *cli, const struct vipd_value *row)
+static void print_notification_details(struct cli *cli, const struct vipd_value *row)
 {
-    uint64_t sent = get_uint(row, "sent"), lost = get_uint(row, "lost"), tries = get_uint(row, "tries");
+    uint64_t n_sent = get_uint(row, "sent");
+    uint64_t n_lost = get_uint(row, "lost");
+    uint64_t n_failed_attempts = get_uint(row, "tries");
     char buf[TEXT_SIZE];
 
     say(cli, "%s: %s to %s\n", get_text(row, "name"), get_text(row, "way"), get_text(row, "to"));
-    say(cli, "told of: %s and worse, of %s\n", get_text(row, "severity"), only_of(row, buf));
-    say(cli, "delivered: %ju message%s%s%s\n", sent, plural(sent), sent > 0 ? ", the last one " : "",
-           sent > 0 ? AGO(get_int(row, "sent_ms")) : "");
-    if (lost > 0) {
-        say(cli, "lost: %ju, the last one %s: ", lost, AGO(get_int(row, "lost_ms")));
+    say(cli, "told of: %s and worse, of %s\n", get_text(row, "severity"),
+        format_notification_filters(row, buf));
+    say(cli, "delivered: %ju message%s", n_sent, plural(n_sent));
+    if (n_sent > 0) {
+        say(cli, ", the last one %s", AGO(get_int(row, "sent_ms")));
+    }
+    say(cli, "\n");
+    if (n_lost > 0) {
+        say(cli, "lost: %ju, the last one %s: ", n_lost, AGO(get_int(row, "lost_ms")));
         say(cli, "%s\n", COLOURED(text_clean(get_text(row, "lost_why"), buf, sizeof buf), COLOUR_WARN));
     }
-    if (tries > 0) {
-        say(cli, "now: tried %ju time%s in vain, again soon: ", tries, plural(tries));
+    if (n_failed_attempts > 0) {
+        say(cli, "now: tried %ju time%s in vain, again soon: ", n_failed_attempts, plural(n_failed_attempts));
         say(cli, "%s\n", COLOURED(text_clean(get_text(row, "why"), buf, sizeof buf), COLOUR_BAD));
     }
 }
 
 int run_notify_show(struct cli *cli)
 {
-    return cli_show(cli, "notify.show", args_named(cli), show_one);
+    return cli_show(cli, "notify.show", args_named(cli), print_notification_details);
 }

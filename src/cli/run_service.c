@@ -1,37 +1,43 @@
-/* vipctl service ..., vipctl explain service. What is given is passed on as text: the daemon reads it as it reads a document. */
+/* Implements the commands `vipctl service ...` and `vipctl explain service`.
+ *
+ * Option values are passed to the daemon as strings, and the daemon parses them like the values of a cluster
+ * document. */
 
 #include "cli/cli.h"
 
-/* --------------------------------------------------------------------------------------------------------- changes */
+#define DRAIN_TIMEOUT_MS 30000u       /* default timeout of `service drain --wait` */
+#define WAIT_REQUEST_TIMEOUT_MS 3000u /* timeout of one "wait" request; the daemon replies within a second   \
+                                       */
+#define FIRST_CHECK_TIMEOUT_MS 5000u  /* time to wait for the first result of a new health check program */
 
-/* Options, and the keys that a document has for them. */
-static const char *const keys[][2] = {
-    { "vip", "vips" },       { "port", "ports" },       { "to", "to" },       { "mode", "mode" },     { "sticky", "sticky" },
-    { "on-fail", "on-fail" }, { "allow", "allow" },     { "http", "http" },   { "tcp", "tcp" },       { "exec", "exec" },
-    { "check-port", "port" }, { "every", "every" },     { "time", "timeout" }, { "fall", "fall" },    { "rise", "rise" },
+/* Each row has the name of an option and the key that a cluster document uses for it. */
+static const char *const OPTION_KEYS[][2] = {
+    {"vip", "vips"},        {"port", "ports"},  {"to", "to"},        {"mode", "mode"}, {"sticky", "sticky"},
+    {"on-fail", "on-fail"}, {"allow", "allow"}, {"http", "http"},    {"tcp", "tcp"},   {"exec", "exec"},
+    {"check-port", "port"}, {"every", "every"}, {"time", "timeout"}, {"fall", "fall"}, {"rise", "rise"},
 };
 
-/* Of the backends that there are. */
-static const char *const changes[][2] = { { "add", "add" }, { "remove", "remove" } };
+/* The options --add and --remove edit the existing list of backends, whereas --to replaces it. */
+static const char *const BACKEND_EDIT_KEYS[][2] = {{"add", "add"}, {"remove", "remove"}};
 
-static int define(struct cli *cli, const char *op, const char *done)
+static int send_service_definition(struct cli *cli, const char *op, const char *success_message)
 {
     struct vipd_args *args = args_named(cli);
-    struct vipd_value *set = vipd_new_map(args);
+    struct vipd_value *attributes = vipd_new_map(args);
 
-    args_put_lists(cli, args, set, keys, LENGTH(keys));
-    args_put_lists(cli, args, vipd_args_root(args), changes, LENGTH(changes));
-    return cli_define(cli, op, "service", args, "set", set, done);
+    args_put_lists(cli, args, attributes, OPTION_KEYS, LENGTH(OPTION_KEYS));
+    args_put_lists(cli, args, vipd_args_root(args), BACKEND_EDIT_KEYS, LENGTH(BACKEND_EDIT_KEYS));
+    return cli_define(cli, op, "service", args, "set", attributes, success_message);
 }
 
 int run_service_add(struct cli *cli)
 {
-    return define(cli, "service.add", "added");
+    return send_service_definition(cli, "service.add", "added");
 }
 
 int run_service_set(struct cli *cli)
 {
-    return define(cli, "service.set", "changed");
+    return send_service_definition(cli, "service.set", "changed");
 }
 
 int run_service_del(struct cli *cli)
@@ -39,18 +45,14 @@ int run_service_del(struct cli *cli)
     return cli_delete(cli, "service.del", "service", "service.show");
 }
 
-/* ----------------------------------------------------------------------------------------------------------- drain */
-
-#define WAIT_MS 30000u /* when no --timeout is given */
-#define TURN_MS 3000u  /* of one question, which is answered after a second at the latest */
-
-static struct vipd_args *drain_args(struct cli *cli)
+static struct vipd_args *build_drain_args(struct cli *cli)
 {
     return args_texts("name", cli->args[0], "backend", cli->args[1], NULL);
 }
 
-/* What "wait" gets, for the change in that entry. */
-static struct vipd_args *wait_args(const char *service, const char *backend, const char *until, uint64_t index)
+/* Builds the arguments of a "wait" request for the change that was committed at log index `index`. */
+static struct vipd_args *build_wait_args(const char *service, const char *backend, const char *until,
+                                         uint64_t index)
 {
     struct vipd_args *args = args_texts("service", service, "backend", backend, "until", until, NULL);
 
@@ -58,118 +60,183 @@ static struct vipd_args *wait_args(const char *service, const char *backend, con
     return args;
 }
 
-/* Tells how many connections remain, each time that it is another number, and returns when none does. */
-static int wait_for_none(struct cli *cli, uint64_t index)
+/* Polls until a drained backend has no connections, and prints their number whenever it changes. Returns 0 or
+ * an exit code. */
+static int poll_until_backend_is_idle(struct cli *cli, uint64_t index, uint64_t deadline_ms)
 {
-    const struct vipd_options given = cli->options;
-    uint64_t until_ms = now_ms() + (given.timeout_ms > 0 ? given.timeout_ms : WAIT_MS);
-    char told[TEXT_SIZE] = "";
-    bool settled = false;
-    int r = 0;
+    const char *backend = cli->args[1];
+    char last_status[TEXT_SIZE] = "";
 
-    cli->options = (struct vipd_options){ .timeout_ms = TURN_MS };
-    while (!settled && r == 0 && now_ms() < until_ms) {
+    while (now_ms() < deadline_ms) {
         AUTO_REPLY struct vipd_reply *reply = NULL;
-
-        r = cli_call(cli, "wait", wait_args(cli->args[0], cli->args[1], "service.drain", index), &reply);
-        const char *why = get_text(result_of(reply), "why");
-        settled = get_bool(result_of(reply), "settled");
-        if (!settled && r == 0 && !streq(told, why) && !is_json(cli)) {
-            say(cli, "%s: %s\n", cli->args[1], why);
+        int err =
+            cli_call(cli, "wait", build_wait_args(cli->args[0], backend, "service.drain", index), &reply);
+        if (err != 0) {
+            return err;
+        }
+        if (get_bool(result_of(reply), "settled")) {
+            return 0;
+        }
+        const char *status = get_text(result_of(reply), "why");
+        if (!streq(last_status, status) && !is_json(cli)) {
+            say(cli, "%s: %s\n", backend, status);
             fflush(cli->out);
         }
-        TEXT_COPY(told, why);
+        TEXT_COPY(last_status, status);
     }
-    cli->options = given;
-    if (r == 0 && !settled) {
-        return complain(cli, VIPD_TIMEOUT, "it stays drained; --timeout 10m waits longer", "%s: %s", cli->args[1],
-                        told[0] != '\0' ? told : "no answer in time");
-    }
-    return r;
+    return complain(cli, VIPD_TIMEOUT, "it stays drained; --timeout 10m waits longer", "%s: %s", backend,
+                    last_status[0] != '\0' ? last_status : "no answer in time");
 }
 
-/* Whether a backend of that one's address family takes new connections, as the answer has them. */
-static bool others_take(const struct vipd_value *service, const char *backend)
+static int wait_for_backend_drain(struct cli *cli, uint64_t index)
 {
-    bool six = strchr(backend, ':') != strrchr(backend, ':'), any = service == NULL;
+    const struct vipd_options user_options = cli->options;
+    uint64_t deadline_ms =
+        now_ms() + (user_options.timeout_ms > 0 ? user_options.timeout_ms : DRAIN_TIMEOUT_MS);
 
-    for (const struct vipd_value *at = vipd_first(vipd_get(service, "backends")); at != NULL && !any; at = vipd_next(at)) {
-        any = (strchr(get_text(at, "address"), ':') != NULL) == six && !has_text(at, "state", "draining");
+    cli->options = (struct vipd_options){.timeout_ms = WAIT_REQUEST_TIMEOUT_MS};
+    int err = poll_until_backend_is_idle(cli, index, deadline_ms);
+    cli->options = user_options;
+    return err;
+}
+
+/* Returns whether the service has a backend that is not draining, in the address family of `drained_backend`.
+ * Returns true if the reply did not include the service. */
+static bool has_active_backend_in_family(const struct vipd_value *service, const char *drained_backend)
+{
+    /* "ADDRESS:PORT" has one colon with IPv4, and several with IPv6. */
+    bool drained_is_ipv6 = strchr(drained_backend, ':') != strrchr(drained_backend, ':');
+
+    if (service == NULL) {
+        return true;
     }
-    return any;
+    FOR_EACH(backend, vipd_get(service, "backends")) {
+        bool is_ipv6 = strchr(get_text(backend, "address"), ':') != NULL;
+        if (is_ipv6 == drained_is_ipv6 && !has_text(backend, "state", "draining")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *describe_drain_result(const struct vipd_value *service, const char *backend,
+                                         bool has_waited)
+{
+    if (!has_active_backend_in_family(service, backend)) {
+        return "drained: new connections get no answer, for no other backend takes any";
+    }
+    return has_waited ? "drained, no connection remains" : "drained: new connections go to others";
 }
 
 int run_service_drain(struct cli *cli)
 {
-    const struct vipd_options given = cli->options;
-    struct vipd_reply *reply = NULL;
+    const struct vipd_options user_options = cli->options;
+    const char *backend = cli->args[1];
+    AUTO_REPLY struct vipd_reply *reply = NULL;
 
-    cli->options.wait = false; /* done below, where one sees it */
-    int r = cli_call(cli, "service.drain", drain_args(cli), &reply);
-    cli->options = given;
-    if (r == 0 && given.wait && !given.dry_run) {
-        r = wait_for_none(cli, vipd_reply_index(reply));
+    /* The client library would wait silently; wait_for_backend_drain() prints the progress instead. */
+    cli->options.wait = false;
+    int err = cli_call(cli, "service.drain", build_drain_args(cli), &reply);
+    cli->options = user_options;
+    if (err != 0) {
+        return err;
     }
-    if (r == 0 && is_json(cli)) {
+    if (user_options.wait && !user_options.dry_run) {
+        err = wait_for_backend_drain(cli, vipd_reply_index(reply));
+        if (err != 0) {
+            return err;
+        }
+    }
+    if (is_json(cli)) {
         print_answer(cli, reply);
-    } else if (r == 0) {
-        bool others = others_take(vipd_get(vipd_reply_result(reply), "service"), cli->args[1]);
-        cli_changed(cli, reply, cli->args[1], !others      ? "drained: new connections get no answer, for no other backend takes any"
-                                              : given.wait ? "drained, no connection remains"
-                                                           : "drained: new connections go to others");
+    } else {
+        const struct vipd_value *service = vipd_get(vipd_reply_result(reply), "service");
+        cli_changed(cli, reply, backend, describe_drain_result(service, backend, user_options.wait));
     }
-    vipd_reply_free(reply);
-    return r;
+    return 0;
 }
 
 int run_service_undrain(struct cli *cli)
 {
-    return cli_change(cli, "service.undrain", drain_args(cli), cli->args[1],
-                      cli->options.wait ? "takes new connections again" : "takes new connections again as soon as it passes its check");
+    return cli_change(cli, "service.undrain", build_drain_args(cli), cli->args[1],
+                      cli->options.wait ? "takes new connections again"
+                                        : "takes new connections again as soon as it passes its check");
 }
 
-/* --------------------------------------------------------------------------------------------------------- showing */
-
-/* "443", "53/udp", "25,587" */
-static const char *ports_of(const struct vipd_value *row, char buf[TEXT_SIZE])
+/* Formats the ports of a service, for example as "443", "53/udp" or "25,587". */
+static const char *format_service_ports(const struct vipd_value *service, char buf[TEXT_SIZE])
 {
-    return text_format(buf, TEXT_SIZE, "%.240s%s", text_join(vipd_get(row, "ports"), ",", (char[TEXT_SIZE]){ 0 }), has_text(row, "protocol", "udp") ? "/udp" : "");
+    char ports[TEXT_SIZE];
+
+    text_join(vipd_get(service, "ports"), ",", ports);
+    return text_format(buf, TEXT_SIZE, "%.240s%s", ports, has_text(service, "protocol", "udp") ? "/udp" : "");
 }
 
-/* "2 of 3 up, 1 draining; nobody holds web", and how many connections there are */
-static const char *cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+static uint32_t count_backends_in_state(const struct vipd_value *backends, const char *state)
 {
-    const struct vipd_value *backends = vipd_get(row, "backends"), *unheld = vipd_get(row, "unheld");
-    uint32_t up = 0, draining = 0;
-    uint64_t connections = 0;
+    uint32_t count = 0;
 
-    FOR_EACH (at, backends) {
-        up += has_text(at, "state", "up");
-        draining += has_text(at, "state", "draining");
-        connections += get_uint(at, "connections");
+    FOR_EACH(backend, backends) {
+        if (has_text(backend, "state", state)) {
+            count++;
+        }
     }
-    if (streq(key, "connections")) {
-        return text_format(buf, TEXT_SIZE, "%ju", connections);
+    return count;
+}
+
+/* Summarises the backends of a service, for example as "2 of 3 up, 1 draining; nobody holds web". */
+static const char *format_backend_summary(const struct vipd_value *service, char buf[TEXT_SIZE],
+                                          enum colour *ret)
+{
+    const struct vipd_value *backends = vipd_get(service, "backends");
+    const struct vipd_value *unheld_vips = vipd_get(service, "unheld");
+    uint32_t n_up = count_backends_in_state(backends, "up");
+    uint32_t n_draining = count_backends_in_state(backends, "draining");
+    struct buffer text = buffer_of(buf, TEXT_SIZE);
+
+    if (unheld_vips != NULL || n_up == 0) {
+        *ret = COLOUR_BAD;
+    } else {
+        *ret = n_up == vipd_count(backends) ? COLOUR_GOOD : COLOUR_WARN;
     }
-    if (!streq(key, "backends")) {
-        return streq(key, "ports") ? ports_of(row, buf) : NULL;
+    buffer_print(&text, "%u of %u up", n_up, vipd_count(backends));
+    if (n_draining > 0) {
+        buffer_print(&text, ", %u draining", n_draining);
     }
-    *ret = unheld != NULL || up == 0 ? COLOUR_BAD : up == vipd_count(backends) ? COLOUR_GOOD : COLOUR_WARN;
-    int n = snprintf(buf, TEXT_SIZE, "%u of %u up", up, vipd_count(backends));
-    n += draining > 0 ? snprintf(buf + n, TEXT_SIZE - (size_t)n, ", %u draining", draining) : 0;
-    if (unheld != NULL) {
-        snprintf(buf + n, TEXT_SIZE - (size_t)n, "; nobody holds %.180s", JOIN(unheld));
+    if (unheld_vips != NULL) {
+        buffer_print(&text, "; nobody holds %.180s", JOIN(unheld_vips));
     }
     return buf;
+}
+
+static const char *format_service_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
+                                       enum colour *ret)
+{
+    if (streq(key, "connections")) {
+        uint64_t n_connections = 0;
+        FOR_EACH(backend, vipd_get(row, "backends")) {
+            n_connections += get_uint(backend, "connections");
+        }
+        return text_format(buf, TEXT_SIZE, "%ju", n_connections);
+    }
+    if (streq(key, "ports")) {
+        return format_service_ports(row, buf);
+    }
+    if (streq(key, "backends")) {
+        return format_backend_summary(row, buf, ret);
+    }
+    return NULL;
 }
 
 int run_service_list(struct cli *cli)
 {
     return cli_rows(cli, "service.list", NULL, "there are no services: vipctl service add --help",
-                    "NAME:name VIPS:vips PORTS:ports MODE:mode BACKENDS:backends >CONNECTIONS:connections", cell);
+                    "NAME:name VIPS:vips PORTS:ports MODE:mode BACKENDS:backends >CONNECTIONS:connections",
+                    format_service_cell);
 }
 
-static const char *backend_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+static const char *format_backend_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
+                                       enum colour *ret)
 {
     const struct vipd_value *elsewhere = vipd_get(row, "elsewhere");
     const char *why = get_text(row, "why");
@@ -177,140 +244,179 @@ static const char *backend_cell(const struct vipd_value *row, const char *key, c
     if (streq(key, "address")) {
         return text_backend(row, buf);
     }
-    if (!streq(key, "why") || elsewhere == NULL) {
-        return NULL;
+    if (streq(key, "why") && elsewhere != NULL) {
+        return text_format(buf, TEXT_SIZE, "%.120s%selsewhere: %.100s", why, why[0] != '\0' ? "; " : "",
+                           JOIN(elsewhere));
     }
-    return text_format(buf, TEXT_SIZE, "%.120s%selsewhere: %.100s", why, why[0] != '\0' ? "; " : "", JOIN(elsewhere));
+    return NULL;
 }
 
-static void show_check(struct cli *cli, const struct vipd_value *check)
+static void print_backend_health_check(struct cli *cli, const struct vipd_value *check)
 {
-    const char *kind = get_text(check, "kind"), *target = get_text(check, "target");
+    const char *kind = get_text(check, "kind");
+    const char *target = get_text(check, "target");
     uint64_t port = get_uint(check, "port");
-    char at[32] = "";
-    bool is_port = streq(kind, "port");
+    bool is_port_check = streq(kind, "port");
 
-    if (port != 0) {
-        TEXT_PRINT(at, is_port ? " %ju" : " at port %ju", port);
+    say(cli, "check: %s%s", is_port_check && port == 0 ? "the " : "", kind);
+    if (target[0] != '\0') {
+        say(cli, " %s", target);
     }
-    say(cli, "check: %s%s%s%s%s every %s, for at most %s; fails after %ju in a row, passes after %ju\n", is_port && port == 0 ? "the " : "", kind,
-        target[0] != '\0' ? " " : "", target, at, DURATION(get_uint(check, "every_ms")), DURATION(get_uint(check, "timeout_ms")),
+    if (port != 0) {
+        say(cli, "%s %ju", is_port_check ? "" : " at port", port);
+    }
+    say(cli, " every %s, for at most %s; fails after %ju in a row, passes after %ju\n",
+        DURATION(get_uint(check, "every_ms")), DURATION(get_uint(check, "timeout_ms")),
         get_uint(check, "fall"), get_uint(check, "rise"));
 }
 
-static void show_one(struct cli *cli, const struct vipd_value *row)
+static void print_service_details(struct cli *cli, const struct vipd_value *row)
 {
-    const struct vipd_value *backends = vipd_get(row, "backends"), *leaving = vipd_get(row, "leaving");
+    const struct vipd_value *backends = vipd_get(row, "backends");
+    const struct vipd_value *removed_backends = vipd_get(row, "leaving");
     char buf[TEXT_SIZE];
 
-    say(cli, "%s: port %s of ", get_text(row, "name"), ports_of(row, buf));
-    say(cli, "%s, mode %s%s%s\n", JOIN(vipd_get(row, "vips")), get_text(row, "mode"), has_text(row, "sticky", "client") ? ", sticky: client" : "",
+    say(cli, "%s: port %s of ", get_text(row, "name"), format_service_ports(row, buf));
+    say(cli, "%s, mode %s%s%s\n", JOIN(vipd_get(row, "vips")), get_text(row, "mode"),
+        has_text(row, "sticky", "client") ? ", sticky: client" : "",
         has_text(row, "on_fail", "keep") ? ", on-fail: keep" : "");
     if (vipd_get(row, "allow") != NULL) {
         say(cli, "allowed clients: %s\n", JOIN(vipd_get(row, "allow")));
     }
-    show_check(cli, vipd_get(row, "check"));
+    print_backend_health_check(cli, vipd_get(row, "check"));
     if (get_bool(row, "all_failed")) {
-        bool any_up = false;
-        FOR_EACH (at, backends) {
-            any_up = any_up || has_text(at, "state", "up");
-        }
-        say(cli, "%s\n", COLOURED(any_up ? "every backend of one address family fails its check, so all of them are used"
-                                         : "every backend fails its check, so all are used", COLOUR_BAD));
+        const char *warning =
+            count_backends_in_state(backends, "up") > 0
+                ? "every backend of one address family fails its check, so all of them are used"
+                : "every backend fails its check, so all are used";
+        say(cli, "%s\n", COLOURED(warning, COLOUR_BAD));
     }
     if (vipd_get(row, "unheld") != NULL) {
-        say(cli, "%s\n", COLOURED(PHRASE("nobody holds %s, so nobody serves it (vipctl explain vip)", JOIN(vipd_get(row, "unheld"))), COLOUR_BAD));
+        const char *warning = PHRASE("nobody holds %s, so nobody serves it (vipctl explain vip)",
+                                     JOIN(vipd_get(row, "unheld")));
+        say(cli, "%s\n", COLOURED(warning, COLOUR_BAD));
     }
     say(cli, "as %s has it:\n\n", get_text_or(row, "node", "this node"));
-    table_show(cli, "BACKEND:address >WEIGHT:weight STATE:state SINCE:since_ms >CONNECTIONS:connections >NEW/S:new_per_second WHY:why", backends, backend_cell);
-    FOR_EACH (at, leaving) {
-        say(cli, "%s%s was taken out of the service; connections that go on: %ju\n", at == vipd_first(leaving) ? "\n" : "", BACKEND(at),
-            get_uint(at, "connections"));
+    table_show(cli,
+               "BACKEND:address >WEIGHT:weight STATE:state SINCE:since_ms >CONNECTIONS:connections "
+               ">NEW/S:new_per_second WHY:why",
+               backends, format_backend_cell);
+    if (vipd_first(removed_backends) != NULL) {
+        say(cli, "\n");
+    }
+    FOR_EACH(backend, removed_backends) {
+        say(cli, "%s was taken out of the service; connections that go on: %ju\n", BACKEND(backend),
+            get_uint(backend, "connections"));
     }
 }
 
 int run_service_show(struct cli *cli)
 {
-    return cli_show(cli, "service.show", args_named(cli), show_one);
+    return cli_show(cli, "service.show", args_named(cli), print_service_details);
 }
 
-/* --------------------------------------------------------------------------------------------------------- explain */
-
-static const char *used_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+static const char *format_explained_backend_cell(const struct vipd_value *row, const char *key,
+                                                 char buf[TEXT_SIZE], enum colour *ret)
 {
-    *ret = !streq(key, "used") ? COLOUR_NONE : get_bool(row, key) ? COLOUR_GOOD : COLOUR_WARN;
-    return streq(key, "address") ? text_backend(row, buf) : NULL;
+    if (streq(key, "address")) {
+        return text_backend(row, buf);
+    }
+    if (streq(key, "used")) {
+        *ret = get_bool(row, key) ? COLOUR_GOOD : COLOUR_WARN;
+    }
+    return NULL;
 }
 
-static void explain(struct cli *cli, const struct vipd_value *result)
+/* Prints which backend a new connection would go to, and why each backend is used or not. */
+static void print_service_explanation(struct cli *cli, const struct vipd_value *result)
 {
-    const char *backend = get_text(result, "backend"), *any = get_bool(result, "any") ? "any backend that is used, by weight" : "";
+    const char *backend = get_text(result, "backend");
 
-    say(cli, "a new connection of %s %s%s\n\n", get_text_or(result, "client", "any client"), backend[0] != '\0' || any[0] != '\0' ? "goes to " : "gets no answer: ",
-        backend[0] != '\0' ? backend : any[0] != '\0' ? any : get_text_or(result, "why", "no backend is used"));
-    table_show(cli, "BACKEND:address USED:used BECAUSE:because", vipd_get(result, "backends"), used_cell);
+    say(cli, "a new connection of %s ", get_text_or(result, "client", "any client"));
+    if (backend[0] != '\0') {
+        say(cli, "goes to %s\n\n", backend);
+    } else if (get_bool(result, "any")) {
+        say(cli, "goes to any backend that is used, by weight\n\n");
+    } else {
+        say(cli, "gets no answer: %s\n\n", get_text_or(result, "why", "no backend is used"));
+    }
+    table_show(cli, "BACKEND:address USED:used BECAUSE:because", vipd_get(result, "backends"),
+               format_explained_backend_cell);
 }
 
 int run_explain_service(struct cli *cli)
 {
-    return cli_show(cli, "explain", args_texts("service", cli->args[1], "client", arguments_option(cli, "client"), NULL), explain);
+    return cli_show(cli, "explain",
+                    args_texts("service", cli->args[1], "client", arguments_option(cli, "client"), NULL),
+                    print_service_explanation);
 }
 
-/* ---------------------------------------------------------------------------------------------------- after a change */
-
-/* What keeps backends from being used, as soon as they have been checked: one line for all that have the same reason. */
-static void tell_failing(const struct vipd_value *service)
+/* Prints one warning if backends of the service are unusable: it gives the reason for the first such backend,
+ * and the number of the others. `service` may be NULL. */
+static void print_failing_backends(const struct vipd_value *service)
 {
-    const struct vipd_value *first = NULL, *backends = vipd_get(service, "backends");
-    uint32_t more = 0;
+    const struct vipd_value *first_failing = NULL;
+    uint32_t n_others = 0;
+    char others[32] = "";
 
-    FOR_EACH (at, backends) {
-        const char *state = get_text(at, "state");
-        if (!streq(state, "draining") && get_text_or(at, "why", NULL) != NULL) {
-            more += first != NULL;
-            first = first != NULL ? first : at;
+    FOR_EACH(backend, vipd_get(service, "backends")) {
+        if (has_text(backend, "state", "draining") || get_text_or(backend, "why", NULL) == NULL) {
+            continue;
+        }
+        if (first_failing == NULL) {
+            first_failing = backend;
+        } else {
+            n_others++;
         }
     }
-    if (first != NULL) {
-        char buf[32] = "";
-        if (more > 0) {
-            TEXT_PRINT(buf, " and %u more", more);
-        }
-        fprintf(stderr, "vipctl: backend %s%s: %s\n", get_text(first, "address"), buf, get_text(first, "why"));
+    if (first_failing == NULL) {
+        return;
     }
+    if (n_others > 0) {
+        TEXT_PRINT(others, " and %u more", n_others);
+    }
+    fprintf(stderr, "vipctl: backend %s%s: %s\n", get_text(first_failing, "address"), others,
+            get_text(first_failing, "why"));
 }
 
-#define FIRST_MS 5000u /* for the first run of a program, at most */
-
-/* The service once it was checked, in *ret; NULL: nobody says so in time. */
-static const struct vipd_value *first_check(struct cli *cli, const struct vipd_reply *changed, struct vipd_reply **ret)
+/* Waits until the backends of a changed service have had their first health check. Returns the daemon's
+ * reply, which the caller frees, or NULL after an error or a timeout. */
+static struct vipd_reply *wait_for_first_health_check(struct cli *cli, const struct vipd_reply *change_reply)
 {
-    const struct vipd_options given = cli->options;
-    const char *name = get_text(vipd_get(vipd_reply_result(changed), "service"), "name");
-    uint64_t until_ms = now_ms() + FIRST_MS;
-    bool settled = false;
+    const struct vipd_options user_options = cli->options;
+    const char *name = get_text(vipd_get(vipd_reply_result(change_reply), "service"), "name");
+    uint64_t deadline_ms = now_ms() + FIRST_CHECK_TIMEOUT_MS;
+    struct vipd_reply *settled_reply = NULL;
 
-    cli->options = (struct vipd_options){ .timeout_ms = FIRST_MS };
-    while (!settled && now_ms() < until_ms) {
-        vipd_reply_free(*ret);
-        *ret = NULL;
-        if (cli_ask(cli, "wait", wait_args(name, NULL, "service.check", vipd_reply_index(changed)), ret) < 0 || vipd_reply_code(*ret) != VIPD_DONE) {
+    cli->options = (struct vipd_options){.timeout_ms = FIRST_CHECK_TIMEOUT_MS};
+    while (now_ms() < deadline_ms) {
+        struct vipd_reply *reply = NULL;
+        int err =
+            cli_ask(cli, "wait", build_wait_args(name, NULL, "service.check", vipd_reply_index(change_reply)),
+                    &reply);
+        if (err < 0 || vipd_reply_code(reply) != VIPD_DONE) {
+            vipd_reply_free(reply);
             break;
         }
-        settled = get_bool(vipd_reply_result(*ret), "settled");
+        if (get_bool(vipd_reply_result(reply), "settled")) {
+            settled_reply = reply;
+            break;
+        }
+        vipd_reply_free(reply);
     }
-    cli->options = given;
-    return settled ? vipd_get(vipd_reply_result(*ret), "service") : NULL;
+    cli->options = user_options;
+    return settled_reply;
 }
 
-void service_tell(struct cli *cli, const struct vipd_reply *changed)
+void service_warn_about_failing_backends(struct cli *cli, const struct vipd_reply *changed)
 {
-    AUTO_REPLY struct vipd_reply *reply = NULL;
-
     fflush(cli->out);
     if (cli->options.wait) {
-        tell_failing(vipd_get(vipd_reply_result(changed), "service"));
-    } else if (has_option(cli, "exec")) { /* a program that no node has */
-        tell_failing(first_check(cli, changed, &reply));
+        print_failing_backends(vipd_get(vipd_reply_result(changed), "service"));
+    } else if (has_option(cli, "exec")) {
+        /* The check program may be missing on every node, so its first result is awaited even without --wait.
+         */
+        AUTO_REPLY struct vipd_reply *reply = wait_for_first_health_check(cli, changed);
+        print_failing_backends(vipd_get(result_of(reply), "service"));
     }
 }

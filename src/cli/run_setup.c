@@ -222,7 +222,7 @@ int run_keygen(struct cli *cli)
         return complain(cli, VIPD_FAILED, NULL, "no random numbers: %s", strerror(errno));
     }
     if (cli->n_args > 0) {
-        int r = write_new(cli, cli->args[0], text, 0600, NULL);
+        int r = write_new_file(cli, cli->args[0], text, 0600, NULL);
         if (r == 0 && cli->options.dry_run) {
             unlink(cli->args[0]); /* only now it is sure that it could be written */
         }
@@ -248,7 +248,7 @@ int run_keygen(struct cli *cli)
     } else {
         fputs(text, cli->out);
     }
-    secret_printed("the cluster's key");
+    secret_warn_if_output_is_readable("the cluster's key");
     return 0;
 }
 
@@ -313,7 +313,7 @@ static const char *const places[] = { "", "../libexec/vipd/" };
 
 int run_web(struct cli *cli)
 {
-    const char *words[2 * CLI_OPTIONS_MAX + 4] = { PROGRAM, "--socket", cli->socket }, *folder = dirname(own_path((char[PATH_MAX]){ 0 }));
+    const char *words[2 * CLI_OPTIONS_MAX + 4] = { PROGRAM, "--socket", cli->socket }, *folder = dirname(get_own_executable_path((char[PATH_MAX]){ 0 }));
     char path[PATH_MAX];
 
     options_pass_on(cli, words, cli->socket != NULL ? 3 : 1);

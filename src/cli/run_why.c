@@ -204,10 +204,10 @@ static void show_findings(struct cli *cli, const struct vipd_value *result)
 {
     const struct vipd_value *rows = vipd_get(result, "rows"), *row = vipd_first(rows);
 
-    (void)status_problems(cli, rows, cli->format == FORMAT_WIDE, "!! ", "vipctl doctor -o wide");
+    (void)status_print_problems(cli, rows, cli->format == FORMAT_WIDE, "!! ", "vipctl doctor -o wide");
     for (; row != NULL; row = vipd_next(row)) {
         if (get_bool(row, "ok")) {
-            (void)status_problem(cli, row, vipd_get(row, "advice") != NULL ? "-- " : "ok ", vipd_get(row, "advice") != NULL ? COLOUR_WARN : COLOUR_GOOD);
+            (void)status_print_problem(cli, row, vipd_get(row, "advice") != NULL ? "-- " : "ok ", vipd_get(row, "advice") != NULL ? COLOUR_WARN : COLOUR_GOOD);
         }
     }
 }

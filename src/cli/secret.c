@@ -1,4 +1,5 @@
-/* Passwords that users give to vipctl, or get from it: invitations, URLs of webhooks, the key. */
+/* Handles the secrets that pass through vipctl: invitations, webhook URLs and the cluster key. The aim is
+ * that other users of the host can read them neither in the process list nor in a file. */
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -8,38 +9,65 @@
 #include "base/utf16.h"
 #include "cli/cli.h"
 
-void secret_cover(int argc, char **argv)
+void secret_hide_arguments(int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
-        size_t len = strlen(argv[i]), size = len + sizeof "/" SECRET_HIDDEN;
-        char *shown = malloc(size), *copy = strdup(argv[i]); /* the copy for as long as vipctl runs, as argv */
+        size_t len = strlen(argv[i]);
+        size_t size = len + sizeof "/" SECRET_HIDDEN;
+        char *redacted = malloc(size);
+        char *copy = strdup(argv[i]);
 
-        if (shown != NULL && copy != NULL && !streq(secret_hide(argv[i], shown, size), argv[i])) {
+        if (redacted != NULL && copy != NULL && !streq(secret_hide(argv[i], redacted, size), argv[i])) {
+            /* `ps` reads the original memory of the argument. The copy becomes a part of argv, and is never
+             * freed. */
             memset(argv[i], 0, len);
-            memcpy(argv[i], shown, strnlen(shown, len));
+            memcpy(argv[i], redacted, strnlen(redacted, len));
             argv[i] = copy;
             copy = NULL;
         }
-        free(shown);
+        free(redacted);
         free(copy);
     }
 }
 
-/* What was read of a file or of standard input, `len` bytes. */
-static int check(struct cli *cli, const struct secret *secret, const char *name, char ret[SECRET_SIZE], size_t len)
+/* Turns the `len` bytes that were read from `source` into a UTF-8 string, and checks that the string contains
+ * the secret. Editors on Windows may save a file as UTF-16. Returns 0 or an exit code. */
+static int decode_and_validate_secret(struct cli *cli, const struct secret *secret, const char *source,
+                                      char bytes[SECRET_SIZE], size_t len)
 {
-    char *text = utf16_is(ret, len) ? utf16_to_utf8(ret, len, &len) : NULL; /* an editor of Windows saved it */
+    char *converted = NULL;
 
-    ret[len < SECRET_SIZE ? len : SECRET_SIZE - 1] = '\0';
-    if (text != NULL) {
-        snprintf(ret, SECRET_SIZE, "%s", text);
-        explicit_bzero(text, len);
-        free(text);
+    if (utf16_is(bytes, len)) {
+        converted = utf16_to_utf8(bytes, len, &len);
     }
-    return strstr(ret, secret->mark) != NULL ? 0 : complain(cli, VIPD_USAGE, secret->hint, "there is no %s in %s", secret->what, name);
+    bytes[MIN(len, SECRET_SIZE - 1)] = '\0';
+    if (converted != NULL) {
+        snprintf(bytes, SECRET_SIZE, "%s", converted);
+        explicit_bzero(converted, len);
+        free(converted);
+    }
+    if (strstr(bytes, secret->mark) == NULL) {
+        return complain(cli, VIPD_USAGE, secret->hint, "there is no %s in %s", secret->what, source);
+    }
+    return 0;
 }
 
-int secret_take(struct cli *cli, const struct secret *secret, const char *word, char ret[SECRET_SIZE])
+/* Reads a secret from standard input, with a prompt if that is a terminal. Returns 0 or an exit code. */
+static int read_secret_from_stdin(struct cli *cli, const struct secret *secret, char ret[SECRET_SIZE])
+{
+    if (!isatty(STDIN_FILENO)) {
+        size_t len = fread(ret, 1, SECRET_SIZE - 1, stdin);
+        return decode_and_validate_secret(cli, secret, "standard input", ret, len);
+    }
+    fprintf(stderr, "The %s: ", secret->what);
+    if (fgets(ret, SECRET_SIZE, stdin) == NULL || strstr(ret, secret->mark) == NULL) {
+        return complain(cli, VIPD_USAGE, secret->hint, "that is no %s", secret->what);
+    }
+    return 0;
+}
+
+int secret_read_argument(struct cli *cli, const struct secret *secret, const char *word,
+                         char ret[SECRET_SIZE])
 {
     ret[0] = '\0';
     if (word != NULL && strstr(word, secret->mark) != NULL) {
@@ -47,23 +75,22 @@ int secret_take(struct cli *cli, const struct secret *secret, const char *word, 
         return 0;
     }
     if (word == NULL || streq(word, "-")) {
-        if (!isatty(STDIN_FILENO)) {
-            return check(cli, secret, "standard input", ret, fread(ret, 1, SECRET_SIZE - 1, stdin));
-        }
-        fprintf(stderr, "The %s: ", secret->what);
-        return fgets(ret, SECRET_SIZE, stdin) != NULL && strstr(ret, secret->mark) != NULL
-                   ? 0 : complain(cli, VIPD_USAGE, secret->hint, "that is no %s", secret->what);
+        return read_secret_from_stdin(cli, secret, ret);
     }
-    ssize_t n = file_read(word, ret, SECRET_SIZE - 1);
-    return n >= 0 ? check(cli, secret, word, ret, (size_t)n)
-                  : complain(cli, VIPD_USAGE, secret->hint, "\"%s\" is no %s, and no file: %s", word, secret->what, file_error((int)-n));
+    ssize_t len = file_read(word, ret, SECRET_SIZE - 1);
+    if (len < 0) {
+        return complain(cli, VIPD_USAGE, secret->hint, "\"%s\" is no %s, and no file: %s", word, secret->what,
+                        file_error((int)-len));
+    }
+    return decode_and_validate_secret(cli, secret, word, ret, (size_t)len);
 }
 
-void secret_printed(const char *what)
+void secret_warn_if_output_is_readable(const char *what)
 {
     struct stat file;
 
-    if (fstat(STDOUT_FILENO, &file) == 0 && S_ISREG(file.st_mode) && (file.st_mode & (S_IRGRP | S_IROTH)) != 0) {
+    if (fstat(STDOUT_FILENO, &file) == 0 && S_ISREG(file.st_mode) &&
+        (file.st_mode & (S_IRGRP | S_IROTH)) != 0) {
         fprintf(stderr, "vipctl: other users can read this file, and it has %s\n", what);
         fputs("        chmod 600 it; before the next one, umask 077\n", stderr);
     }

@@ -1,136 +1,154 @@
-/* vipctl status: the leader's view of the cluster, with what this host's daemon says of itself. For a person on one screen: what is wrong first, then which
- * VIP is where. */
+/* `vipctl status` combines the leader's view of the cluster with what the local daemon reports about itself.
+ *
+ * The text output is meant to fit on one screen. It shows the problems first, and then which VIP is on which
+ * node. */
 
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
 
-#define STATUS_VIPS_MAX 1000 /* with more of them those alone are asked for that move */
-#define STATUS_VIPS_FEW 5    /* so many are always shown; with more the last moves may be, in their place */
-#define STATUS_EVENTS 50     /* among which the last moves are looked for then */
-#define ROWS_DEFAULT 24 /* of the screen, where standard output is none */
-#define VIPS_MIN STATUS_VIPS_FEW      /* that are shown in any case */
-#define NODES_ALL 8     /* with more of them those alone are shown that are not as they should be, and the leader */
-#define MOVES_SHOWN 5
-#define WIDTH 80
-#define SENTENCE_SIZE 1024
+#define VIPS_REQUESTED_MAX 1000 /* In a cluster with more VIPs, only the moving VIPs are requested. */
+#define VIP_ROWS_MIN 5          /* VIP rows that are printed however small the screen is */
+#define EVENTS_REQUESTED 50     /* number of recent events that are searched for the last moves */
+#define NODES_SHOWN_MAX 8 /* In a larger cluster, only the leader and the nodes that are not up are listed.  \
+                           */
+#define MOVES_SHOWN_MAX 5
+#define LOSSES_SHOWN_MAX 5
+#define SLOW_DISKS_SHOWN_MAX 3
+#define DEFAULT_SCREEN_ROWS 24 /* screen height that is assumed if standard output is not a terminal */
+#define FIXED_ROWS 10          /* screen rows reserved for the summary, table headings and blank lines */
+#define NODE_SUMMARY_ROWS 3    /* screen rows reserved for the node summary of a large cluster */
+#define LINE_COLUMNS 80
+#define MESSAGE_SIZE 1024
 
-static void show_head(struct cli *cli, const struct vipd_value *status, const struct vipd_value *own)
+static void print_cluster_summary(struct cli *cli, const struct vipd_value *status,
+                                  const struct vipd_value *daemon)
 {
     const struct vipd_value *vips = vipd_get(status, "vips");
-    const char *leader = get_text_or(status, "leader", NULL);
-    bool quorum = get_bool(own, "quorum");
+    const struct vipd_value *timing = vipd_get(status, "timing");
+    bool has_quorum = get_bool(daemon, "quorum");
+    const char *quorum_text = has_quorum ? "quorum" : "no quorum: this node holds nothing";
+    uint64_t n_vips = get_uint(vips, "total");
+    uint64_t n_unknown = get_uint(vips, "unknown");
 
     say(cli, "cluster %s: %s, leader %s, index %ju\n", get_text(status, "cluster"),
-           quorum ? COLOURED("quorum", COLOUR_GOOD)
-                  : COLOURED("no quorum: this node holds nothing", COLOUR_BAD),
-           leader != NULL ? leader : "unknown", get_uint(status, "index"));
-    say(cli, "this node %s: vipd %s, started %s, fence %s\n", get_text(own, "node"),
-           get_text(own, "version"), AGO(get_int(own, "started_ms")),
-           get_text(own, "fence"));
-    const struct vipd_value *timing = vipd_get(status, "timing");
+        COLOURED(quorum_text, has_quorum ? COLOUR_GOOD : COLOUR_BAD),
+        get_text_or(status, "leader", "unknown"), get_uint(status, "index"));
+    say(cli, "this node %s: vipd %s, started %s, fence %s\n", get_text(daemon, "node"),
+        get_text(daemon, "version"), AGO(get_int(daemon, "started_ms")), get_text(daemon, "fence"));
     if (vipd_get(timing, "mode") != NULL && !streq(get_text(timing, "now"), get_text(timing, "fastest"))) {
-        text_wrap(cli->out, CLEAN(PHRASE("timing auto, now %s: %s", get_text(timing, "now"), get_text(timing, "why"))), 80, 2);
+        const char *line =
+            PHRASE("timing auto, now %s: %s", get_text(timing, "now"), get_text(timing, "why"));
+        text_wrap(cli->out, CLEAN(line), LINE_COLUMNS, 2);
     }
-    uint64_t total = get_uint(vips, "total");
-    uint64_t unknown = get_uint(vips, "unknown");
-    say(cli, "%ju VIP%s%s: %ju held, %ju moving, %ju unheld, %ju disabled", total,
-           plural(total), quorum ? "" : ", as far as this node knows", get_uint(vips, "held"), get_uint(vips, "moving"),
-           get_uint(vips, "unheld"), get_uint(vips, "disabled"));
-    if (unknown > 0) {
-        say(cli, ", %ju unknown", unknown);
+    say(cli, "%ju VIP%s%s: %ju held, %ju moving, %ju unheld, %ju disabled", n_vips, plural(n_vips),
+        has_quorum ? "" : ", as far as this node knows", get_uint(vips, "held"), get_uint(vips, "moving"),
+        get_uint(vips, "unheld"), get_uint(vips, "disabled"));
+    if (n_unknown > 0) {
+        say(cli, ", %ju unknown", n_unknown);
     }
     say(cli, "\n");
 }
 
-/* One line of what is under way. */
-static void show_maintenance(struct cli *cli, const struct vipd_value *m)
+/* Prints one line about the rolling maintenance, if one is in progress. */
+static void print_maintenance_summary(struct cli *cli, const struct vipd_value *maintenance)
 {
-    const char *state = get_text_or(m, "state", NULL), *node = get_text_or(m, "node", NULL);
-    const char *step = get_text(m, "step");
+    const char *state = get_text_or(maintenance, "state", NULL);
+    const char *node = get_text_or(maintenance, "node", NULL);
+    const char *step = get_text(maintenance, "step");
 
     if (state == NULL) {
         return;
     }
     say(cli, "\nmaintenance %s, %ju of %ju nodes done",
-           COLOURED(state, streq(state, "stopped") ? COLOUR_BAD : COLOUR_WARN),
-           get_uint(m, "done"), get_uint(m, "n"));
+        COLOURED(state, streq(state, "stopped") ? COLOUR_BAD : COLOUR_WARN), get_uint(maintenance, "done"),
+        get_uint(maintenance, "n"));
     if (node != NULL) {
         say(cli, ": %s %s", node, streq(step, "running") ? "runs its command" : step);
     }
-    say(cli, " (%s, %s)\n", get_text(m, "who"), AGO(get_int(m, "begun_ms")));
+    say(cli, " (%s, %s)\n", get_text(maintenance, "who"), AGO(get_int(maintenance, "begun_ms")));
 }
 
-#define LOSSES_SHOWN 5
-
-/* "5 VIPs could be held by nobody: web, db, ..." */
-static void show_loss(struct cli *cli, const struct vipd_value *loss)
+/* Prints what the failure of one node would cost, for example "! without b: nobody could hold web, db". */
+static void print_node_loss_effect(struct cli *cli, const struct vipd_value *loss)
 {
-    uint64_t unheld = get_uint(loss, "unheld");
+    const struct vipd_value *listed_vips = vipd_get(loss, "vips");
     const char *node = get_text(loss, "node");
+    uint64_t n_unheld = get_uint(loss, "unheld");
+    bool is_list_truncated = n_unheld > vipd_count(listed_vips);
 
     say(cli, "%s without %s: ", COLOURED("!", COLOUR_WARN), node);
     if (!vipd_bool(vipd_get(loss, "quorum"), true)) {
         say(cli, "no majority of the voters, so nothing would be held\n");
         return;
     }
-    say(cli, "nobody could hold %s%s\n", JOIN(vipd_get(loss, "vips")),
-           unheld > vipd_count(vipd_get(loss, "vips")) ? ", ..." : "");
-    if (unheld > vipd_count(vipd_get(loss, "vips"))) {
-        say(cli, "  (%ju VIPs: vipctl plan --fail %s)\n", unheld, node);
+    say(cli, "nobody could hold %s%s\n", JOIN(listed_vips), is_list_truncated ? ", ..." : "");
+    if (is_list_truncated) {
+        say(cli, "  (%ju VIPs: vipctl plan --fail %s)\n", n_unheld, node);
     }
 }
 
-/* Whether a problem says already what may not fail as well. */
-static bool is_told(const struct vipd_value *problems)
+/* Returns whether one of the problems already states which further node must not fail. The daemon begins the
+ * effect of such a problem with "until". */
+static bool problems_mention_lost_redundancy(const struct vipd_value *problems)
 {
-    const struct vipd_value *row = vipd_first(problems);
-
-    while (row != NULL && strncmp(get_text(row, "effect"), "until ", 6) != 0) {
-        row = vipd_next(row);
+    FOR_EACH(problem, problems) {
+        if (strncmp(get_text(problem, "effect"), "until ", strlen("until ")) == 0) {
+            return true;
+        }
     }
-    return row != NULL;
+    return false;
 }
 
-static void show_survives(struct cli *cli, const struct vipd_value *status)
+/* Prints whether the cluster would survive the failure of any one node, and which failures it would not
+ * survive. */
+static void print_redundancy(struct cli *cli, const struct vipd_value *status)
 {
-    const struct vipd_value *survives = vipd_get(status, "survives"), *losses = vipd_get(status, "losses");
-    uint32_t n = 0;
+    const struct vipd_value *survives = vipd_get(status, "survives");
+    const struct vipd_value *losses = vipd_get(status, "losses");
+    uint32_t n_shown = 0;
 
     if (vipd_type(survives) != VIPD_BOOL) {
         say(cli, "loss of a node: it is not known now whether all VIPs would be held\n");
         return;
     }
-    bool yes = vipd_bool(survives, false), all = get_uint(vipd_get(status, "vips"), "unheld") == 0;
-    say(cli, "loss of any one node: %s\n",
-           yes ? COLOURED(all ? "survived, every VIP would be held" : "survived, no other VIP would be lost", COLOUR_GOOD)
-               : COLOURED("not survived", COLOUR_BAD));
-    if (is_told(vipd_get(status, "problems"))) {
+    if (vipd_bool(survives, false)) {
+        bool all_are_held = get_uint(vipd_get(status, "vips"), "unheld") == 0;
+        const char *verdict =
+            all_are_held ? "survived, every VIP would be held" : "survived, no other VIP would be lost";
+        say(cli, "loss of any one node: %s\n", COLOURED(verdict, COLOUR_GOOD));
+    } else {
+        say(cli, "loss of any one node: %s\n", COLOURED("not survived", COLOUR_BAD));
+    }
+    if (problems_mention_lost_redundancy(vipd_get(status, "problems"))) {
         return;
     }
-    for (const struct vipd_value *loss = vipd_first(losses); loss != NULL && n < LOSSES_SHOWN; loss = vipd_next(loss)) {
-        show_loss(cli, loss);
-        n++;
+    for (const struct vipd_value *loss = vipd_first(losses); loss != NULL && n_shown < LOSSES_SHOWN_MAX;
+         loss = vipd_next(loss)) {
+        print_node_loss_effect(cli, loss);
+        n_shown++;
     }
-    if (vipd_count(losses) > n) {
-        say(cli, "  and without each of %u more nodes\n", vipd_count(losses) - n);
+    if (vipd_count(losses) > n_shown) {
+        say(cli, "  and without each of %u more nodes\n", vipd_count(losses) - n_shown);
     }
 }
 
-/* "3 services: 5 of 6 backends up; down: shop 10.0.0.11:443"; how many lines. */
-static unsigned show_services(struct cli *cli, const struct vipd_value *services)
+/* Prints a line such as "3 services: 5 of 6 backends up; down: shop 10.0.0.11:443". Returns the number of
+ * lines. */
+static unsigned print_service_summary(struct cli *cli, const struct vipd_value *services)
 {
     const struct vipd_value *down = vipd_get(services, "down");
-    uint64_t total = get_uint(services, "total"), draining = get_uint(services, "draining");
+    uint64_t n_services = get_uint(services, "total");
+    uint64_t n_draining = get_uint(services, "draining");
 
-    if (total == 0) {
+    if (n_services == 0) {
         return 0;
     }
-    say(cli, "%ju service%s: %ju of %ju backends up", total, plural(total), get_uint(services, "up"),
-           get_uint(services, "backends"));
-    if (draining > 0) {
-        say(cli, ", %ju draining", draining);
+    say(cli, "%ju service%s: %ju of %ju backends up", n_services, plural(n_services),
+        get_uint(services, "up"), get_uint(services, "backends"));
+    if (n_draining > 0) {
+        say(cli, ", %ju draining", n_draining);
     }
     if (vipd_count(down) > 0) {
         say(cli, "; %s: %s", COLOURED("down", COLOUR_BAD), JOIN(down));
@@ -139,319 +157,436 @@ static unsigned show_services(struct cli *cli, const struct vipd_value *services
     return 1;
 }
 
-#define SLOW_DISKS_SHOWN 3
-
-/* Prints "slow disks: a sync takes 310 ms on a, 1200 ms on c". Returns the number of lines. */
-static unsigned show_slow_disks(struct cli *cli, const struct vipd_value *disks)
+/* Prints a line such as "slow disks: a sync takes 310 ms on a, 1200 ms on c". Returns the number of lines. */
+static unsigned print_slow_disks(struct cli *cli, const struct vipd_value *disks)
 {
     const char *separator = "";
-    unsigned n = 0;
+    unsigned n_shown = 0;
 
     if (vipd_count(disks) == 0) {
         return 0;
     }
     say(cli, "%s: a sync takes", COLOURED("slow disks", COLOUR_WARN));
-    for (const struct vipd_value *disk = vipd_first(disks); disk != NULL && n < SLOW_DISKS_SHOWN; disk = vipd_next(disk)) {
+    for (const struct vipd_value *disk = vipd_first(disks); disk != NULL && n_shown < SLOW_DISKS_SHOWN_MAX;
+         disk = vipd_next(disk)) {
         say(cli, "%s %ju ms on %s", separator, get_uint(disk, "sync_ms"), get_text(disk, "node"));
         separator = ",";
-        n++;
+        n_shown++;
     }
-    if (vipd_count(disks) > n) {
-        say(cli, "; and %u more", vipd_count(disks) - n);
+    if (vipd_count(disks) > n_shown) {
+        say(cli, "; and %u more", vipd_count(disks) - n_shown);
     }
     say(cli, "\n");
     return 1;
 }
 
-static const char *unheld_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+static const char *format_unheld_vip_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
+                                          enum colour *ret)
 {
     *ret = streq(key, "name") ? COLOUR_BAD : COLOUR_NONE;
     return NULL;
 }
 
-static void show_unheld(struct cli *cli, const struct vipd_value *status, unsigned max)
+/* Prints a table of the VIPs that no node holds, with the reason for each. */
+static void print_unheld_vips(struct cli *cli, const struct vipd_value *status, unsigned max_rows)
 {
-    uint64_t all = get_uint(vipd_get(status, "vips"), "unheld");
-    uint32_t named = vipd_count(vipd_get(status, "unheld"));
+    const struct vipd_value *rows = vipd_get(status, "unheld");
+    uint64_t n_unheld = get_uint(vipd_get(status, "vips"), "unheld");
+    uint32_t n_shown = 0;
 
-    if (named == 0) {
+    if (vipd_count(rows) == 0) {
         return;
     }
     say(cli, "\n");
-    struct table *table = table_open(cli, "UNHELD:name WHY:why", vipd_get(status, "unheld"), unheld_cell);
-    const struct vipd_value *row = vipd_first(vipd_get(status, "unheld"));
-    for (uint32_t n = 0; row != NULL && n < max; row = vipd_next(row), n++) {
+    struct table *table = table_open(cli, "UNHELD:name WHY:why", rows, format_unheld_vip_cell);
+    for (const struct vipd_value *row = vipd_first(rows); row != NULL && n_shown < max_rows;
+         row = vipd_next(row)) {
         table_row(table, row);
+        n_shown++;
     }
     table_close(table);
-    named = MIN(named, max);
-    if (all > named) {
-        say(cli, "and %ju more: vipctl vip list --state unheld\n", all - named);
+    if (n_unheld > n_shown) {
+        say(cli, "and %ju more: vipctl vip list --state unheld\n", n_unheld - n_shown);
     }
 }
 
-unsigned status_problem(struct cli *cli, const struct vipd_value *row, const char *mark, enum colour of)
+static void print_indented_paragraph(struct cli *cli, const char *text, unsigned indent)
 {
-    const char *text = get_text(row, "text"), *command = get_text_or(row, "command", NULL);
-    const char *effect = get_text_or(row, "effect", NULL), *advice = get_text_or(row, "advice", NULL);
-    unsigned indent = (unsigned)strlen(mark) + 1, lines = 1;
-    char line[SENTENCE_SIZE + TEXT_SIZE], clean[SENTENCE_SIZE];
+    char clean[MESSAGE_SIZE];
 
-    text_clean(text, clean, sizeof clean);
-    bool fits = command != NULL && indent + text_width(clean) + 2 + text_width(command) <= WIDTH;
-    TEXT_PRINT(line, "%s%s%.*s", clean, fits ? ": " : "", WIDTH, fits ? command : "");
-    say(cli, "%s ", COLOURED(mark, of));
-    text_wrap(cli->out, line, WIDTH, indent);
-    if (effect != NULL) {
-        say(cli, "%*s", (int)indent, "");
-        text_wrap(cli->out, text_clean(effect, clean, sizeof clean), WIDTH, indent);
-        lines++;
+    say(cli, "%*s", (int)indent, "");
+    text_wrap(cli->out, text_clean(text, clean, sizeof clean), LINE_COLUMNS, indent);
+}
+
+unsigned status_print_problem(struct cli *cli, const struct vipd_value *row, const char *mark,
+                              enum colour colour)
+{
+    const char *command = get_text_or(row, "command", NULL);
+    const char *effect = get_text_or(row, "effect", NULL);
+    const char *advice = get_text_or(row, "advice", NULL);
+    unsigned indent = (unsigned)strlen(mark) + 1;
+    unsigned n_lines = 1;
+    char first_line[MESSAGE_SIZE + TEXT_SIZE];
+    char clean[MESSAGE_SIZE];
+
+    text_clean(get_text(row, "text"), clean, sizeof clean);
+    bool command_fits =
+        command != NULL && indent + text_width(clean) + strlen(": ") + text_width(command) <= LINE_COLUMNS;
+    if (command_fits) {
+        TEXT_PRINT(first_line, "%s: %.*s", clean, LINE_COLUMNS, command);
+    } else {
+        TEXT_COPY(first_line, clean);
     }
-    if (command != NULL && !fits) { /* whole, so that it can be copied */
+    say(cli, "%s ", COLOURED(mark, colour));
+    text_wrap(cli->out, first_line, LINE_COLUMNS, indent);
+    if (effect != NULL) {
+        print_indented_paragraph(cli, effect, indent);
+        n_lines++;
+    }
+    if (command != NULL && !command_fits) {
+        /* The command is not wrapped, so that the user can copy it. */
         say(cli, "%*s%s\n", (int)indent, "", text_clean(command, clean, sizeof clean));
-        lines++;
+        n_lines++;
     }
     if (advice != NULL && (command == NULL || !streq(advice, command))) {
-        say(cli, "%*s", (int)indent, "");
-        text_wrap(cli->out, text_clean(advice, clean, sizeof clean), WIDTH, indent);
-        lines++;
+        print_indented_paragraph(cli, advice, indent);
+        n_lines++;
     }
-    return lines;
+    return n_lines;
 }
 
-unsigned status_problems(struct cli *cli, const struct vipd_value *rows, bool wide, const char *mark, const char *all)
+unsigned status_print_problems(struct cli *cli, const struct vipd_value *rows, bool wide, const char *mark,
+                               const char *show_all_command)
 {
-    struct alike alike = { 0 };
-    unsigned shown = 0;
+    struct alike similar = {0};
+    unsigned n_lines = 0;
 
-    for (const struct vipd_value *row = vipd_first(rows); row != NULL && !get_bool(row, "ok"); row = vipd_next(row)) {
+    for (const struct vipd_value *row = vipd_first(rows); row != NULL && !get_bool(row, "ok");
+         row = vipd_next(row)) {
+        if (wide) {
+            n_lines += status_print_problem(cli, row, mark, COLOUR_BAD);
+            continue;
+        }
+        if (alike_shown(&similar, get_text(row, "text"))) {
+            n_lines += status_print_problem(cli, row, mark, COLOUR_BAD);
+        }
         const struct vipd_value *next = vipd_next(row);
-        if (wide || alike_shown(&alike, get_text(row, "text"))) {
-            shown += status_problem(cli, row, mark, COLOUR_BAD);
-        }
-        unsigned more = wide ? 0 : alike_more(&alike, next == NULL ? NULL : get_text(next, "text"));
-        if (more > 0) {
-            say(cli, "%*sand %u more like that: %s\n", (int)strlen(mark) + 1, "", more, all);
-            shown++;
+        unsigned n_omitted = alike_more(&similar, next == NULL ? NULL : get_text(next, "text"));
+        if (n_omitted > 0) {
+            say(cli, "%*sand %u more like that: %s\n", (int)strlen(mark) + 1, "", n_omitted,
+                show_all_command);
+            n_lines++;
         }
     }
-    return shown;
+    return n_lines;
 }
 
-/* -------------------------------------------------------------------------------------------------------------- VIPs */
-
-static unsigned screen_rows(void)
+static unsigned get_screen_height(void)
 {
-    struct winsize size = { 0 };
+    struct winsize size = {0};
 
-    return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 ? size.ws_row : ROWS_DEFAULT;
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row == 0) {
+        return DEFAULT_SCREEN_ROWS;
+    }
+    return size.ws_row;
 }
 
-/* Others that ask the VIP as a client does have no answer. */
-static bool is_silent(const struct vipd_value *row)
+/* Returns whether the reachability probes of the other nodes get no reply from the VIP. */
+static bool is_vip_unreachable(const struct vipd_value *vip)
 {
-    const struct vipd_value *reached = vipd_get(row, "reached");
+    const struct vipd_value *reached = vipd_get(vip, "reached");
 
     return vipd_type(reached) == VIPD_BOOL && !vipd_bool(reached, true);
 }
 
-static bool is_well(const struct vipd_value *row)
+static bool is_vip_healthy(const struct vipd_value *vip)
 {
-    return has_text(row, "state", "held") && !is_silent(row) && vipd_get(row, "failing") == NULL;
+    return has_text(vip, "state", "held") && !is_vip_unreachable(vip) && vipd_get(vip, "failing") == NULL;
 }
 
-static const char *cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+static const char *format_vip_status_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
+                                          enum colour *ret)
 {
-    const char *from = get_text(row, "from");
-    bool fails = vipd_get(row, "failing") != NULL;
-
     if (streq(key, "owner")) {
-        return text_format(buf, TEXT_SIZE, "%s%s%s", from, from[0] != '\0' ? " > " : "", get_text_or(row, key, "-"));
+        const char *from = get_text(row, "from");
+        return text_format(buf, TEXT_SIZE, "%s%s%s", from, from[0] != '\0' ? " > " : "",
+                           get_text_or(row, key, "-"));
     }
     if (streq(key, "state_since_ms")) {
         return text_ago(vipd_int(vipd_get(row, key), get_int(row, "since_ms")), buf);
     }
-    *ret = (streq(key, "state") && is_silent(row)) || (streq(key, "reason") && fails) ? COLOUR_BAD : COLOUR_NONE;
-    if (!streq(key, "reason")) {
-        return *ret == COLOUR_BAD ? "not reached" : NULL;
+    if (streq(key, "state") && is_vip_unreachable(row)) {
+        *ret = COLOUR_BAD;
+        return "not reached";
     }
-    return fails ? "its check fails" : get_text_or(row, has_text(row, "state", "held") && !is_silent(row) ? "why" : key, get_text(row, key));
+    if (!streq(key, "reason")) {
+        return NULL;
+    }
+    if (vipd_get(row, "failing") != NULL) {
+        *ret = COLOUR_BAD;
+        return "its check fails";
+    }
+    if (is_vip_healthy(row)) {
+        return get_text_or(row, "why", get_text(row, "reason"));
+    }
+    return get_text(row, "reason");
 }
 
-/* All of them, those that are not as they should be first; or, where there is no room for all, these alone. */
-static void show_vips(struct cli *cli, const struct vipd_value *rows, uint64_t total, unsigned room)
+static bool has_unhealthy_vip(const struct vipd_value *vips)
 {
-    int kinds = total <= room ? 2 : 1;
-    uint64_t n = 0, odd = 0;
-
-    FOR_EACH (row, rows) {
-        odd += !is_well(row);
+    FOR_EACH(vip, vips) {
+        if (!is_vip_healthy(vip)) {
+            return true;
+        }
     }
-    if (vipd_count(rows) == 0 || (kinds == 1 && odd == 0)) {
+    return false;
+}
+
+/* Adds either the healthy or the unhealthy VIPs to the table, up to max_rows. Returns the number of rows
+ * added. */
+static unsigned add_vip_rows(struct table *table, const struct vipd_value *vips, bool healthy,
+                             unsigned max_rows)
+{
+    unsigned n_added = 0;
+
+    for (const struct vipd_value *vip = vipd_first(vips); vip != NULL && n_added < max_rows;
+         vip = vipd_next(vip)) {
+        if (is_vip_healthy(vip) == healthy) {
+            table_row(table, vip);
+            n_added++;
+        }
+    }
+    return n_added;
+}
+
+/* Prints the table of VIPs, with the unhealthy VIPs first. The healthy VIPs are printed only if all VIPs fit.
+ */
+static void print_vip_table(struct cli *cli, const struct vipd_value *vips, uint64_t n_total,
+                            unsigned max_rows)
+{
+    bool all_fit = n_total <= max_rows;
+
+    if (vipd_count(vips) == 0 || (!all_fit && !has_unhealthy_vip(vips))) {
         return;
     }
     say(cli, "\n");
-    struct table *table = table_open(cli, "VIP:name ADDRESS:address NODE:owner STATE:state >SINCE:state_since_ms REASON:reason", rows, cell);
-    for (int well = 0; well < kinds; well++) {
-        for (const struct vipd_value *row = vipd_first(rows); row != NULL && n < room; row = vipd_next(row)) {
-            if (is_well(row) == (well == 1)) {
-                table_row(table, row);
-                n++;
-            }
-        }
+    struct table *table =
+        table_open(cli, "VIP:name ADDRESS:address NODE:owner STATE:state >SINCE:state_since_ms REASON:reason",
+                   vips, format_vip_status_cell);
+    unsigned n_shown = add_vip_rows(table, vips, false, max_rows);
+    if (all_fit) {
+        n_shown += add_vip_rows(table, vips, true, max_rows - n_shown);
     }
     table_close(table);
-    if (total > n) {
-        say(cli, "and %ju more: vipctl vip list\n", total - n);
+    if (n_total > n_shown) {
+        say(cli, "and %ju more: vipctl vip list\n", n_total - n_shown);
     }
 }
 
-/* "last moves: web a > b 3m ago (crash), ..." */
-static void show_moves(struct cli *cli, const struct vipd_value *events)
+/* Prints the most recent moves of VIPs, newest first, for example "last moves: web a > b, 3m ago: crash". */
+static void print_last_moves(struct cli *cli, const struct vipd_value *events)
 {
-    const struct vipd_value *last[MOVES_SHOWN] = { NULL };
-    unsigned n = 0;
+    const struct vipd_value *ring[MOVES_SHOWN_MAX] = {NULL};
+    unsigned n_moves = 0;
 
-    FOR_EACH (row, events) {
-        if (has_text(row, "kind", "move")) {
-            last[n++ % MOVES_SHOWN] = row;
+    FOR_EACH(event, events) {
+        if (has_text(event, "kind", "move")) {
+            ring[n_moves % MOVES_SHOWN_MAX] = event;
+            n_moves++;
         }
     }
-    for (unsigned i = 0; i < n && i < MOVES_SHOWN; i++) {
-        const struct vipd_value *row = last[(n - 1 - i) % MOVES_SHOWN];
-        say(cli, "%s%s %s > %s, %s: %s", i == 0 ? "\nlast moves: " : "\n            ", get_text(row, "subject"),
-               get_text_or(row, "from", "nobody"), get_text_or(row, "to", "nobody"),
-               AGO(get_int(row, "at_ms")), get_text(row, "reason"));
+    for (unsigned i = 0; i < n_moves && i < MOVES_SHOWN_MAX; i++) {
+        const struct vipd_value *move = ring[(n_moves - 1 - i) % MOVES_SHOWN_MAX];
+        say(cli, "%s%s %s > %s, %s: %s", i == 0 ? "\nlast moves: " : "\n            ",
+            get_text(move, "subject"), get_text_or(move, "from", "nobody"), get_text_or(move, "to", "nobody"),
+            AGO(get_int(move, "at_ms")), get_text(move, "reason"));
     }
-    fputs(n > 0 ? "\n" : "", cli->out);
+    if (n_moves > 0) {
+        say(cli, "\n");
+    }
 }
 
-/* ------------------------------------------------------------------------------------------------------------- nodes */
-
-static bool deviates(const struct vipd_value *row)
+static bool is_node_leader_or_not_up(const struct vipd_value *node)
 {
-    return !has_text(row, "status", "up") || get_bool(row, "leader");
+    return !has_text(node, "status", "up") || get_bool(node, "leader");
 }
 
-/* "64 nodes: 62 up; 150 to 160 VIPs on each" */
-static void sum_nodes(struct cli *cli, const struct vipd_value *rows)
+/* Summarises the nodes of a large cluster, for example as "64 nodes: 62 up, 150 to 160 VIPs on each". */
+static void print_node_summary(struct cli *cli, const struct vipd_value *nodes)
 {
-    uint64_t least = UINT64_MAX, most = 0;
-    const char *empty = NULL;
-    unsigned up = 0;
+    uint64_t min_vips = UINT64_MAX;
+    uint64_t max_vips = 0;
+    const char *node_without_vips = NULL;
+    unsigned n_up = 0;
 
-    FOR_EACH (row, rows) {
-        uint64_t vips = get_uint(row, "vips");
-        if (has_text(row, "status", "up") && !get_bool(row, "witness")) {
-            least = MIN(vips, least);
-            empty = vips == 0 ? get_text(row, "name") : empty;
-            most = MAX(vips, most);
+    FOR_EACH(node, nodes) {
+        if (!has_text(node, "status", "up")) {
+            continue;
         }
-        up += has_text(row, "status", "up");
+        n_up++;
+        if (get_bool(node, "witness")) {
+            continue;
+        }
+        uint64_t n_vips = get_uint(node, "vips");
+        min_vips = MIN(n_vips, min_vips);
+        max_vips = MAX(n_vips, max_vips);
+        if (n_vips == 0) {
+            node_without_vips = get_text(node, "name");
+        }
     }
-    say(cli, "%u nodes: %u up", vipd_count(rows), up);
-    if (least <= most) {
-        say(cli, up == 1 ? ", with %ju VIPs" : least == most ? ", %ju VIPs on each" : ", %ju to %ju VIPs on each", least, most);
+    say(cli, "%u nodes: %u up", vipd_count(nodes), n_up);
+    if (min_vips == max_vips && n_up == 1) {
+        say(cli, ", with %ju VIPs", min_vips);
+    } else if (min_vips == max_vips) {
+        say(cli, ", %ju VIPs on each", min_vips);
+    } else if (min_vips < max_vips) {
+        say(cli, ", %ju to %ju VIPs on each", min_vips, max_vips);
     }
     say(cli, ": vipctl node list\n");
-    if (empty != NULL && most > 1) {
-        say(cli, "  %s has none: vipctl rebalance\n", empty);
+    if (node_without_vips != NULL && max_vips > 1) {
+        say(cli, "  %s has none: vipctl rebalance\n", node_without_vips);
     }
 }
 
-static void status_show(struct cli *cli, const struct vipd_value *status, const struct vipd_value *own, const struct vipd_value *vips,
-                        const struct vipd_value *events)
+/* Returns the number of nodes that qualify for the short node list of a large cluster. */
+static unsigned count_notable_nodes(const struct vipd_value *nodes)
+{
+    unsigned count = 0;
+
+    FOR_EACH(node, nodes) {
+        if (is_node_leader_or_not_up(node)) {
+            count++;
+        }
+    }
+    return count;
+}
+
+/* Returns how many rows of VIPs fit on the screen if other output takes n_used_rows. */
+static unsigned compute_max_vip_rows(unsigned n_used_rows)
+{
+    unsigned screen_rows = get_screen_height();
+
+    return screen_rows > n_used_rows + VIP_ROWS_MIN ? screen_rows - n_used_rows : VIP_ROWS_MIN;
+}
+
+static void print_status_screen(struct cli *cli, const struct vipd_value *status,
+                                const struct vipd_value *daemon, const struct vipd_value *vips,
+                                const struct vipd_value *events)
 {
     const struct vipd_value *nodes = vipd_get(status, "nodes");
-    uint64_t total = get_uint(vipd_get(status, "vips"), "total");
-    bool wide = cli->format == FORMAT_WIDE, many = !wide && vipd_count(nodes) > NODES_ALL;
-    unsigned rows = screen_rows(), odd = 0;
+    uint64_t n_vips = get_uint(vipd_get(status, "vips"), "total");
+    bool wide = cli->format == FORMAT_WIDE;
+    bool summarises_nodes = !wide && vipd_count(nodes) > NODES_SHOWN_MAX;
+    unsigned n_notable_nodes = count_notable_nodes(nodes);
+    unsigned n_used_rows = FIXED_ROWS;
 
-    for (const struct vipd_value *row = vipd_first(nodes); row != NULL && many; row = vipd_next(row)) {
-        odd += deviates(row);
+    print_cluster_summary(cli, status, daemon);
+    n_used_rows +=
+        status_print_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
+    n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
+    n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
+    print_redundancy(cli, status);
+    print_maintenance_summary(cli, vipd_get(status, "maintenance"));
+
+    /* The nodes are printed last, but the VIPs must leave space for them. */
+    if (summarises_nodes) {
+        n_used_rows += MIN(n_notable_nodes, NODES_SHOWN_MAX) + NODE_SUMMARY_ROWS;
+    } else {
+        n_used_rows += vipd_count(nodes);
     }
-    show_head(cli, status, own);
-    unsigned problems = status_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
-    unsigned services = show_services(cli, vipd_get(status, "services"));
-    unsigned disks = show_slow_disks(cli, vipd_get(status, "slow_disks"));
-    show_survives(cli, status);
-    unsigned listed = many ? MIN(odd, NODES_ALL) + 3 : vipd_count(nodes);
-    unsigned used = 10 + services + disks + problems + listed, room = rows > used + VIPS_MIN ? rows - used : VIPS_MIN;
-    show_maintenance(cli, vipd_get(status, "maintenance"));
-    show_unheld(cli, status, wide ? UINT32_MAX : room);
-    show_vips(cli, vips, total, wide ? UINT32_MAX : room);
-    if (!wide && total > room) {
-        show_moves(cli, events);
+    unsigned max_vip_rows = wide ? UINT32_MAX : compute_max_vip_rows(n_used_rows);
+    print_unheld_vips(cli, status, max_vip_rows);
+    print_vip_table(cli, vips, n_vips, max_vip_rows);
+    if (!wide && n_vips > max_vip_rows) {
+        print_last_moves(cli, events);
     }
+
     say(cli, "\n");
-    if (many) {
-        sum_nodes(cli, nodes);
+    if (!summarises_nodes) {
+        show_nodes(cli, nodes, NULL, UINT32_MAX);
+        return;
     }
-    show_nodes(cli, nodes, many ? deviates : NULL, many ? NODES_ALL : UINT32_MAX);
-    if (odd > NODES_ALL) {
-        say(cli, "and %u more that are not up\n", odd - NODES_ALL);
+    print_node_summary(cli, nodes);
+    show_nodes(cli, nodes, is_node_leader_or_not_up, NODES_SHOWN_MAX);
+    if (n_notable_nodes > NODES_SHOWN_MAX) {
+        say(cli, "and %u more that are not up\n", n_notable_nodes - NODES_SHOWN_MAX);
     }
 }
 
-/* ------------------------------------------------------------------------------------------------------- the answers */
+/* These JSON keys describe the local daemon, so they are taken from its own reply, whichever node supplied
+ * the status. */
+static const char *const LOCAL_DAEMON_KEYS[] = {"node", "version", "started_ms", "fence", "fence_why"};
 
-/* What the daemon of this host knows best, whoever answered `status`. */
-static const char *const own_keys[] = { "node", "version", "started_ms", "fence", "fence_why" };
+static bool is_local_daemon_key(const char *key)
+{
+    FOR_ALL(local_key, LOCAL_DAEMON_KEYS) {
+        if (streq(*local_key, key)) {
+            return true;
+        }
+    }
+    return false;
+}
 
-static void status_json(struct cli *cli, const struct vipd_value *status, const struct vipd_value *own, bool local)
+static void print_status_as_json(struct cli *cli, const struct vipd_value *status,
+                                 const struct vipd_value *daemon, bool is_local_view)
 {
     print_open(cli, NULL, '{');
-    FOR_EACH (item, status) {
-        bool is_own = false;
-        FOR_ALL(own_key, own_keys) {
-            is_own |= streq(*own_key, vipd_key(item));
-        }
-        if (!is_own) {
+    FOR_EACH(item, status) {
+        if (!is_local_daemon_key(vipd_key(item))) {
             print_value(cli, vipd_key(item), item);
         }
     }
-    for (size_t i = 0; i < LENGTH(own_keys); i++) {
-        if (vipd_get(own, own_keys[i]) != NULL) {
-            print_value(cli, own_keys[i], vipd_get(own, own_keys[i]));
+    FOR_ALL(key, LOCAL_DAEMON_KEYS) {
+        if (vipd_get(daemon, *key) != NULL) {
+            print_value(cli, *key, vipd_get(daemon, *key));
         }
     }
-    print_bool(cli, "node_quorum", get_bool(own, "quorum"));
-    print_bool(cli, "local", local);
-    print_value(cli, "counters", vipd_get(own, "counters"));
+    print_bool(cli, "node_quorum", get_bool(daemon, "quorum"));
+    print_bool(cli, "local", is_local_view);
+    print_value(cli, "counters", vipd_get(daemon, "counters"));
     print_close(cli);
 }
 
-/* With the VIPs, all of them or those that move, and with the latest events, where the VIPs are too many to be shown. Without these the rest is
- * shown. */
-static void show(struct cli *cli, const struct vipd_value *status, const struct vipd_value *own)
+/* Requests the VIPs and, if they may not fit on the screen, the recent events; then prints the status. Errors
+ * of these two requests are ignored, because the rest of the status is useful without them. */
+static void print_status_as_text(struct cli *cli, const struct vipd_value *status,
+                                 const struct vipd_value *daemon)
 {
-    uint64_t total = get_uint(vipd_get(status, "vips"), "total");
-    struct vipd_args *args = args_texts("state", total > STATUS_VIPS_MAX ? "moving" : NULL, NULL);
-    AUTO_REPLY struct vipd_reply *vips = NULL, *events = NULL;
+    uint64_t n_vips = get_uint(vipd_get(status, "vips"), "total");
+    struct vipd_args *vip_filter = args_texts("state", n_vips > VIPS_REQUESTED_MAX ? "moving" : NULL, NULL);
+    AUTO_REPLY struct vipd_reply *vips = NULL;
+    AUTO_REPLY struct vipd_reply *events = NULL;
 
-    if (total > STATUS_VIPS_FEW) {
-        (void)!vipd_list(cli->client, "history", NULL, &cli->options, STATUS_EVENTS, &events);
+    if (n_vips > VIP_ROWS_MIN) {
+        (void)!vipd_list(cli->client, "history", NULL, &cli->options, EVENTS_REQUESTED, &events);
     }
-    if (total > 0) {
-        (void)!vipd_list(cli->client, "vip.list", args, &cli->options, STATUS_VIPS_MAX, &vips);
+    if (n_vips > 0) {
+        (void)!vipd_list(cli->client, "vip.list", vip_filter, &cli->options, VIPS_REQUESTED_MAX, &vips);
     }
-    status_show(cli, status, own, result_of(vips), result_of(events));
-    vipd_args_free(args);
+    print_status_screen(cli, status, daemon, result_of(vips), result_of(events));
+    vipd_args_free(vip_filter);
 }
 
 int run_status(struct cli *cli)
 {
-    AUTO_REPLY struct vipd_reply *own = NULL, *status = NULL;
-    int r = cli_call(cli, "daemon", NULL, &own);
+    AUTO_REPLY struct vipd_reply *daemon = NULL;
+    AUTO_REPLY struct vipd_reply *status = NULL;
+    int err = cli_call(cli, "daemon", NULL, &daemon);
 
-    if (r != 0) {
-        return r;
+    if (err != 0) {
+        return err;
     }
-    r = cli_call(cli, "status", NULL, &status);
-    if (r == 0) {
-        const struct vipd_value *result = vipd_reply_result(status);
-        is_json(cli) ? status_json(cli, result, vipd_reply_result(own), vipd_reply_local(status)) : show(cli, result, vipd_reply_result(own));
+    err = cli_call(cli, "status", NULL, &status);
+    /* The status itself shows that there is no leader, so main() need not add its note about that. */
+    cli->local = false;
+    if (err != 0) {
+        return err;
     }
-    cli->local = false; /* the status says it itself */
-    return r;
+    if (is_json(cli)) {
+        print_status_as_json(cli, vipd_reply_result(status), vipd_reply_result(daemon),
+                             vipd_reply_local(status));
+    } else {
+        print_status_as_text(cli, vipd_reply_result(status), vipd_reply_result(daemon));
+    }
+    return 0;
 }

@@ -1,6 +1,9 @@
-/* --watch: what a command shows, again each second. On a terminal one picture after another is composed in memory, folded to the terminal's width,
- * cut to its height, and written over the last one in one piece, so that nothing flickers. It is the terminal's second screen; whatever ends the
- * program gives the first one back. Elsewhere the pictures follow each other. */
+/* Implements the option --watch, which repeats a command every second.
+ *
+ * On a terminal, each frame is composed in memory, wrapped to the terminal's width, cut to its height, and
+ * written over the previous frame with one write, so that nothing flickers. The frames use the alternate
+ * screen, and the signal handlers restore the normal screen. Without a terminal, the outputs are printed one
+ * after the other. */
 
 #include <poll.h>
 #include <signal.h>
@@ -9,104 +12,126 @@
 
 #include "cli/cli.h"
 
-#define WATCH_MS 1000
-#define ENTER "\033[?1049h\033[?25l"
-#define LEAVE "\033[?25h\033[?1049l"
+#define REFRESH_INTERVAL_MS 1000
+#define DEFAULT_SCREEN_ROWS 24
+#define DEFAULT_SCREEN_COLUMNS 80
+#define DATE_PREFIX_LEN 11 /* length of "YYYY-MM-DD " in the result of text_time() */
 
-/* -------------------------------------------------------------------------------------------------------- the terminal */
+/* These escape sequences switch to the alternate screen and hide the cursor, and undo both. */
+#define ENTER_ALTERNATE_SCREEN "\033[?1049h\033[?25l"
+#define LEAVE_ALTERNATE_SCREEN "\033[?25h\033[?1049l"
 
-static void on_end(int number)
+static void restore_screen_and_reraise_signal(int signal_number)
 {
-    (void)!write(STDOUT_FILENO, LEAVE, sizeof LEAVE - 1); /* there is nobody left to tell */
-    signal(number, SIG_DFL);
-    raise(number);
+    /* A write error is ignored, because the process is about to die. */
+    (void)!write(STDOUT_FILENO, LEAVE_ALTERNATE_SCREEN, sizeof LEAVE_ALTERNATE_SCREEN - 1);
+    signal(signal_number, SIG_DFL);
+    raise(signal_number);
 }
 
-static void on_resize(int number)
+/* This handler is empty: SIGWINCH only has to interrupt the sleep between two frames, so that the frame is
+ * redrawn. */
+static void on_terminal_resize(int signal_number)
 {
-    (void)number; /* the pause is over, and the picture is drawn anew */
+    (void)signal_number;
 }
 
-static void enter(void)
+static void enter_alternate_screen(void)
 {
-    static const int signals[] = { SIGWINCH, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE };
+    static const int FATAL_SIGNALS[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE};
 
-    for (size_t i = 0; i < LENGTH(signals); i++) {
-        sigaction(signals[i], &(struct sigaction){ .sa_handler = i == 0 ? on_resize : on_end }, NULL);
+    sigaction(SIGWINCH, &(struct sigaction){.sa_handler = on_terminal_resize}, NULL);
+    FOR_ALL(signal_number, FATAL_SIGNALS) {
+        sigaction(*signal_number, &(struct sigaction){.sa_handler = restore_screen_and_reraise_signal}, NULL);
     }
-    (void)file_write(STDOUT_FILENO, ENTER, sizeof ENTER - 1);
+    (void)file_write(STDOUT_FILENO, ENTER_ALTERNATE_SCREEN, sizeof ENTER_ALTERNATE_SCREEN - 1);
 }
 
-/* The bytes of one character of the picture at `at`, and how many columns it takes. */
-static size_t step(const char *at, unsigned *ret_columns)
+/* Returns the length in bytes of the UTF-8 character or the colour escape sequence at the start of `text`,
+ * and stores the number of terminal columns that it takes. */
+static size_t measure_next_character(const char *text, unsigned *ret_columns)
 {
-    size_t n = 1;
-
-    if (*at == '\033') {
-        n = strcspn(at, "m");
+    if (*text == '\033') {
+        size_t len = strcspn(text, "m");
         *ret_columns = 0;
-        return n + (at[n] != '\0');
+        return text[len] == 'm' ? len + 1 : len;
     }
-    while (((unsigned char)at[n] & 0xc0) == 0x80) {
-        n++;
+    size_t len = 1;
+    while (((unsigned char)text[len] & 0xc0) == 0x80) {
+        len++;
     }
     *ret_columns = 1;
-    return n;
+    return len;
 }
 
-/* One line of the terminal: the bytes of `at` that fit; *ret_next is where the next one begins. */
-static size_t line_of(const char *at, unsigned width, const char **ret_next)
+/* Returns how many bytes of `text` fit on one screen line of `width` columns, and stores where the next line
+ * begins. */
+static size_t measure_screen_line(const char *text, unsigned width, const char **ret_next_line)
 {
-    unsigned columns = 0, wide;
-    size_t n = 0;
+    unsigned used_columns = 0;
+    size_t len = 0;
 
-    while (at[n] != '\0' && at[n] != '\n') {
-        size_t more = step(at + n, &wide);
-        if (columns + wide > width) {
+    while (text[len] != '\0' && text[len] != '\n') {
+        unsigned columns;
+        size_t character_len = measure_next_character(text + len, &columns);
+        if (used_columns + columns > width) {
             break;
         }
-        columns += wide;
-        n += more;
+        used_columns += columns;
+        len += character_len;
     }
-    *ret_next = at + n + (at[n] == '\n');
-    return n;
+    *ret_next_line = text[len] == '\n' ? text + len + 1 : text + len;
+    return len;
 }
 
-/* `last` stands below the picture. */
-static void draw(const char *text, const char *last)
+static struct winsize get_screen_size(void)
 {
-    struct winsize size = { .ws_row = 0 };
-    const char *next;
-    char *picture = NULL;
-    size_t bytes = 0;
-    bool known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 1 && size.ws_col > 1;
-    unsigned rows = known ? size.ws_row - 1u : 23, width = known ? size.ws_col : 80;
-    FILE *out = open_memstream(&picture, &bytes);
+    struct winsize size = {.ws_row = 0};
+
+    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row <= 1 || size.ws_col <= 1) {
+        return (struct winsize){.ws_row = DEFAULT_SCREEN_ROWS, .ws_col = DEFAULT_SCREEN_COLUMNS};
+    }
+    return size;
+}
+
+/* Overwrites the screen with `text`, and with the line `footer` below it. */
+static void draw_frame(const char *text, const char *footer)
+{
+    const struct winsize screen = get_screen_size();
+    unsigned n_text_rows = screen.ws_row - 1u;
+    const char *next_line;
+    char *frame = NULL;
+    size_t frame_len = 0;
+    FILE *out = open_memstream(&frame, &frame_len);
 
     if (out == NULL) {
         return;
     }
     fputs("\033[H", out);
-    for (unsigned row = 0; row < rows && *text != '\0'; row++) {
-        size_t n = line_of(text, width, &next);
-        bool cut = row + 1 == rows && *next != '\0';
-        fwrite(text, 1, cut ? 0 : n, out);
-        fputs(cut ? "...\033[0m\033[K\r\n" : "\033[K\r\n", out);
-        text = next;
+    for (unsigned row = 0; row < n_text_rows && *text != '\0'; row++) {
+        size_t len = measure_screen_line(text, screen.ws_col, &next_line);
+        bool is_cut_off = row + 1 == n_text_rows && *next_line != '\0';
+        if (is_cut_off) {
+            fputs("...\033[0m", out);
+        } else {
+            fwrite(text, 1, len, out);
+        }
+        fputs("\033[K\r\n", out);
+        text = next_line;
     }
-    fprintf(out, "\033[0m\033[J%.*s", (int)line_of(last, width, &next), last);
+    size_t footer_len = measure_screen_line(footer, screen.ws_col, &next_line);
+    fprintf(out, "\033[0m\033[J%.*s", (int)footer_len, footer);
     fclose(out);
-    (void)file_write(STDOUT_FILENO, picture, bytes);
-    free(picture);
+    (void)file_write(STDOUT_FILENO, frame, frame_len);
+    free(frame);
 }
 
-/* ------------------------------------------------------------------------------------------------------------ pictures */
-
-/* What the command prints now, which the caller frees; what it complains of is in cli->said. NULL: no memory. */
-static char *compose(struct cli *cli)
+/* Runs the command once and captures its output. An error message of the command is stored in cli->said.
+ * Returns the output, which the caller frees, or NULL if there is no memory. */
+static char *capture_command_output(struct cli *cli)
 {
-    const struct vipd_options options = cli->options;
-    FILE *out = cli->out;
+    const struct vipd_options saved_options = cli->options;
+    FILE *saved_out = cli->out;
     char *text = NULL;
     size_t size;
 
@@ -114,67 +139,82 @@ static char *compose(struct cli *cli)
     cli->local = false;
     cli->out = open_memstream(&text, &size);
     if (cli->out != NULL) {
-        if (cli->command->run(cli) == VIPD_FAILED && cli->said[0] != '\0') {
+        int exit_code = cli->command->run(cli);
+        if (exit_code == VIPD_FAILED && cli->said[0] != '\0') {
             strcpy(cli->said, "the daemon is away");
         }
         fclose(cli->out);
         output_clean(text);
     }
-    cli->out = out;
-    cli->options = options;
+    cli->out = saved_out;
+    cli->options = saved_options;
     return text;
 }
 
-static void show(struct cli *cli, const char *text, const char *heard)
+/* Draws the last successful output, with a footer that shows the time and the current error, if there is one.
+ */
+static void draw_output_with_footer(struct cli *cli, const char *text, const char *last_success_time)
 {
-    char now[TEXT_SIZE] = "", last[TEXT_SIZE + 64];
-    bool bad = cli->said[0] != '\0';
+    char now[TEXT_SIZE] = "";
+    char footer[TEXT_SIZE + 64];
+    bool has_error = cli->said[0] != '\0';
 
     text_time(wall_ms(), now);
-    if (bad) {
-        TEXT_PRINT(last, "%.8s  %.200s; this is as it was at %.8s", now + 11, cli->said, heard + 11);
+    if (has_error) {
+        TEXT_PRINT(footer, "%.8s  %.200s; this is as it was at %.8s", now + DATE_PREFIX_LEN, cli->said,
+                   last_success_time + DATE_PREFIX_LEN);
     } else {
-        TEXT_PRINT(last, "%s  %s", now + 11, cli->local ? "there is no leader: this is what this node knows" : "Ctrl-C ends");
+        TEXT_PRINT(footer, "%s  %s", now + DATE_PREFIX_LEN,
+                   cli->local ? "there is no leader: this is what this node knows" : "Ctrl-C ends");
     }
-    draw(text, COLOURED(last, bad || cli->local ? COLOUR_WARN : COLOUR_FAINT));
+    draw_frame(text, COLOURED(footer, has_error || cli->local ? COLOUR_WARN : COLOUR_FAINT));
 }
 
 int watch_command(struct cli *cli)
 {
-    bool terminal = isatty(STDOUT_FILENO) != 0, told = false;
-    char heard[TEXT_SIZE] = "", said[TEXT_SIZE];
-    struct cli first = *cli;
+    bool is_terminal = isatty(STDOUT_FILENO) != 0;
+    bool error_was_printed = false;
+    char last_success_time[TEXT_SIZE] = "";
+    char error[TEXT_SIZE];
+    struct cli original = *cli;
 
     cli->quiet = true;
-    cli->said = said;
-    char *text = compose(cli);
-    if (text == NULL || said[0] != '\0') {
+    cli->said = error;
+    char *text = capture_command_output(cli);
+    if (text == NULL || error[0] != '\0') {
+        /* The first run has failed. The command is repeated in the normal way, so that it prints its error.
+         */
         free(text);
-        first.client = cli->client;
-        *cli = first;
-        return cli->command->run(cli); /* it fails aloud */
+        original.client = cli->client;
+        *cli = original;
+        return cli->command->run(cli);
     }
-    if (terminal) {
-        enter();
+    if (is_terminal) {
+        enter_alternate_screen();
     }
     while (!ferror(cli->out)) {
-        if (said[0] == '\0') {
-            text_time(wall_ms(), heard);
+        bool has_error = error[0] != '\0';
+        if (!has_error) {
+            text_time(wall_ms(), last_success_time);
         }
-        if (terminal) {
-            show(cli, text, heard);
-        } else if (said[0] == '\0') {
+        if (is_terminal) {
+            draw_output_with_footer(cli, text, last_success_time);
+        } else if (!has_error) {
             say(cli, "%s%s", text, is_json(cli) ? "" : "\n");
             fflush(cli->out);
-        } else if (!told) {
-            fprintf(stderr, "vipctl: %s; waiting\n", said);
+        } else if (!error_was_printed) {
+            fprintf(stderr, "vipctl: %s; waiting\n", error);
         }
-        told = said[0] != '\0';
-        (void)poll(NULL, 0, WATCH_MS);
-        char *newer = compose(cli);
-        bool good = newer != NULL && said[0] == '\0';
-        free(good ? text : newer);
-        text = good ? newer : text;
+        error_was_printed = has_error;
+
+        (void)poll(NULL, 0, REFRESH_INTERVAL_MS);
+        char *new_text = capture_command_output(cli);
+        if (new_text != NULL && error[0] == '\0') {
+            free(text);
+            text = new_text;
+        } else {
+            free(new_text);
+        }
     }
     free(text);
     return VIPD_FAILED;

@@ -1,494 +1,874 @@
-/* The words of a command line: the command that they are, exactly; and for a line that is none, the nearest lines, which are shown and never done.
- * No daemon is asked. */
+/* Maps the first words of a command line to a command, and suggests command lines for input that is not
+ * valid.
+ *
+ * Only exact names and exact synonyms are executed. A suggestion is printed, but never executed. To find
+ * suggestions, the typed words are matched against a template for each command, such as "vip move VIP --to
+ * NODE", and each match gets a score. No daemon is contacted. */
 
 #include <ctype.h>
 #include <strings.h>
 
 #include "cli/cli.h"
 
-/* The first two words of a line, or an option, and what they are. A row means one thing for everybody who knows ip, kubectl, pcs or systemctl. */
-static const char *const synonyms[][2] = {
-    { "vip ls", "vip list" }, { "vip rm", "vip del" }, { "vip delete", "vip del" }, { "vip remove", "vip del" },
-    { "node ls", "node list" }, { "node rm", "node remove" }, { "node delete", "node remove" }, { "node del", "node remove" },
-    { "service ls", "service list" }, { "service rm", "service del" }, { "service delete", "service del" },
-    { "check ls", "check list" }, { "check rm", "check del" }, { "check delete", "check del" },
-    { "notify ls", "notify list" }, { "notify rm", "notify del" }, { "notify delete", "notify del" },
-    { "group ls", "group list" }, { "hook ls", "hook list" }, { "key ls", "key list" },
-    { "get vips", "vip list" }, { "get nodes", "node list" }, { "get services", "service list" }, { "get checks", "check list" }, { "get groups", "group list" },
-    { "describe vip", "vip show" }, { "describe node", "node show" }, { "describe service", "service show" }, { "describe check", "check show" },
-    { "describe group", "group show" }, { "delete vip", "vip del" }, { "delete node", "node remove" }, { "delete service", "service del" },
-    { "node drain", "drain" }, { "node undrain", "undrain" }, { "node standby", "drain" }, { "node unstandby", "undrain" }, { "uncordon", "undrain" },
-    { "--json", "json" }, { "--yaml", "yaml" },
+#define TEMPLATE_SIZE 256
+#define TEMPLATE_WORDS_MAX 16
+#define SEARCHED_WORDS_MAX 8   /* Command words are searched for only among this many typed words. */
+#define SUGGESTION_SCORE_MIN 2 /* A template with a lower score is not suggested. */
+#define RUNNER_UP_SCORE_GAP_MAX                                                                              \
+    2 /* A second suggestion is shown if its score is at most this far below the best. */
+#define WHOLE_COMMAND_BONUS 2 /* extra score for a typed word that identifies a whole command */
+#define WEB_COMMAND_PENALTY                                                                                  \
+    3 /* "web" is a common name for a VIP, so it rarely means the command `vipctl web`. */
+
+/* How closely a typed word matches a word of a template. The values are added to the template's score. */
+enum word_similarity
+{
+    SIMILARITY_NONE = 0,
+    SIMILARITY_DISTANT = 1, /* a long word that vipd_near() accepts as a misspelling */
+    SIMILARITY_TYPO = 2,    /* a word with one typing error */
+    SIMILARITY_RELATED = 3, /* a word listed in RELATED_WORDS */
+    SIMILARITY_EQUAL = 4,
 };
 
-const char *words_format(const char *option)
+/* Each row has the first words of a command line, or an option, and the command or output format that is
+ * executed for it. A synonym belongs here only if it is unambiguous to everybody who knows ip, kubectl, pcs
+ * or systemctl. */
+static const struct synonym
 {
-    for (size_t i = 0; i < LENGTH(synonyms); i++) {
-        if (synonyms[i][0][0] == '-' && streq(synonyms[i][0], option)) {
-            return synonyms[i][1];
+    const char *typed;
+    const char *meaning;
+} SYNONYMS[] = {
+    {"vip ls", "vip list"},
+    {"vip rm", "vip del"},
+    {"vip delete", "vip del"},
+    {"vip remove", "vip del"},
+    {"node ls", "node list"},
+    {"node rm", "node remove"},
+    {"node delete", "node remove"},
+    {"node del", "node remove"},
+    {"service ls", "service list"},
+    {"service rm", "service del"},
+    {"service delete", "service del"},
+    {"check ls", "check list"},
+    {"check rm", "check del"},
+    {"check delete", "check del"},
+    {"notify ls", "notify list"},
+    {"notify rm", "notify del"},
+    {"notify delete", "notify del"},
+    {"group ls", "group list"},
+    {"hook ls", "hook list"},
+    {"key ls", "key list"},
+    {"get vips", "vip list"},
+    {"get nodes", "node list"},
+    {"get services", "service list"},
+    {"get checks", "check list"},
+    {"get groups", "group list"},
+    {"describe vip", "vip show"},
+    {"describe node", "node show"},
+    {"describe service", "service show"},
+    {"describe check", "check show"},
+    {"describe group", "group show"},
+    {"delete vip", "vip del"},
+    {"delete node", "node remove"},
+    {"delete service", "service del"},
+    {"node drain", "drain"},
+    {"node undrain", "undrain"},
+    {"node standby", "drain"},
+    {"node unstandby", "undrain"},
+    {"uncordon", "undrain"},
+    {"--json", "json"},
+    {"--yaml", "yaml"},
+};
+
+/* Each row has a command, a word of a command or an option, and the words that users of other tools, or users
+ * who type a question, may use for it. These words only lead to suggestions; they never cause a command to be
+ * executed. */
+static const struct related_words
+{
+    const char *word;
+    const char *alternatives;
+} RELATED_WORDS[] = {
+    {"vip", "vips ip ips addr address addresses resource resources pod pods vrrp instance job vm ipaddr "
+            "ingress deployment con connection"},
+    {"node", "nodes host hosts member members server servers peer peers machine machines compute quorum"},
+    {"service", "services svc endpoints loadbalancer lb backend backends virtual_server"},
+    {"check", "checks healthcheck healthchecks probe probes"},
+    {"group", "groups"},
+    {"notify", "notification notifications alert alerts mail email"},
+    {"key", "keys secret secrets authkey password"},
+    {"hook", "hooks script scripts"},
+    {"list", "ls show status get all display print"},
+    {"show", "status state get describe info detail details display inspect"},
+    {"add", "create new insert append assign"},
+    {"del", "delete remove rm destroy drop erase"},
+    {"remove", "delete del rm kick evict forget leave force-leave"},
+    {"set", "change edit modify update alter rename scale"},
+    {"run", "start begin"},
+    {"rotate", "renew change replace"},
+    {"test", "send try"},
+    {"vip show", "who where is has holds hold owns owner owned"},
+    {"vip add", "addip add-vip"},
+    {"vip del", "delip"},
+    {"vip move", "mv migrate relocate switch fail failover switchover moveip give put ban"},
+    {"vip enable", "start up activate unmanage on"},
+    {"vip disable", "stop down deactivate shut shutdown off"},
+    {"vip announce", "arping garp arp advertise"},
+    {"vip set", "priority prefers constraint"},
+    {"node list", "listnodes list-peers crm_node"},
+    {"service list", "ipvsadm"},
+    {"service add", "expose"},
+    {"leader transfer", "move-leader"},
+    {"maintenance run", "patch upgrade rolling"},
+    {"maintenance pause", "suspend"},
+    {"maintenance abort", "cancel"},
+    {"settings",
+     "setting config configuration configmap property properties option options parameters timing sysctl"},
+    {"drain", "standby cordon evacuate maintenance reboot offline taint"},
+    {"undrain", "unstandby uncordon online unban back ready"},
+    {"status", "state health overview summary crm_mon stats top monitor dashboard cluster-info restart "
+               "uptime ok working work works running fine"},
+    {"events", "event log logs journal journalctl happening tail watch follow"},
+    {"history", "happened when past timeline"},
+    {"explain", "why reason cause unheld down"},
+    {"plan", "if what-if simulate crm_simulate happens would dies fails can"},
+    {"doctor", "diagnose wrong problem problems broken error errors healthy health verify troubleshoot fix"},
+    {"leader", "leads master primary dc recmaster elected"},
+    {"metrics", "prometheus statistics exporter"},
+    {"apply", "load reload restore replace sync deploy"},
+    {"diff", "compare differs validate check config-test"},
+    {"export", "backup dump save cib cibadmin snapshot config"},
+    {"rollback", "undo revert"},
+    {"revisions", "versions"},
+    {"rebalance", "balance distribute spread even"},
+    {"init", "setup bootstrap first"},
+    {"join", "enroll connect"},
+    {"invite", "token join-token join-command another"},
+    {"import", "convert keepalived.conf haproxy.cfg"},
+    {"web", "ui gui browser page"},
+    {"help", "usage commands man how"},
+    {"--fail", "dies died fails crash crashes lost"},
+    {"--to", "on onto target destination node N"},
+    {"--dev", "device interface iface nic"},
+    {"--dry-run", "validate check test noop simulate dryrun"},
+    {"--follow", "watch tail f"},
+    {"--prefer", "priority prefers"},
+};
+
+/* These templates add options or subcommands that users often mean. All other templates come from the command
+ * table. */
+static const char *const EXTRA_TEMPLATES[] = {
+    "vip move VIP --to NODE", "vip list --node NODE",    "vip set VIP --name NAME", "explain vip VIP",
+    "explain node NODE",      "explain service SERVICE", "plan --fail NODE",        "events --follow",
+};
+
+/* The name of one of these programs is ignored as the first word of a command line. */
+static const char PROGRAM_NAMES[] =
+    "vipctl sudo kubectl oc pcs crm crm_resource ctdb ip systemctl docker podman etcdctl consul nomad virsh "
+    "nmcli ceph git patronictl redis-cli haproxy keepalived pacemaker";
+
+/* These filler words are ignored anywhere in a command line, unless they match a word of the template. */
+static const char FILLER_WORDS[] =
+    "the an is has are was be to my me our of for with please on do does did can i it in from at by and what "
+    "which how when now there this that cluster vipd all every not many much last night today ago right "
+    "again over op show get list make take";
+
+/* A command line for which suggestions are searched, without the program name. */
+struct typed_line
+{
+    char **words;
+    int n_words;           /* number of words before "--" */
+    int first_plain_index; /* index of the first word that is neither an option nor the value of an option */
+    char **tail;           /* the NULL-terminated words from "--" on */
+};
+
+/* The state of matching one template against the typed words. */
+struct template_match
+{
+    const struct command *command;
+    char **typed;
+    int n_typed;
+    bool *is_used; /* for each typed word, whether the match has consumed it */
+    int score;
+    FILE *suggestion; /* the suggested command line, up to its options */
+    FILE *options;    /* the options of the suggested command line */
+};
+
+struct suggestion
+{
+    const struct command *command;
+    char *text; /* the suggested command line, allocated; NULL if there is none */
+    int score;
+};
+
+static bool has_prefix(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+const char *words_find_output_format(const char *option)
+{
+    FOR_ALL(synonym, SYNONYMS) {
+        if (synonym->typed[0] == '-' && streq(synonym->typed, option)) {
+            return synonym->meaning;
         }
     }
     return NULL;
 }
 
-/* The command whose words are these, or the first of them; *ret_n is how many. */
-static const struct command *exactly(const char *first, const char *second, int *ret_n)
+/* Finds the command named "first second", or else the command named "first". `second` may be NULL. Returns
+ * NULL if there is neither; otherwise *ret_n_words is the number of words in the command's name. */
+static const struct command *find_command_by_name(const char *first, const char *second, int *ret_n_words)
 {
-    const struct command *found = NULL;
-    size_t len = first != NULL ? strlen(first) : 0;
+    const struct command *one_word_command = NULL;
 
-    for (size_t i = 0; i < commands_n && first != NULL; i++) {
-        const char *words = commands[i].words;
-        if (second != NULL && strncmp(words, first, len) == 0 && words[len] == ' ' && streq(words + len + 1, second)) {
-            *ret_n = 2;
-            return &commands[i];
+    if (first == NULL) {
+        return NULL;
+    }
+    size_t len = strlen(first);
+    FOR_FIRST(command, commands, commands_n) {
+        const char *name = command->words;
+        if (second != NULL && has_prefix(name, first) && name[len] == ' ' && streq(name + len + 1, second)) {
+            *ret_n_words = 2;
+            return command;
         }
-        if (streq(words, first)) {
-            *ret_n = 1;
-            found = &commands[i];
+        if (streq(name, first)) {
+            *ret_n_words = 1;
+            one_word_command = command;
         }
     }
-    return found;
+    return one_word_command;
 }
 
-const struct command *words_command(const char *first, const char *second, int *ret_n)
+static const struct command *find_command_for_synonym(const struct synonym *synonym)
 {
-    const struct command *found = exactly(first, second, ret_n);
-    char meant[64];
-
-    for (size_t i = 0; found == NULL && i < LENGTH(synonyms); i++) {
-        bool one = strchr(synonyms[i][0], ' ') == NULL;
-        if (streq(synonyms[i][0], PHRASE(one ? "%s" : "%s %s", first, second != NULL ? second : ""))) {
-            int n;
-            TEXT_COPY(meant, synonyms[i][1]);
-            char *space = strchr(meant, ' ');
-            if (space != NULL) {
-                *space++ = '\0';
-            }
-            found = exactly(meant, space, &n);
-            *ret_n = one ? 1 : 2;
+    FOR_FIRST(command, commands, commands_n) {
+        if (streq(command->words, synonym->meaning)) {
+            return command;
         }
     }
-    return found;
+    return NULL;
 }
 
-bool words_has_dash(const char *word)
+const struct command *words_find_command(const char *first, const char *second, int *ret_n)
 {
-    return strncmp(word, "\xe2\x80", 2) == 0 && (unsigned char)word[2] >= 0x90 && (unsigned char)word[2] <= 0x95;
+    const struct command *command = find_command_by_name(first, second, ret_n);
+
+    if (command != NULL) {
+        return command;
+    }
+    const char *both_words = PHRASE("%s %s", first, second != NULL ? second : "");
+    FOR_ALL(synonym, SYNONYMS) {
+        bool is_one_word = strchr(synonym->typed, ' ') == NULL;
+        if (streq(synonym->typed, is_one_word ? first : both_words)) {
+            *ret_n = is_one_word ? 1 : 2;
+            return find_command_for_synonym(synonym);
+        }
+    }
+    return NULL;
 }
 
-/* ------------------------------------------------------------------------------------------------------ nearest lines */
-
-/* Words of other tools and of questions, by which the word or the whole command before them is found. Nothing is ever done because of them. */
-static const struct
+bool words_has_unicode_dash(const char *word)
 {
-    const char *word, *others;
-} related[] = {
-    { "vip", "vips ip ips addr address addresses resource resources pod pods vrrp instance job vm ipaddr ingress deployment con connection" },
-    { "node", "nodes host hosts member members server servers peer peers machine machines compute quorum" },
-    { "service", "services svc endpoints loadbalancer lb backend backends virtual_server" },
-    { "check", "checks healthcheck healthchecks probe probes" },
-    { "group", "groups" },
-    { "notify", "notification notifications alert alerts mail email" },
-    { "key", "keys secret secrets authkey password" },
-    { "hook", "hooks script scripts" },
-    { "list", "ls show status get all display print" },
-    { "show", "status state get describe info detail details display inspect" },
-    { "add", "create new insert append assign" },
-    { "del", "delete remove rm destroy drop erase" },
-    { "remove", "delete del rm kick evict forget leave force-leave" },
-    { "set", "change edit modify update alter rename scale" },
-    { "run", "start begin" },
-    { "rotate", "renew change replace" },
-    { "test", "send try" },
-    { "vip show", "who where is has holds hold owns owner owned" },
-    { "vip add", "addip add-vip" },
-    { "vip del", "delip" },
-    { "vip move", "mv migrate relocate switch fail failover switchover moveip give put ban" },
-    { "vip enable", "start up activate unmanage on" },
-    { "vip disable", "stop down deactivate shut shutdown off" },
-    { "vip announce", "arping garp arp advertise" },
-    { "vip set", "priority prefers constraint" },
-    { "node list", "listnodes list-peers crm_node" },
-    { "service list", "ipvsadm" },
-    { "service add", "expose" },
-    { "leader transfer", "move-leader" },
-    { "maintenance run", "patch upgrade rolling" },
-    { "maintenance pause", "suspend" },
-    { "maintenance abort", "cancel" },
-    { "settings", "setting config configuration configmap property properties option options parameters timing sysctl" },
-    { "drain", "standby cordon evacuate maintenance reboot offline taint" },
-    { "undrain", "unstandby uncordon online unban back ready" },
-    { "status", "state health overview summary crm_mon stats top monitor dashboard cluster-info restart uptime ok working work works running fine" },
-    { "events", "event log logs journal journalctl happening tail watch follow" },
-    { "history", "happened when past timeline" },
-    { "explain", "why reason cause unheld down" },
-    { "plan", "if what-if simulate crm_simulate happens would dies fails can" },
-    { "doctor", "diagnose wrong problem problems broken error errors healthy health verify troubleshoot fix" },
-    { "leader", "leads master primary dc recmaster elected" },
-    { "metrics", "prometheus statistics exporter" },
-    { "apply", "load reload restore replace sync deploy" },
-    { "diff", "compare differs validate check config-test" },
-    { "export", "backup dump save cib cibadmin snapshot config" },
-    { "rollback", "undo revert" },
-    { "revisions", "versions" },
-    { "rebalance", "balance distribute spread even" },
-    { "init", "setup bootstrap first" },
-    { "join", "enroll connect" },
-    { "invite", "token join-token join-command another" },
-    { "import", "convert keepalived.conf haproxy.cfg" },
-    { "web", "ui gui browser page" },
-    { "help", "usage commands man how" },
-    { "--fail", "dies died fails crash crashes lost" },
-    { "--to", "on onto target destination node N" },
-    { "--dev", "device interface iface nic" },
-    { "--dry-run", "validate check test noop simulate dryrun" },
-    { "--follow", "watch tail f" },
-    { "--prefer", "priority prefers" },
-};
+    /* The hyphens and dashes U+2010 to U+2015 are E2 80 90 to E2 80 95 in UTF-8. */
+    return has_prefix(word, "\xe2\x80") && (unsigned char)word[2] >= 0x90 && (unsigned char)word[2] <= 0x95;
+}
 
-/* Lines with options that a command is often meant with. Others are made of the table of commands. */
-static const char *const lines[] = {
-    "vip move VIP --to NODE", "vip list --node NODE", "vip set VIP --name NAME", "explain vip VIP", "explain node NODE", "explain service SERVICE",
-    "plan --fail NODE", "events --follow",
-};
-
-/* First words that are other programs; and words that tell nothing here, anywhere. */
-static const char programs[] = "vipctl sudo kubectl oc pcs crm crm_resource ctdb ip systemctl docker podman etcdctl consul nomad virsh nmcli ceph git patronictl redis-cli haproxy "
-                               "keepalived pacemaker";
-static const char silent[] = "the an is has are was be to my me our of for with please on do does did can i it in from at by and what which how when now there this that cluster vipd all "
-                             "every not many much last night today ago right again over op show get list make take";
-
-static bool has(const char *list, const char *word)
+/* Returns whether a space-separated list contains the word, ignoring case. */
+static bool list_contains_word(const char *list, const char *word)
 {
-    size_t len = strlen(word);
+    size_t word_len = strlen(word);
 
-    for (; *list != '\0'; list += strcspn(list, " "), list += *list == ' ') {
-        if (strcspn(list, " ") == len && strncasecmp(list, word, len) == 0) {
+    while (*list != '\0') {
+        size_t len = strcspn(list, " ");
+        if (len == word_len && strncasecmp(list, word, len) == 0) {
+            return true;
+        }
+        list += len;
+        if (*list == ' ') {
+            list++;
+        }
+    }
+    return false;
+}
+
+/* Returns whether a word occurs in RELATED_WORDS, which makes it unlikely to be the name of a VIP or a node.
+ */
+static bool is_command_vocabulary(const char *word)
+{
+    if (streq(word, "web")) {
+        return false;
+    }
+    FOR_ALL(related, RELATED_WORDS) {
+        const char *without_dashes = related->word + strspn(related->word, "-");
+        if (strcasecmp(without_dashes, word) == 0 || list_contains_word(related->alternatives, word)) {
             return true;
         }
     }
     return false;
 }
 
-/* Whether it is hardly a name: a word of some command. */
-static bool is_known(const char *word)
-{
-    for (size_t i = 0; i < LENGTH(related); i++) {
-        if (!streq(word, "web") && (strcasecmp(related[i].word + strspn(related[i].word, "-"), word) == 0 || has(related[i].others, word))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Whether they differ by one letter that is missing, wrong or too much, or by two that are swapped. */
-static bool is_slip(const char *a, const char *b)
+/* Returns whether two words differ by one extra, missing or wrong letter, or by two adjacent letters being
+ * swapped. */
+static bool differ_by_one_typo(const char *a, const char *b)
 {
     while (*a != '\0' && tolower((unsigned char)*a) == tolower((unsigned char)*b)) {
         a++;
         b++;
     }
-    return (*a != '\0' && strcasecmp(a + 1, b) == 0) || (*b != '\0' && strcasecmp(a, b + 1) == 0) || (*a != '\0' && *b != '\0' && strcasecmp(a + 1, b + 1) == 0) ||
-           (a[0] != '\0' && a[0] == b[1] && a[1] == b[0] && a[1] != '\0' && strcasecmp(a + 2, b + 2) == 0);
+    if (*a != '\0' && strcasecmp(a + 1, b) == 0) {
+        return true;
+    }
+    if (*b != '\0' && strcasecmp(a, b + 1) == 0) {
+        return true;
+    }
+    if (*a == '\0' || *b == '\0') {
+        return false;
+    }
+    if (strcasecmp(a + 1, b + 1) == 0) {
+        return true;
+    }
+    return a[0] == b[1] && a[1] == b[0] && strcasecmp(a + 2, b + 2) == 0;
 }
 
-/* How much a typed word is one of a line, or tells a whole command, 0 to 4. */
-static int alike(const char *typed, const char *word)
+/* Rates how closely a typed word matches `word`, which is an option, a word of a template or a whole command
+ * name. */
+static enum word_similarity rate_word_similarity(const char *typed, const char *word)
 {
-    const char *bare = word + strspn(word, "-");
+    const char *bare_word = word + strspn(word, "-");
+    bool is_option = bare_word != word;
 
     typed += strspn(typed, "-");
-    if (strcasecmp(typed, bare) == 0) {
-        return 4;
+    if (strcasecmp(typed, bare_word) == 0) {
+        return SIMILARITY_EQUAL;
     }
-    for (size_t i = 0; i < LENGTH(related); i++) {
-        if (streq(related[i].word, word) && has(related[i].others, typed)) {
-            return 3;
+    FOR_ALL(related, RELATED_WORDS) {
+        if (streq(related->word, word) && list_contains_word(related->alternatives, typed)) {
+            return SIMILARITY_RELATED;
         }
     }
     size_t len = strlen(typed);
-    return len > 1 && is_slip(typed, bare) && (bare != word || !is_known(typed)) ? 2 : len > 5 && vipd_near(typed, &bare, 1) != NULL;
-}
-
-/* A line that is fitted to what was typed. */
-struct fit
-{
-    const struct command *command;
-    char **typed;
-    int n; /* words that were typed, up to -- */
-    bool *used;
-    int score;
-    FILE *args, *options;
-};
-
-/* As a shell takes it for one word. */
-static void put(FILE *to, const char *word)
-{
-    bool plain = word[0] != '\0' && word[strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_=+.,:/@%{}")] == '\0';
-
-    fputs(plain ? " " : " '", to);
-    for (; *word != '\0'; word++) {
-        fputs(*word == '\'' ? "'\\'" : "", to);
-        fputc(*word, to);
+    if (len > 1 && differ_by_one_typo(typed, bare_word) && (is_option || !is_command_vocabulary(typed))) {
+        return SIMILARITY_TYPO;
     }
-    fputs(plain ? "" : "'", to);
+    if (len > 5 && vipd_near(typed, &bare_word, 1) != NULL) {
+        return SIMILARITY_DISTANT;
+    }
+    return SIMILARITY_NONE;
 }
 
-/* The option of the command that a word is most like, by at least so much; NULL. */
-static const struct option_spec *option_like(const struct command *command, const char *word, int least)
+/* Writes a space and the word, quoted if a shell would otherwise not read it as one literal word. */
+static void write_shell_word(FILE *out, const char *word)
 {
-    const struct option_spec *both[] = { command->options, global_options }, *found = NULL;
-    char typed[64];
+    size_t n_safe =
+        strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_=+.,:/@%{}");
 
-    TEXT_PRINT(typed, "%.*s", (int)strcspn(word, "="), word);
-    for (int i = 0; i < 2; i++) {
-        for (const struct option_spec *option = both[i]; option != NULL && option->name != NULL; option++) {
-            int is = alike(typed, PHRASE("--%s", option->name));
-            if (is >= least) {
-                found = option;
-                least = is + 1;
+    if (n_safe > 0 && word[n_safe] == '\0') {
+        fprintf(out, " %s", word);
+        return;
+    }
+    fputs(" '", out);
+    for (; *word != '\0'; word++) {
+        if (*word == '\'') {
+            fputs("'\\''", out);
+        } else {
+            fputc(*word, out);
+        }
+    }
+    fputc('\'', out);
+}
+
+/* Returns the option of the command, or the global option, that is most similar to `word`. Returns NULL if no
+ * option reaches min_similarity. */
+static const struct option_spec *find_most_similar_option(const struct command *command, const char *word,
+                                                          enum word_similarity min_similarity)
+{
+    const struct option_spec *option_tables[] = {command->options, global_options};
+    const struct option_spec *best = NULL;
+    enum word_similarity best_similarity = SIMILARITY_NONE;
+    char name[64];
+
+    TEXT_PRINT(name, "%.*s", (int)strcspn(word, "="), word);
+    FOR_ALL(table, option_tables) {
+        for (const struct option_spec *option = *table; option != NULL && option->name != NULL; option++) {
+            enum word_similarity similarity = rate_word_similarity(name, PHRASE("--%s", option->name));
+            if (similarity >= min_similarity && similarity > best_similarity) {
+                best = option;
+                best_similarity = similarity;
             }
         }
-    }
-    return found;
-}
-
-/* What stands for a value that was not typed: the first of the words that the option takes, or what help has in its place. */
-static void put_value(struct fit *fit, const struct option_spec *option)
-{
-    int n = (int)strcspn(option->value, "|[.");
-
-    fprintf(fit->options, " %.*s", n - (n > 0 && option->value[n - 1] == ','), option->value);
-}
-
-/* --no-X: X with its word for that, if it has one. */
-static void deny(struct fit *fit, const struct option_spec *option)
-{
-    const char *value = option->value != NULL ? option->value : "";
-    const char *word = strncmp(value, "yes|", 4) == 0 ? "no" : strncmp(value, "never|", 6) == 0 ? "never" : NULL;
-
-    if (word != NULL) {
-        fprintf(fit->options, " --%s %s", option->name, word);
-    }
-}
-
-/* Options, as they were typed or as they were meant, and the values behind them. */
-static void take_options(struct fit *fit)
-{
-    for (int i = 0; i < fit->n; i++) {
-        const char *word = fit->typed[i], *equals = strchr(word, '='), *next = i + 1 < fit->n ? fit->typed[i + 1] : "--";
-        bool dashed = (word[0] == '-' && word[1] != '\0') || words_has_dash(word);
-        if (fit->used[i] || (!dashed && i + 1 == fit->n && !streq(word, "wait"))) {
-            continue;
-        }
-        const char *name = word + strspn(word, "-\xe2\x80\x93\x94");
-        bool is_long = word[0] != '-' || word[1] == '-';
-        const struct option_spec *option = dashed ? arguments_spec(fit->command, name, is_long ? strcspn(name, "=") : 1, is_long ? 0 : name[0]) : NULL;
-        const struct option_spec *denied = option == NULL && strncmp(name, "no-", 3) == 0 ? arguments_spec(fit->command, name + 3, strlen(name + 3), 0) : NULL;
-        if (denied != NULL) {
-            deny(fit, denied);
-            fit->used[i] = true;
-            continue;
-        }
-        bool exact = option != NULL && word[0] == '-';
-        option = option != NULL ? option : option_like(fit->command, dashed ? name : word, dashed ? 1 : 3);
-        if (option == NULL || (!dashed && (is_known(next) || (option->value == NULL && !streq(word, option->name))))) {
-            fit->used[i] = dashed;
-            fit->score -= dashed;
-            continue;
-        }
-        fit->used[i] = true;
-        if (exact) {
-            put(fit->options, word);
-        } else {
-            fprintf(fit->options, " --%s", option->name);
-        }
-        if (option->value == NULL || (is_long ? exact && equals != NULL : word[2] != '\0')) {
-            continue;
-        }
-        if (equals != NULL) {
-            put(fit->options, equals + 1);
-        } else if (next[0] != '-' || next[1] == '\0' || isdigit((unsigned char)next[1])) {
-            put(fit->options, next);
-            fit->used[++i] = true;
-        } else if (strncmp(option->value, "yes|", 4) != 0) { /* which may stand alone */
-            put_value(fit, option);
-        }
-    }
-}
-
-/* Whether a word can stand for "ADDRESS[/LEN]", "[FILE]" and the like. */
-static bool suits(const char *what, const char *word)
-{
-    bool address = strpbrk(word, ".:") != NULL && word[strspn(word, "0123456789abcdefABCDEF.:/[]=")] == '\0';
-
-    what += what[0] == '[';
-    return strncmp(what, "ADDRESS", 7) == 0 || strncmp(what, "BACKEND", 7) == 0 ? address
-           : strncmp(what, "FILE", 4) == 0                                      ? strpbrk(word, "./") != NULL || streq(word, "-")
-           : strncmp(what, "NAME=", 5) == 0                                     ? strchr(word, '=') != NULL
-                                                                                : !address || strncmp(what, "VIP", 3) == 0;
-}
-
-/* What was typed in the place of "NODE" or "VIP..."; the place itself where that is missing. */
-static void fill(struct fit *fit, const char *what)
-{
-    bool many = strstr(what, "...") != NULL, any = false;
-
-    for (int i = 0; i < 2 * fit->n; i++) { /* twice: what is hardly a name is one where there is no other */
-        const char *word = fit->typed[i % fit->n];
-        if (fit->used[i % fit->n]) {
-            continue;
-        }
-        if (suits(what, word) && (i >= fit->n) == is_known(word)) {
-            put(fit->args, word);
-            fit->score -= 2 * any + (i >= fit->n); /* one name is less doubtful than several */
-            fit->used[i % fit->n] = any = true;
-        }
-        if (any && (!many || !fit->used[i % fit->n])) { /* several stand together */
-            break;
-        }
-    }
-    if (!any && what[0] != '[') {
-        fprintf(fit->args, " %.*s", (int)strcspn(what, "[."), what);
-        fit->score -= 1;
-    }
-}
-
-/* The typed word that is most like `word` of the line is used for it; how much it is. */
-static int find(struct fit *fit, const char *word)
-{
-    int best = 0, at = -1;
-
-    for (int i = 0; i < fit->n && i < 8; i++) {
-        int is = fit->used[i] || fit->typed[i][0] == '-' ? 0 : alike(fit->typed[i], word);
-        if (is > best) {
-            best = is;
-            at = i;
-        }
-    }
-    if (at >= 0) {
-        fit->used[at] = true;
     }
     return best;
 }
 
-/* The words of the command, and options of the line: those that say most are missed most. */
-static void find_all(struct fit *fit, char **words, int n_words)
+/* Supplies a value that the user has omitted: the option's first keyword, or else its placeholder from the
+ * help. */
+static void suggest_placeholder_value(struct template_match *match, const struct option_spec *option)
 {
-    bool one = strchr(fit->command->words, ' ') == NULL;
-    int whole = one ? 0 : find(fit, fit->command->words);
+    int len = (int)strcspn(option->value, "|[.");
 
-    fit->score += whole > 0 ? whole + 2 : 0;
+    if (len > 0 && option->value[len - 1] == ',') {
+        len--;
+    }
+    fprintf(match->options, " %.*s", len, option->value);
+}
+
+/* Translates a typed "--no-X" to "--X no" or "--X never", if option X accepts such a value. */
+static void suggest_negated_option(struct template_match *match, const struct option_spec *option)
+{
+    if (option->value == NULL) {
+        return;
+    }
+    if (has_prefix(option->value, "yes|")) {
+        fprintf(match->options, " --%s no", option->name);
+    } else if (has_prefix(option->value, "never|")) {
+        fprintf(match->options, " --%s never", option->name);
+    }
+}
+
+/* Returns the typed word after the word at `index`, or "--" if there is none. */
+static const char *get_following_word(const struct template_match *match, int index)
+{
+    return index + 1 < match->n_typed ? match->typed[index + 1] : "--";
+}
+
+static bool is_short_option(const char *word)
+{
+    return word[0] == '-' && word[1] != '-';
+}
+
+/* Adds the option that was typed at `index`, and its value, to the suggestion. With is_exact, the word is
+ * copied as it was typed; otherwise the correct name of the option replaces it. */
+static void suggest_option_with_value(struct template_match *match, int index,
+                                      const struct option_spec *option, bool is_exact)
+{
+    const char *word = match->typed[index];
+    const char *equals = strchr(word, '=');
+    const char *next = get_following_word(match, index);
+
+    match->is_used[index] = true;
+    if (is_exact) {
+        write_shell_word(match->options, word);
+    } else {
+        fprintf(match->options, " --%s", option->name);
+    }
+    if (option->value == NULL) {
+        return;
+    }
+    bool value_is_attached = is_short_option(word) ? word[2] != '\0' : is_exact && equals != NULL;
+    if (value_is_attached) {
+        return;
+    }
+    if (equals != NULL) {
+        write_shell_word(match->options, equals + 1);
+    } else if (next[0] != '-' || next[1] == '\0' || isdigit((unsigned char)next[1])) {
+        write_shell_word(match->options, next);
+        match->is_used[index + 1] = true;
+    } else if (!has_prefix(option->value, "yes|")) { /* An option that accepts "yes" needs no value. */
+        suggest_placeholder_value(match, option);
+    }
+}
+
+/* Returns the word without its leading hyphens, en dashes and em dashes. */
+static const char *skip_leading_dashes(const char *word)
+{
+    return word + strspn(word, "-\xe2\x80\x93\x94");
+}
+
+/* Handles a typed word of the form "no-X", where X is an option. Returns whether the word had that form. */
+static bool match_negated_option(struct template_match *match, int index)
+{
+    const char *name = skip_leading_dashes(match->typed[index]);
+
+    if (!has_prefix(name, "no-")) {
+        return false;
+    }
+    name += strlen("no-");
+    const struct option_spec *option = arguments_spec(match->command, name, strlen(name), 0);
+    if (option == NULL) {
+        return false;
+    }
+    suggest_negated_option(match, option);
+    match->is_used[index] = true;
+    return true;
+}
+
+/* Matches a typed word that begins with a dash. An unknown option is dropped, and lowers the score. */
+static void match_dashed_option(struct template_match *match, int index)
+{
+    const char *word = match->typed[index];
+    const char *name = skip_leading_dashes(word);
+    const struct option_spec *option;
+
+    if (is_short_option(word)) {
+        option = arguments_spec(match->command, name, 1, name[0]);
+    } else {
+        option = arguments_spec(match->command, name, strcspn(name, "="), 0);
+    }
+    if (option != NULL) {
+        suggest_option_with_value(match, index, option, word[0] == '-');
+        return;
+    }
+    if (match_negated_option(match, index)) {
+        return;
+    }
+    option = find_most_similar_option(match->command, name, SIMILARITY_DISTANT);
+    if (option == NULL) {
+        match->is_used[index] = true;
+        match->score--;
+        return;
+    }
+    suggest_option_with_value(match, index, option, false);
+}
+
+/* Matches a typed word without dashes that stands for an option, such as "dev" in "ip addr add ... dev eth0".
+ */
+static void match_undashed_option(struct template_match *match, int index)
+{
+    const char *word = match->typed[index];
+
+    /* The last word has no value after it, so it is not read as an option. "wait" is the exception. */
+    if (index + 1 == match->n_typed && !streq(word, "wait")) {
+        return;
+    }
+    if (match_negated_option(match, index)) {
+        return;
+    }
+    const struct option_spec *option = find_most_similar_option(match->command, word, SIMILARITY_RELATED);
+    if (option == NULL || is_command_vocabulary(get_following_word(match, index))) {
+        return;
+    }
+    if (option->value == NULL && !streq(word, option->name)) {
+        return;
+    }
+    suggest_option_with_value(match, index, option, false);
+}
+
+/* Consumes the typed options and their values, and adds them to the suggestion in their correct spelling. */
+static void match_typed_options(struct template_match *match)
+{
+    for (int i = 0; i < match->n_typed; i++) {
+        const char *word = match->typed[i];
+        if (match->is_used[i]) {
+            continue;
+        }
+        if ((word[0] == '-' && word[1] != '\0') || words_has_unicode_dash(word)) {
+            match_dashed_option(match, i);
+        } else {
+            match_undashed_option(match, i);
+        }
+    }
+}
+
+/* Returns whether a word has the right form for a placeholder such as "ADDRESS[/LEN]" or "[FILE]". */
+static bool word_fits_placeholder(const char *word, const char *placeholder)
+{
+    bool is_address =
+        strpbrk(word, ".:") != NULL && word[strspn(word, "0123456789abcdefABCDEF.:/[]=")] == '\0';
+
+    if (placeholder[0] == '[') {
+        placeholder++;
+    }
+    if (has_prefix(placeholder, "ADDRESS") || has_prefix(placeholder, "BACKEND")) {
+        return is_address;
+    }
+    if (has_prefix(placeholder, "FILE")) {
+        return strpbrk(word, "./") != NULL || streq(word, "-");
+    }
+    if (has_prefix(placeholder, "NAME=")) {
+        return strchr(word, '=') != NULL;
+    }
+    return !is_address || has_prefix(placeholder, "VIP");
+}
+
+/* Fills a placeholder such as "NODE" or "VIP..." with unused typed words. If no word fits a required
+ * placeholder, the placeholder itself appears in the suggestion. */
+static void fill_placeholder(struct template_match *match, const char *placeholder)
+{
+    bool accepts_several = strstr(placeholder, "...") != NULL;
+    bool is_filled = false;
+
+    /* The first pass accepts ordinary words. The second pass also accepts command vocabulary as a name. */
+    for (int step = 0; step < 2 * match->n_typed; step++) {
+        int index = step % match->n_typed;
+        bool is_second_pass = step >= match->n_typed;
+        const char *word = match->typed[index];
+
+        if (match->is_used[index]) {
+            continue;
+        }
+        if (!word_fits_placeholder(word, placeholder) || is_command_vocabulary(word) != is_second_pass) {
+            if (is_filled) {
+                break; /* The words of a list must be adjacent. */
+            }
+            continue;
+        }
+        write_shell_word(match->suggestion, word);
+        match->is_used[index] = true;
+        if (is_filled) {
+            match->score -= 2; /* A match with one name is more plausible than a match with several. */
+        }
+        if (is_second_pass) {
+            match->score--;
+        }
+        is_filled = true;
+        if (!accepts_several) {
+            break;
+        }
+    }
+    if (!is_filled && placeholder[0] != '[') {
+        fprintf(match->suggestion, " %.*s", (int)strcspn(placeholder, "[."), placeholder);
+        match->score--;
+    }
+}
+
+/* Marks the unused typed word that is most similar to `word` as used. Returns its similarity as a score, or 0
+ * if no typed word is similar. */
+static int consume_most_similar_word(struct template_match *match, const char *word)
+{
+    enum word_similarity best_similarity = SIMILARITY_NONE;
+    int best_index = -1;
+
+    for (int i = 0; i < match->n_typed && i < SEARCHED_WORDS_MAX; i++) {
+        if (match->is_used[i] || match->typed[i][0] == '-') {
+            continue;
+        }
+        enum word_similarity similarity = rate_word_similarity(match->typed[i], word);
+        if (similarity > best_similarity) {
+            best_similarity = similarity;
+            best_index = i;
+        }
+    }
+    if (best_index >= 0) {
+        match->is_used[best_index] = true;
+    }
+    return (int)best_similarity;
+}
+
+/* Returns the penalty for a command word that the user did not type. A more specific word has a higher
+ * penalty. */
+static int get_missing_word_penalty(const char *word)
+{
+    if (streq(word, "vip")) {
+        return 0;
+    }
+    if (streq(word, "list") || streq(word, "show")) {
+        return 1;
+    }
+    return 2;
+}
+
+/* Scores the command words and the options of a template by how well the typed words match them. */
+static void score_template_keywords(struct template_match *match, char **words, int n_words)
+{
+    bool is_one_word_command = strchr(match->command->words, ' ') == NULL;
+    bool matched_whole_command = false;
+
+    if (!is_one_word_command) {
+        int score = consume_most_similar_word(match, match->command->words);
+        if (score > 0) {
+            match->score += score + WHOLE_COMMAND_BONUS;
+            matched_whole_command = true;
+        }
+    }
     for (int i = 0; i < n_words; i++) {
         if (islower((unsigned char)words[i][0])) {
-            int is = find(fit, words[i]);
-            fit->score += is > 0 ? is + (one && i == 0 ? 2 : 0) : whole > 0 || streq(words[i], "vip") ? 0 : streq(words[i], "list") || streq(words[i], "show") ? -1 : -2;
-        } else if (words[i][0] == '-' && strlen(words[i]) > 2) {
-            int is = find(fit, words[i]);
-            fit->score += is > 0 ? is : -1;
-        }
-    }
-}
-
-/* How near `line`, "vip move VIP --to NODE", is to what was typed, which *ret has in its places then. `tail` is behind the typed words: from -- on. */
-static int fit_line(const char *line, int n, int first, char **typed, char **tail, const struct command **ret_command, char **ret)
-{
-    char copy[256], *words[16] = { NULL }, *save = NULL, *options = NULL;
-    size_t sizes[2];
-    int n_words = 0, own;
-    struct fit fit = { .typed = typed, .n = n, .used = calloc((size_t)n + 1, sizeof *fit.used), .args = open_memstream(ret, &sizes[0]), .options = open_memstream(&options, &sizes[1]) };
-
-    if (fit.used == NULL || fit.args == NULL || fit.options == NULL) {
-        abort();
-    }
-    TEXT_COPY(copy, line);
-    for (char *word = strtok_r(copy, " ", &save); word != NULL && n_words < 16; word = strtok_r(NULL, " ", &save)) {
-        words[n_words++] = word;
-    }
-    *ret_command = fit.command = exactly(words[0], n_words > 1 ? words[1] : NULL, &own);
-    fputs("vipctl", fit.args);
-    find_all(&fit, words, n_words);
-    take_options(&fit);
-    for (int i = 0; i < n; i++) {
-        fit.used[i] |= has(silent, typed[i]) || (i == first && has(programs, typed[i]));
-    }
-    int at = 0;
-    for (; at < n_words && !streq(words[at] + (words[at][0] == '['), "--"); at++) {
-        if (isupper((unsigned char)words[at][0]) || words[at][0] == '[') {
-            if (strncmp(words[at], "[OPTION", 7) != 0) {
-                fill(&fit, words[at]);
+            int score = consume_most_similar_word(match, words[i]);
+            match->score += score;
+            if (score > 0 && is_one_word_command && i == 0) {
+                match->score += WHOLE_COMMAND_BONUS;
+            } else if (score == 0 && !matched_whole_command) {
+                match->score -= get_missing_word_penalty(words[i]);
             }
-        } else {
-            fprintf(fit.args, " %s", words[at]);
+        } else if (words[i][0] == '-' && strlen(words[i]) > 2) {
+            int score = consume_most_similar_word(match, words[i]);
+            match->score += score > 0 ? score : -1;
         }
     }
-    for (int i = 0; i < n; i++) {
-        fit.score -= !fit.used[i];
-    }
-    fclose(fit.options);
-    fputs(options, fit.args);
-    if (*tail == NULL && at < n_words && words[at][0] == '-') {
-        fputs(" -- COMMAND", fit.args); /* without it the line is none */
-    }
-    for (; *tail != NULL; tail++) {
-        put(fit.args, *tail);
-    }
-    fclose(fit.args);
-    free(options);
-    free(fit.used);
-    return fit.score;
 }
 
-#define LEAST 2 /* of what a line has to have of what was typed */
-
-char *words_nearest(int argc, char **argv)
+/* Writes the words of a template to the suggestion, up to a "--", and fills the placeholders among them.
+ * Returns whether the template requires a command after "--". */
+static bool write_template_words(struct template_match *match, char **words, int n_words)
 {
-    size_t n_lines = LENGTH(lines);
-    char *text[2] = { NULL }, *both = NULL;
-    const struct command *of[2] = { NULL, NULL };
-    int score[2] = { LEAST - 1, LEAST - 1 }, n = 1, first = 1;
+    for (int i = 0; i < n_words; i++) {
+        const char *word = words[i];
+        if (streq(word, "--")) {
+            return true;
+        }
+        if (streq(word, "[--")) {
+            return false;
+        }
+        if (has_prefix(word, "[OPTION")) {
+            continue;
+        }
+        if (isupper((unsigned char)word[0]) || word[0] == '[') {
+            fill_placeholder(match, word);
+        } else {
+            fprintf(match->suggestion, " %s", word);
+        }
+    }
+    return false;
+}
 
-    while (n < argc && !streq(argv[n], "--")) {
-        n++;
+/* Splits a template at its spaces, in place. Returns the number of words. */
+static int split_template(char *template, char *ret[TEMPLATE_WORDS_MAX])
+{
+    char *position = NULL;
+    int n_words = 0;
+
+    for (char *word = strtok_r(template, " ", &position); word != NULL && n_words < TEMPLATE_WORDS_MAX;
+         word = strtok_r(NULL, " ", &position)) {
+        ret[n_words++] = word;
     }
-    const char *word = arguments_word(argc, argv, &first);
-    char *question = n > 1 ? strchr(argv[n - 1], '?') : NULL;
-    if (question != NULL) {
-        *question = '\0';
-    }
-    for (size_t i = 0; i < n_lines + commands_n; i++) {
-        const struct command *command = i < commands_n ? &commands[i] : NULL;
-        char *fitted;
-        if (command != NULL && strchr(command->args, '|') != NULL) {
-            continue;
-        }
-        int is = fit_line(PHRASE("%s %s", command == NULL ? lines[i - commands_n] : command->words, command == NULL ? "" : command->args), n - 1, first - 2, argv + 1, argv + n, &command, &fitted);
-        is -= command->run == run_web && n > 2 && argv[2][0] != '-' ? 3 : 0; /* it is what many call a VIP */
-        int at = is > score[0] ? 0 : is > score[1] && command != of[0] ? 1 : 2;
-        if (at == 0 && command != of[0]) {
-            free(text[1]);
-            text[1] = text[0];
-            of[1] = of[0];
-            score[1] = score[0];
-            text[0] = NULL;
-        }
-        if (at == 2) {
-            free(fitted);
-            continue;
-        }
-        free(text[at]);
-        text[at] = fitted;
-        score[at] = is;
-        of[at] = command;
-    }
-    bool two = text[1] != NULL && score[1] + 2 >= score[0];
-    bool group = text[0] == NULL && word != NULL && arguments_is_group(word);
-    if (text[0] == NULL ? asprintf(&both, "vipctl%s%s --help", group ? " " : "", group ? word : "") < 0
-                        : asprintf(&both, "%s%s%s", text[0], two ? "\n" : "", two ? text[1] : "") < 0) {
+    return n_words;
+}
+
+/* Matches a template such as "vip move VIP --to NODE" against the typed line. Returns the score, and the
+ * command line that results when the typed words are put into the template. The caller frees its text. */
+static struct suggestion match_template(const char *template, const struct typed_line *line)
+{
+    struct suggestion result = {.text = NULL};
+    char template_copy[TEMPLATE_SIZE];
+    char *words[TEMPLATE_WORDS_MAX] = {NULL};
+    char *options_text = NULL;
+    size_t suggestion_size;
+    size_t options_size;
+    int n_command_words;
+
+    TEXT_COPY(template_copy, template);
+    int n_words = split_template(template_copy, words);
+    struct template_match match = {
+        .command = find_command_by_name(words[0], words[1], &n_command_words),
+        .typed = line->words,
+        .n_typed = line->n_words,
+        .is_used = calloc((size_t)line->n_words + 1, sizeof *match.is_used),
+        .suggestion = open_memstream(&result.text, &suggestion_size),
+        .options = open_memstream(&options_text, &options_size),
+    };
+    if (match.command == NULL || match.is_used == NULL || match.suggestion == NULL || match.options == NULL) {
         abort();
     }
-    free(text[0]);
-    free(text[1]);
-    return both;
+
+    fputs("vipctl", match.suggestion);
+    score_template_keywords(&match, words, n_words);
+    match_typed_options(&match);
+    for (int i = 0; i < line->n_words; i++) {
+        bool is_program_name =
+            i == line->first_plain_index && list_contains_word(PROGRAM_NAMES, line->words[i]);
+        if (is_program_name || list_contains_word(FILLER_WORDS, line->words[i])) {
+            match.is_used[i] = true;
+        }
+    }
+    bool requires_tail = write_template_words(&match, words, n_words);
+    for (int i = 0; i < line->n_words; i++) {
+        if (!match.is_used[i]) {
+            match.score--;
+        }
+    }
+
+    fclose(match.options);
+    fputs(options_text, match.suggestion);
+    if (requires_tail && line->tail[0] == NULL) {
+        fputs(" -- COMMAND", match.suggestion);
+    }
+    for (char **word = line->tail; *word != NULL; word++) {
+        write_shell_word(match.suggestion, *word);
+    }
+    fclose(match.suggestion);
+    free(options_text);
+    free(match.is_used);
+    result.command = match.command;
+    result.score = match.score;
+    return result;
+}
+
+/* Matches a template, and keeps the result if it is the best or the second best so far. The two suggestions
+ * that are kept belong to different commands. */
+static void rank_template(const char *template, const struct typed_line *line, struct suggestion *best,
+                          struct suggestion *runner_up)
+{
+    struct suggestion candidate = match_template(template, line);
+
+    if (candidate.command->run == run_web && line->n_words > 1 && line->words[1][0] != '-') {
+        candidate.score -= WEB_COMMAND_PENALTY;
+    }
+    if (candidate.score > best->score) {
+        if (candidate.command == best->command) {
+            free(best->text);
+        } else {
+            free(runner_up->text);
+            *runner_up = *best;
+        }
+        *best = candidate;
+    } else if (candidate.score > runner_up->score && candidate.command != best->command) {
+        free(runner_up->text);
+        *runner_up = candidate;
+    } else {
+        free(candidate.text);
+    }
+}
+
+/* Returns one or two suggested lines, or a pointer to the help if there is no suggestion. The caller frees
+ * the text. */
+static char *format_suggestions(const struct suggestion *best, const struct suggestion *runner_up,
+                                const char *first_word)
+{
+    char *text = NULL;
+    int len;
+
+    if (best->text == NULL && first_word != NULL && arguments_is_group(first_word)) {
+        len = asprintf(&text, "vipctl %s --help", first_word);
+    } else if (best->text == NULL) {
+        len = asprintf(&text, "vipctl --help");
+    } else if (runner_up->text != NULL && runner_up->score + RUNNER_UP_SCORE_GAP_MAX >= best->score) {
+        len = asprintf(&text, "%s\n%s", best->text, runner_up->text);
+    } else {
+        len = asprintf(&text, "%s", best->text);
+    }
+    if (len < 0) {
+        abort();
+    }
+    return text;
+}
+
+char *words_suggest_command_lines(int argc, char **argv)
+{
+    struct suggestion best = {.score = SUGGESTION_SCORE_MIN - 1};
+    struct suggestion runner_up = {.score = SUGGESTION_SCORE_MIN - 1};
+    int tail_index = 1;
+    int after_first_word = 1;
+
+    while (tail_index < argc && !streq(argv[tail_index], "--")) {
+        tail_index++;
+    }
+    const char *first_word = arguments_word(argc, argv, &after_first_word);
+    const struct typed_line line = {
+        .words = argv + 1,
+        .n_words = tail_index - 1,
+        .first_plain_index = after_first_word - 2,
+        .tail = argv + tail_index,
+    };
+
+    /* The user may have typed a question, whose question mark is not a part of the last word. */
+    if (line.n_words > 0) {
+        char *question_mark = strchr(line.words[line.n_words - 1], '?');
+        if (question_mark != NULL) {
+            *question_mark = '\0';
+        }
+    }
+
+    FOR_FIRST(command, commands, commands_n) {
+        /* A command with alternative arguments has one entry in EXTRA_TEMPLATES for each alternative. */
+        if (strchr(command->args, '|') == NULL) {
+            rank_template(PHRASE("%s %s", command->words, command->args), &line, &best, &runner_up);
+        }
+    }
+    FOR_ALL(template, EXTRA_TEMPLATES) {
+        rank_template(*template, &line, &best, &runner_up);
+    }
+
+    char *text = format_suggestions(&best, &runner_up, first_word);
+    free(best.text);
+    free(runner_up.text);
+    return text;
 }

@@ -1,4 +1,5 @@
-/* Which lines vipctl does, and which it refuses: every line of its help is done as itself; with one mistake in it, it is refused, and shown. */
+/* Tests the parsing of command lines. Every example in vipctl's help must be accepted. With one mistake in
+ * it, the line must be rejected, and the correct line must be suggested. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,15 +20,17 @@ struct line
     int argc;
 };
 
-/* Words as a shell would divide them: quotes go, and what follows the command. */
-static void divide(struct line *line, const char *text)
+/* Splits a command line into words as a shell would. It removes single quotes, and stops at a pipe, a
+ * redirection or a trailing remark. */
+static void split_shell_words(struct line *line, const char *text)
 {
     char *to = line->text;
     bool quoted = false;
 
-    *line = (struct line){ .argc = 0 };
+    *line = (struct line){.argc = 0};
     line->argv[line->argc++] = to;
-    for (; *text != '\0' && (quoted || strchr("\n&|<>", *text) == NULL) && strncmp(text, "   ", 3) != 0; text++) {
+    for (; *text != '\0' && (quoted || strchr("\n&|<>", *text) == NULL) && strncmp(text, "   ", 3) != 0;
+         text++) {
         if (*text == '\'') {
             quoted = !quoted;
         } else if (*text == ' ' && !quoted) {
@@ -38,30 +41,38 @@ static void divide(struct line *line, const char *text)
             *to++ = *text;
         }
     }
-    line->argc -= line->argv[line->argc - 1][0] == '\0';
+    if (line->argv[line->argc - 1][0] == '\0') {
+        line->argc--;
+    }
     line->argv[line->argc] = NULL;
 }
 
-/* The exit code of reading a line; nothing is done, and nobody is asked. */
-static int read_line(const struct line *line, struct cli *ret)
+/* Parses a command line without running the command or contacting a daemon. Returns the exit code of the
+ * parser. */
+static int parse_command_line(const struct line *line, struct cli *ret)
 {
-    char *argv[WORDS_MAX + 1] = { NULL }, *own[WORDS_MAX + 1] = { NULL };
+    char *argv[WORDS_MAX + 1] = {NULL};
+    char *own[WORDS_MAX + 1] = {NULL};
 
-    for (int i = 0; i < line->argc; i++) { /* what looks like a password is covered there, and argv gets a copy */
-        own[i] = argv[i] = strdup(line->argv[i]);
+    /* The parser overwrites an argument that looks like a secret, and puts an allocated copy into argv. */
+    for (int i = 0; i < line->argc; i++) {
+        own[i] = strdup(line->argv[i]);
+        argv[i] = own[i];
     }
-    *ret = (struct cli){ .quiet = true };
+    *ret = (struct cli){.quiet = true};
     int r = arguments_read(ret, line->argc, argv);
     assert_null(ret->client);
     free((void *)ret->args);
     for (int i = 0; i < line->argc; i++) {
-        free(argv[i] != own[i] ? argv[i] : NULL);
+        if (argv[i] != own[i]) {
+            free(argv[i]);
+        }
         free(own[i]);
     }
     return r;
 }
 
-static void join(const struct line *line, char *ret, size_t size)
+static void join_line_words(const struct line *line, char *ret, size_t size)
 {
     size_t n = 0;
 
@@ -70,19 +81,22 @@ static void join(const struct line *line, char *ret, size_t size)
     }
 }
 
-/* It is refused, and `wanted` is among the lines that are shown. */
-static void assert_shown(struct line *typed, const struct line *wanted, const char *why)
+/* Asserts that the line `typed` is rejected, and that `wanted` is one of the suggestions. `why` labels a
+ * failure of the test. */
+static void assert_rejected_with_suggestion(struct line *typed, const struct line *wanted, const char *why)
 {
     struct cli cli;
     char text[512], whole[512];
 
-    join(typed, text, sizeof text);
-    join(wanted, whole, sizeof whole);
-    if (read_line(typed, &cli) != VIPD_USAGE) {
+    join_line_words(typed, text, sizeof text);
+    join_line_words(wanted, whole, sizeof whole);
+    if (parse_command_line(typed, &cli) != VIPD_USAGE) {
         fail_msg("%s: \"%s\" is read, as \"%s\"", why, text, cli.command != NULL ? cli.command->words : "");
     }
-    char *shown = words_nearest(typed->argc, typed->argv), *plain = shown;
-    for (char *at = shown; *at != '\0'; at++) { /* quotes stand where a shell needs them */
+    char *shown = words_suggest_command_lines(typed->argc, typed->argv);
+    char *plain = shown;
+    /* The suggestions contain shell quotes, which are removed for the comparison. */
+    for (char *at = shown; *at != '\0'; at++) {
         if (*at != '\'') {
             *plain++ = *at;
         }
@@ -96,148 +110,172 @@ static void assert_shown(struct line *typed, const struct line *wanted, const ch
     free(shown);
 }
 
-typedef void (*each)(const struct command *command, const struct line *line);
-static void is_done(const struct command *command, const struct line *line);
+typedef void (*example_check)(const struct command *command, const struct line *line);
+static void assert_example_is_accepted(const struct command *command, const struct line *line);
 
-static void for_examples(each work)
+static void check_each_help_example(example_check work)
 {
     unsigned n = 0;
 
     for (size_t i = 0; i < commands_n; i++) {
-        for (const char *at = commands[i].examples; *at != '\0'; at += strcspn(at, "\n"), at += *at == '\n') {
-            struct line line;
-            if (strncmp(at, "  vipctl ", 9) == 0 && (work == is_done || commands[i].run != run_help)) { /* whose words are another line */
-                divide(&line, at + 2);
+        for (const char *at = commands[i].examples; *at != '\0'; at += strspn(at, "\n")) {
+            /* The arguments of `vipctl help` are themselves a command, so mistakes in its examples are not
+             * tested. */
+            bool is_tested = work == assert_example_is_accepted || commands[i].run != run_help;
+            if (strncmp(at, "  vipctl ", 9) == 0 && is_tested) {
+                struct line line;
+                split_shell_words(&line, at + 2);
                 work(&commands[i], &line);
                 n++;
             }
+            at += strcspn(at, "\n");
         }
     }
     assert_true(n > 80);
 }
 
-static void is_done(const struct command *command, const struct line *line)
+static void assert_example_is_accepted(const struct command *command, const struct line *line)
 {
     struct cli cli;
     char text[512];
 
-    join(line, text, sizeof text);
-    if (read_line(line, &cli) != 0 || cli.command == NULL || strncmp(text + strlen("vipctl "), cli.command->words, strlen(cli.command->words)) != 0) {
+    join_line_words(line, text, sizeof text);
+    if (parse_command_line(line, &cli) != 0 || cli.command == NULL ||
+        strncmp(text + strlen("vipctl "), cli.command->words, strlen(cli.command->words)) != 0) {
         fail_msg("\"%s\" is not read as \"%s\"", text, command->words);
     }
 }
 
-static void test_every_example_is_done(void **state)
+static void test_every_help_example_is_accepted(void **state)
 {
     (void)state;
-    for_examples(is_done);
+    check_each_help_example(assert_example_is_accepted);
 }
 
-static int own_words(const struct line *line)
+static int count_command_name_words(const struct line *line)
 {
     int n = 0;
 
-    assert_non_null(words_command(line->argv[1], line->argc > 2 ? line->argv[2] : NULL, &n));
+    assert_non_null(words_find_command(line->argv[1], line->argc > 2 ? line->argv[2] : NULL, &n));
     return n;
 }
 
-/* With `text` in the place of a word, or before it. */
-static void change(const struct line *line, int at, bool insert, char *text, struct line *ret)
+/* Copies a command line to *ret. `text` replaces the word at index `at`, or is inserted before that word if
+ * `insert` is true. */
+static void edit_line_word(const struct line *line, int at, bool insert, char *text, struct line *ret)
 {
-    *ret = (struct line){ .argc = line->argc + insert };
+    *ret = (struct line){.argc = insert ? line->argc + 1 : line->argc};
     memcpy(ret->text, line->text, sizeof ret->text);
-    for (int i = 0, from = 0; i < ret->argc; i++) {
+    for (int i = 0; i < ret->argc; i++) {
+        int from = insert && i > at ? i - 1 : i;
         ret->argv[i] = i == at ? text : ret->text + (line->argv[from] - line->text);
-        from += i != at || !insert;
     }
 }
 
-/* One letter of the command's words, or of an option, is another one, is missing, or is typed twice. */
-static void with_a_slip(const struct command *command, const struct line *line)
+/* Makes a typing error at each letter of the command's name and of its long options, and expects the original
+ * line as a suggestion. */
+static void assert_typos_suggest_example(const struct command *command, const struct line *line)
 {
-    int own = own_words(line);
+    int own = count_command_name_words(line);
 
     (void)command;
     for (int i = 1; i < line->argc && strcmp(line->argv[i], "--") != 0; i++) {
         const char *word = line->argv[i];
-        size_t dashes = strspn(word, "-"), len = strcspn(word, "=") ;
+        size_t dashes = strspn(word, "-");
+        size_t len = strcspn(word, "=");
         if ((i > own && dashes != 2) || len < dashes + 3) {
             continue;
         }
         for (size_t at = dashes; at < len; at++) {
-            size_t way = at % 3;
-            char slip[128];
+            char misspelled[128];
             struct line typed;
             struct cli cli;
-            snprintf(slip, sizeof slip, way == 1 ? "%.*s%s" : "%.*sx%s", (int)at, word, word + at + (way < 2));
-            change(line, i, false, slip, &typed);
-            if (read_line(&typed, &cli) != 0) { /* "undrain" without its "un" is another command */
-                assert_shown(&typed, line, "a slip");
+            if (at % 3 == 0) {
+                TEXT_PRINT(misspelled, "%.*sx%s", (int)at, word, word + at + 1); /* The letter is replaced. */
+            } else if (at % 3 == 1) {
+                TEXT_PRINT(misspelled, "%.*s%s", (int)at, word, word + at + 1); /* The letter is omitted. */
+            } else {
+                TEXT_PRINT(misspelled, "%.*sx%s", (int)at, word, word + at); /* A letter is inserted. */
+            }
+            edit_line_word(line, i, false, misspelled, &typed);
+            if (parse_command_line(&typed, &cli) != 0) { /* A typing error can produce another valid line. */
+                assert_rejected_with_suggestion(&typed, line, "a slip");
             }
         }
     }
 }
 
-static void test_a_slip_is_shown(void **state)
+static void test_typo_is_rejected_with_correct_suggestion(void **state)
 {
     (void)state;
-    for_examples(with_a_slip);
+    check_each_help_example(assert_typos_suggest_example);
 }
 
-static void with_an_unknown_option(const struct command *command, const struct line *line)
+static void assert_unknown_option_suggests_example(const struct command *command, const struct line *line)
 {
     struct line typed;
 
     (void)command;
-    change(line, own_words(line) + 1, true, (char *)"--quux", &typed);
-    assert_shown(&typed, line, "an unknown option");
+    edit_line_word(line, count_command_name_words(line) + 1, true, (char *)"--quux", &typed);
+    assert_rejected_with_suggestion(&typed, line, "an unknown option");
 }
 
-static void test_an_unknown_option_is_refused(void **state)
+static void test_unknown_option_is_rejected(void **state)
 {
     (void)state;
-    for_examples(with_an_unknown_option);
+    check_each_help_example(assert_unknown_option_suggests_example);
 }
 
-static void with_a_word_more(const struct command *command, const struct line *line)
+static void assert_extra_argument_suggests_example(const struct command *command, const struct line *line)
 {
     struct line typed;
     int at = 1;
 
     if (command->args_max >= 16) {
-        return; /* it takes a list */
+        return; /* The command accepts a list, so an extra argument is valid. */
     }
     while (at < line->argc && (line->argv[at][0] != '-' || line->argv[at][1] == '\0')) {
         at++;
     }
-    change(line, at, true, (char *)"quux", &typed);
+    edit_line_word(line, at, true, (char *)"quux", &typed);
     struct cli cli;
-    if (read_line(&typed, &cli) != 0) { /* it may take one more */
-        assert_shown(&typed, line, "a word more");
+    if (parse_command_line(&typed, &cli) != 0) { /* The command may accept an optional argument. */
+        assert_rejected_with_suggestion(&typed, line, "a word more");
     }
 }
 
-static void test_a_word_more_is_refused(void **state)
+static void test_extra_argument_is_rejected(void **state)
 {
     (void)state;
-    for_examples(with_a_word_more);
+    check_each_help_example(assert_extra_argument_suggests_example);
 }
 
-/* Typed, and the command that is done. */
-static void test_synonyms(void **state)
+/* Each case has a typed line and the command that it must resolve to, or NULL if the line must be rejected.
+ */
+static void test_only_exact_synonyms_are_accepted(void **state)
 {
     static const char *const lines[][2] = {
-        { "vipctl vip ls", "vip list" }, { "vipctl vip rm web", "vip del" }, { "vipctl get vips --json", "vip list" }, { "vipctl describe vip web", "vip show" },
-        { "vipctl node drain a --wait", "drain" }, { "vipctl --json node ls", "node list" }, { "vipctl node uncordon a", NULL }, { "vipctl uncordon a", "undrain" },
-        { "vipctl apply cluster.yaml", "apply" }, { "vipctl VIP LIST", NULL }, { "vipctl vip l", NULL }, { "vipctl vips", NULL }, { "vipctl ls", NULL },
+        {"vipctl vip ls", "vip list"},
+        {"vipctl vip rm web", "vip del"},
+        {"vipctl get vips --json", "vip list"},
+        {"vipctl describe vip web", "vip show"},
+        {"vipctl node drain a --wait", "drain"},
+        {"vipctl --json node ls", "node list"},
+        {"vipctl node uncordon a", NULL},
+        {"vipctl uncordon a", "undrain"},
+        {"vipctl apply cluster.yaml", "apply"},
+        {"vipctl VIP LIST", NULL},
+        {"vipctl vip l", NULL},
+        {"vipctl vips", NULL},
+        {"vipctl ls", NULL},
     };
 
     (void)state;
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         struct line line;
         struct cli cli;
-        divide(&line, lines[i][0]);
-        int r = read_line(&line, &cli);
+        split_shell_words(&line, lines[i][0]);
+        int r = parse_command_line(&line, &cli);
         if (lines[i][1] == NULL) {
             assert_int_equal(r, VIPD_USAGE);
         } else {
@@ -248,31 +286,43 @@ static void test_synonyms(void **state)
     }
 }
 
-/* Questions and lines of other tools: refused, with the line that does it, in full. */
-static void test_other_lines(void **state)
+/* Questions and command lines of other tools are rejected, and the complete equivalent vipctl line is
+ * suggested. */
+static void test_commands_of_other_tools_get_suggestions(void **state)
 {
     static const char *const lines[][2] = {
-        { "vipctl web down", "vipctl vip disable web" }, { "vipctl kubectl delete pod web", "vipctl vip del web" },
-        { "vipctl apply -f part.yaml --validate", "vipctl apply -f part.yaml --dry-run" }, { "vipctl pcs resource move web b", "vipctl vip move web --to b" },
-        { "vipctl why is web on b", "vipctl explain vip web" }, { "vipctl ip addr add 10.0.0.61/24 dev eth0", "vipctl vip add 10.0.0.61/24 --dev eth0" },
-        { "vipctl vip add 10.0.0.61/24 \xe2\x80\x94name www", "vipctl vip add 10.0.0.61/24 --name www" }, { "vipctl explain web", "vipctl explain vip web" },
-        { "vipctl drain", "vipctl drain NODE" }, { "vipctl xyzzy", "vipctl --help" }, { "vipctl explain vpi web", "vipctl explain vip web" },
-        { "vipctl explain vip 'a b' c", "vipctl explain vip a b" },
-        { "vipctl vip set web --no-bgp", "vipctl vip set web --bgp no" }, { "vipctl vip add 10.0.0.61 --no-failback", "vipctl vip add 10.0.0.61 --failback never" },
-        { "vipctl vip set web --failbck", "vipctl vip set web --failback never" }, { "vipctl vip move web --tto", "vipctl vip move web --to NODE" }, { "vipctl maintenance run ls -l", "vipctl maintenance run -- COMMAND" },
+        {"vipctl web down", "vipctl vip disable web"},
+        {"vipctl kubectl delete pod web", "vipctl vip del web"},
+        {"vipctl apply -f part.yaml --validate", "vipctl apply -f part.yaml --dry-run"},
+        {"vipctl pcs resource move web b", "vipctl vip move web --to b"},
+        {"vipctl why is web on b", "vipctl explain vip web"},
+        {"vipctl ip addr add 10.0.0.61/24 dev eth0", "vipctl vip add 10.0.0.61/24 --dev eth0"},
+        {"vipctl vip add 10.0.0.61/24 \xe2\x80\x94name www", "vipctl vip add 10.0.0.61/24 --name www"},
+        {"vipctl explain web", "vipctl explain vip web"},
+        {"vipctl drain", "vipctl drain NODE"},
+        {"vipctl xyzzy", "vipctl --help"},
+        {"vipctl explain vpi web", "vipctl explain vip web"},
+        {"vipctl explain vip 'a b' c", "vipctl explain vip a b"},
+        {"vipctl vip set web --no-bgp", "vipctl vip set web --bgp no"},
+        {"vipctl vip add 10.0.0.61 --no-failback", "vipctl vip add 10.0.0.61 --failback never"},
+        {"vipctl vip set web --failbck", "vipctl vip set web --failback never"},
+        {"vipctl vip move web --tto", "vipctl vip move web --to NODE"},
+        {"vipctl maintenance run ls -l", "vipctl maintenance run -- COMMAND"},
     };
 
     (void)state;
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         struct line typed, wanted;
-        divide(&typed, lines[i][0]);
-        divide(&wanted, lines[i][1]);
-        assert_shown(&typed, &wanted, "another line");
+        split_shell_words(&typed, lines[i][0]);
+        split_shell_words(&wanted, lines[i][1]);
+        assert_rejected_with_suggestion(&typed, &wanted, "another line");
     }
 }
 
-/* --no-X of each option X: what is shown first can be typed as it stands. */
-static void denied(const struct command *command, const struct line *line)
+/* Adds --no-X for each option X of the command, and asserts that the first suggestion is a valid command
+ * line. */
+static void assert_negated_options_get_valid_suggestions(const struct command *command,
+                                                         const struct line *line)
 {
     const struct option_spec *option = command->options;
 
@@ -281,31 +331,37 @@ static void denied(const struct command *command, const struct line *line)
         struct line typed, again;
         struct cli cli;
         snprintf(name, sizeof name, "--no-%s", option->name);
-        change(line, own_words(line) + 1, true, name, &typed);
-        if (read_line(&typed, &cli) == 0) { /* --no-probe is an option */
+        edit_line_word(line, count_command_name_words(line) + 1, true, name, &typed);
+        if (parse_command_line(&typed, &cli) ==
+            0) { /* Some negations, such as --no-probe, are real options. */
             continue;
         }
-        char *shown = words_nearest(typed.argc, typed.argv);
-        divide(&again, shown);
-        join(&typed, text, sizeof text);
-        if (read_line(&again, &cli) != 0) {
+        char *shown = words_suggest_command_lines(typed.argc, typed.argv);
+        split_shell_words(&again, shown);
+        join_line_words(&typed, text, sizeof text);
+        if (parse_command_line(&again, &cli) != 0) {
             fail_msg("\"%s\" is answered with\n%s", text, shown);
         }
         free(shown);
     }
 }
 
-static void test_what_is_shown_can_be_typed(void **state)
+static void test_suggestion_for_negated_option_is_valid(void **state)
 {
     (void)state;
-    for_examples(denied);
+    check_each_help_example(assert_negated_options_get_valid_suggestions);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_example_is_done), cmocka_unit_test(test_a_slip_is_shown), cmocka_unit_test(test_an_unknown_option_is_refused),
-        cmocka_unit_test(test_a_word_more_is_refused), cmocka_unit_test(test_synonyms), cmocka_unit_test(test_other_lines), cmocka_unit_test(test_what_is_shown_can_be_typed),
+        cmocka_unit_test(test_every_help_example_is_accepted),
+        cmocka_unit_test(test_typo_is_rejected_with_correct_suggestion),
+        cmocka_unit_test(test_unknown_option_is_rejected),
+        cmocka_unit_test(test_extra_argument_is_rejected),
+        cmocka_unit_test(test_only_exact_synonyms_are_accepted),
+        cmocka_unit_test(test_commands_of_other_tools_get_suggestions),
+        cmocka_unit_test(test_suggestion_for_negated_option_is_valid),
     };
 
     commands_prepare();
