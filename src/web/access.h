@@ -1,7 +1,7 @@
 #ifndef VIPD_WEB_ACCESS_H
 #define VIPD_WEB_ACCESS_H
 
-/* Access control: the host name of a request, and passwords. */
+/* Access control of the web server: it validates the Host header of a request, and checks passwords. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,43 +11,61 @@
 #define USER_NAME_SIZE 64
 #define USER_HASH_SIZE 256
 #define PASSWORDS_BYTES_MAX 65536
-#define ACCESS_HEADER_SIZE 512 /* of a request that was let in, kept so that the next one costs no hash */
-#define ACCESS_FAILED_US 250000u /* from one wrong password to the next that is looked at, of one client */
-#define ACCESS_FAILED_CLIENTS 4   /* at a time; while so many have just failed, those who are not known yet wait as well */
+#define ACCESS_HEADER_SIZE 512 /* bytes of a cached Authorization header, including the NUL */
 
-/* Whether a request with this Host header may be meant for a page on loopback: another name is one whose owner points it here, so that a
- * browser takes this page for his (DNS rebinding). NULL, which no browser sends, is let in. */
-bool access_host(const char *host);
+/* After a wrong password, further passwords of the same client are not checked for this long. */
+#define ACCESS_LOCKOUT_US 250000u
 
-struct user
+/* This many clients can be locked out at a time. While all slots are in use, every client whose Authorization
+ * header is not cached is locked out as well. */
+#define ACCESS_LOCKOUT_SLOTS 4
+
+/* One line of the password file. */
+struct web_user
 {
-    char name[USER_NAME_SIZE], hash[USER_HASH_SIZE];
-    char header[ACCESS_HEADER_SIZE]; /* "" before the first time */
+    char name[USER_NAME_SIZE];
+    char hash[USER_HASH_SIZE];
+    /* The last accepted Authorization header is cached here, so that not every request costs a password hash.
+     * It is empty until the user has logged in. */
+    char accepted_header[ACCESS_HEADER_SIZE];
 };
 
-/* When a client's password was wrong. */
-struct failure
+/* The most recent wrong password of one client. */
+struct login_failure
 {
-    uint64_t client, at_us; /* 0: never */
+    uint64_t client;
+    uint64_t at_us; /* time of the failure; 0 if this slot was never used */
 };
 
+/* The users of the password file, and the recent login failures. */
 struct users
 {
     unsigned n;
-    struct user user[USERS_MAX];
-    struct failure failures[ACCESS_FAILED_CLIENTS];
+    struct web_user user[USERS_MAX];
+    struct login_failure failures[ACCESS_LOCKOUT_SLOTS];
 };
 
-/* Lines NAME:HASH; empty ones and those with # are left out. 0, or the number of the line that is none, or whose kind of hash is unknown here. */
-unsigned users_read(const char *text, struct users *ret);
-
-enum access
+enum access_result
 {
     ACCESS_GRANTED = 0,
-    ACCESS_REFUSED,
-    ACCESS_LATER, /* too many wrong passwords: not looked at */
+    ACCESS_DENIED,
+    ACCESS_LOCKED_OUT, /* The password was not checked, because of recent wrong passwords. */
 };
-/* `client` tells apart who asks. `header`: the whole Authorization header, from which the other two are. */
-enum access users_check(struct users *users, uint64_t client, const char *header, const char *name, const char *password, uint64_t now_us);
+
+/* Protects a server on loopback against DNS rebinding, where an attacker points his own domain name at
+ * 127.0.0.1. Returns true if the Host header is an IP address, "localhost" or a name below "localhost". Also
+ * returns true if `host` is NULL, because browsers always send the header. */
+bool access_host(const char *host);
+
+/* Parses a password file, whose lines have the form NAME:HASH. Empty lines and lines that begin with '#' are
+ * skipped. Returns 0, or the number of the first line that is malformed or uses a hash method that this host
+ * does not support. For a file without users it returns the number after the last line. */
+unsigned users_read(const char *text, struct users *ret);
+
+/* Authenticates a request. `client` identifies the sender, for the lockout after a wrong password. `header`
+ * is the whole Authorization header, and `name` and `password` are decoded from it; all three may be NULL.
+ * Returns whether access is granted, denied, or blocked by a lockout. */
+enum access_result users_authenticate(struct users *users, uint64_t client, const char *header,
+                                      const char *name, const char *password, uint64_t now_us);
 
 #endif

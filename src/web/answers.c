@@ -1,141 +1,195 @@
-/* Happy path: a request needs an answer (answers_want()), its connection is suspended, the command thread runs the command, and the answer
- * resumes all connections that wait for it. If the daemon hangs, they all share one timeout. */
+/* Implements the cache of HTTP responses.
+ *
+ * A request attaches to the entry for its route, and its connection is suspended. The command thread runs the
+ * command, and the result resumes all connections that wait on that entry. If the daemon hangs, all waiting
+ * requests get the first timeout error, whatever their route, so that they do not wait for one timeout each.
+ */
 
 #include "base/base.h"
 #include <malloc.h>
 
 #include "vipd/client.h"
 #include "web/answers.h"
+#include "web/health.h"
 
-#define KEPT_US 10000000u     /* an answer that nobody wants any more is forgotten after it */
-#define HUNG_US 2000000u      /* a refusal after it: the daemon does not answer */
-#define LARGE_BYTES 262144u   /* the memory of such answers is given back at once */
+#define IDLE_ENTRY_LIFETIME_US 10000000u /* An entry is dropped when no request has used it for this long.   \
+                                          */
+#define DAEMON_HUNG_US 2000000u    /* A command that fails after this long shows that the daemon hangs. */
+#define LARGE_OUTPUT_BYTES 262144u /* After an output of this size, free memory is returned to the kernel.   \
+                                    */
 
-struct answer
+struct cache_entry
 {
+    bool is_allocated;
     struct route route;
-    struct MHD_Response *response; /* NULL: none yet */
-    unsigned status;
-    uint64_t begun_us, used_us;
-    uint64_t wanted_us; /* since when; 0: it is not */
-    int users;
-    struct request *waiting;
-    bool used, watched;
+    struct MHD_Response *response; /* NULL until the first result for this route arrives */
+    unsigned http_status;
+    uint64_t command_started_us; /* start time of the command that produced the response */
+    uint64_t last_used_us;
+    uint64_t scheduled_us; /* time since when the entry needs a new response; 0 if it needs none */
+    int n_requests;        /* number of attached requests */
+    struct http_request *waiters;
+    bool is_watched; /* The results for this route are also passed to the watcher callback. */
 };
 
-struct answers
+struct response_cache
 {
-    struct command_thread *commands;
-    answers_watcher watcher;
-    void *context;
-    struct answer *at_work;
-    uint64_t rest_us; /* the daemon is left alone until then: for as long as the last answer took */
-    struct answer all[ANSWERS_MAX];
+    struct command_thread *command_thread;
+    response_cache_watcher watcher;
+    void *watcher_context;
+    struct cache_entry *running; /* the entry whose command is running, or NULL */
+    /* No command starts before this time. After each command the cache pauses for as long as the command
+     * took, so that web clients use at most half of the daemon's time. */
+    uint64_t paused_until_us;
+    struct cache_entry entries[ANSWERS_MAX];
 };
 
-int answers_open(const char *socket, answers_watcher watcher, void *context, struct answers **ret)
+int response_cache_open(const char *socket, response_cache_watcher watcher, void *context,
+                        struct response_cache **ret)
 {
-    struct answers *answers = calloc(1, sizeof *answers);
-    int r = answers == NULL ? -ENOMEM : command_thread_open(socket, &answers->commands);
+    struct response_cache *cache = calloc(1, sizeof *cache);
 
-    if (r < 0) {
-        free(answers);
-        return r;
+    if (cache == NULL) {
+        return -ENOMEM;
     }
-    answers->watcher = watcher;
-    answers->context = context;
-    *ret = answers;
+    int err = command_thread_open(socket, &cache->command_thread);
+    if (err < 0) {
+        free(cache);
+        return err;
+    }
+    cache->watcher = watcher;
+    cache->watcher_context = context;
+    *ret = cache;
     return 0;
 }
 
-int answers_fd(const struct answers *answers)
+int response_cache_get_fd(const struct response_cache *cache)
 {
-    return command_thread_fd(answers->commands);
+    return command_thread_get_fd(cache->command_thread);
 }
 
-static void forget(struct answer *answer)
+/* Releases the entry's response. Connections that are still sending it hold their own reference to it. */
+static void release_cached_response(struct cache_entry *entry)
 {
-    if (answer->response != NULL) {
-        MHD_destroy_response(answer->response); /* who still receives it has a share of it */
+    if (entry->response != NULL) {
+        MHD_destroy_response(entry->response);
+        entry->response = NULL;
     }
-    *answer = (struct answer){ .used = false };
 }
 
-static struct answer *find(struct answers *answers, const struct route *route)
+static void clear_cache_entry(struct cache_entry *entry)
 {
-    struct answer *unused = NULL;
+    release_cached_response(entry);
+    *entry = (struct cache_entry){.is_allocated = false};
+}
 
-    FOR_FIRST(answer, answers->all, ANSWERS_MAX) {
-        if (answer->used && route_equal(&answer->route, route)) {
-            return answer;
+static bool is_entry_idle(const struct cache_entry *entry)
+{
+    return entry->n_requests == 0 && entry->scheduled_us == 0;
+}
+
+/* Returns a free entry, or else the least recently used idle entry, or else NULL. */
+static struct cache_entry *choose_entry_to_reuse(struct response_cache *cache)
+{
+    struct cache_entry *oldest = NULL;
+
+    FOR_ALL(entry, cache->entries) {
+        if (!is_entry_idle(entry) || entry == cache->running) {
+            continue;
         }
-        if (answer->users == 0 && answer->wanted_us == 0 && answer != answers->at_work &&
-            (unused == NULL || (unused->used && (!answer->used || answer->used_us < unused->used_us)))) {
-            unused = answer;
+        if (!entry->is_allocated) {
+            return entry;
+        }
+        if (oldest == NULL || entry->last_used_us < oldest->last_used_us) {
+            oldest = entry;
         }
     }
-    if (unused != NULL) {
-        forget(unused);
-        unused->route = *route;
-        unused->used = true;
-    }
-    return unused;
+    return oldest;
 }
 
-bool answers_want(struct answers *answers, struct request *request, const struct route *route)
+/* Returns the entry for a route, and allocates one if necessary. Returns NULL if all entries are in use. */
+static struct cache_entry *find_or_allocate_entry(struct response_cache *cache, const struct route *route)
 {
-    struct answer *answer = find(answers, route);
+    FOR_ALL(entry, cache->entries) {
+        if (entry->is_allocated && route_equal(&entry->route, route)) {
+            return entry;
+        }
+    }
+    struct cache_entry *reused = choose_entry_to_reuse(cache);
+    if (reused == NULL) {
+        return NULL;
+    }
+    clear_cache_entry(reused);
+    reused->route = *route;
+    reused->is_allocated = true;
+    return reused;
+}
 
-    if (answer == NULL) {
+static void schedule_entry_refresh(struct cache_entry *entry, uint64_t now_us)
+{
+    if (entry->scheduled_us == 0) {
+        entry->scheduled_us = now_us;
+    }
+}
+
+bool response_cache_attach(struct response_cache *cache, struct http_request *request,
+                           const struct route *route)
+{
+    struct cache_entry *entry = find_or_allocate_entry(cache, route);
+
+    if (entry == NULL) {
         return false;
     }
-    request->answer = answer;
-    answer->users++;
-    answer->used_us = command_now_us();
-    if (answer->response == NULL || answer->begun_us < request->since_us) {
-        answer->wanted_us = answer->wanted_us != 0 ? answer->wanted_us : answer->used_us;
-        request->next = answer->waiting;
-        answer->waiting = request;
-        request->waits = true;
+    request->entry = entry;
+    entry->n_requests++;
+    entry->last_used_us = command_now_us();
+    if (entry->response == NULL || entry->command_started_us < request->not_before_us) {
+        schedule_entry_refresh(entry, entry->last_used_us);
+        request->next_waiter = entry->waiters;
+        entry->waiters = request;
+        request->is_suspended = true;
         MHD_suspend_connection(request->connection);
     }
     return true;
 }
 
-enum MHD_Result answers_queue(struct request *request)
+enum MHD_Result response_cache_queue_response(struct http_request *request)
 {
-    return request->answer->response == NULL ? MHD_NO
-                                             : MHD_queue_response(request->connection, request->answer->status, request->answer->response);
+    if (request->entry->response == NULL) {
+        return MHD_NO;
+    }
+    return MHD_queue_response(request->connection, request->entry->http_status, request->entry->response);
 }
 
-void answers_leave(struct request *request)
+void response_cache_detach(struct http_request *request)
 {
-    if (request->answer != NULL) {
-        request->answer->users--;
-        request->answer = NULL;
+    if (request->entry != NULL) {
+        request->entry->n_requests--;
+        request->entry = NULL;
     }
 }
 
-void answers_watch(struct answers *answers, const struct route *route)
+void response_cache_refresh_watched(struct response_cache *cache, const struct route *route)
 {
-    struct answer *answer = find(answers, route);
+    struct cache_entry *entry = find_or_allocate_entry(cache, route);
 
-    if (answer != NULL && answer != answers->at_work) {
-        answer->watched = true;
-        answer->used_us = command_now_us();
-        answer->wanted_us = answer->wanted_us != 0 ? answer->wanted_us : answer->used_us;
+    if (entry == NULL || entry == cache->running) {
+        return;
     }
+    entry->is_watched = true;
+    entry->last_used_us = command_now_us();
+    schedule_entry_refresh(entry, entry->last_used_us);
 }
 
-static unsigned status_of(const struct asked *asked, const struct route *route)
+static unsigned choose_http_status(const struct command_result *result, const struct route *route)
 {
-    if (streq(route->command, "health") && asked->code != 0) {
+    if (streq(route->command, HEALTH_COMMAND) && result->exit_code != 0) {
         return MHD_HTTP_SERVICE_UNAVAILABLE;
     }
-    if (!asked->refused) {
+    if (!result->is_error) {
         return MHD_HTTP_OK;
     }
-    switch (asked->code) {
+    switch ((enum vipd_code)result->exit_code) {
     case VIPD_USAGE:
         return MHD_HTTP_BAD_REQUEST;
     case VIPD_NOT_FOUND:
@@ -145,121 +199,150 @@ static unsigned status_of(const struct asked *asked, const struct route *route)
         return MHD_HTTP_CONFLICT;
     case VIPD_TIMEOUT:
         return MHD_HTTP_GATEWAY_TIMEOUT;
-    default:
-        return MHD_HTTP_SERVICE_UNAVAILABLE;
+    case VIPD_DONE:
+    case VIPD_FAILED:
+    case VIPD_NO_QUORUM:
+        break;
     }
+    return MHD_HTTP_SERVICE_UNAVAILABLE;
 }
 
-static struct MHD_Response *response_of(const struct asked *asked, const struct route *route)
+/* Creates an HTTP response from a command's output, and takes ownership of `body`. Returns NULL if there is
+ * no memory. */
+static struct MHD_Response *create_command_response(char *body, size_t len, const struct route *route)
 {
-    bool text = streq(route->options, ROUTE_TEXT);
-    struct MHD_Response *response = MHD_create_response_from_buffer(asked->len, asked->text, MHD_RESPMEM_MUST_FREE);
+    bool is_plain_text = streq(route->options, ROUTE_PLAIN_TEXT);
+    struct MHD_Response *response = MHD_create_response_from_buffer(len, body, MHD_RESPMEM_MUST_FREE);
 
     if (response == NULL) {
-        free(asked->text);
+        free(body);
         return NULL;
     }
+    /* Adding a header fails only for lack of memory, and the response is then sent without that header. */
     (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
-                                  text ? "text/plain; version=0.0.4; charset=utf-8" : "application/json");
+                                  is_plain_text ? "text/plain; version=0.0.4; charset=utf-8"
+                                                : "application/json");
     (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
     (void)MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
     return response;
 }
 
-/* Those that the answer is good for go on. */
-static void resume(struct answer *answer, bool all)
+/* Resumes the waiting requests for which the entry's response is fresh enough, or all of them with
+ * resume_all. */
+static void resume_waiting_requests(struct cache_entry *entry, bool resume_all)
 {
-    struct request **at = &answer->waiting;
+    struct http_request **link = &entry->waiters;
 
-    while (*at != NULL) {
-        struct request *request = *at;
-        if (all || request->since_us <= answer->begun_us) {
-            *at = request->next;
-            request->waits = false;
+    while (*link != NULL) {
+        struct http_request *request = *link;
+        if (resume_all || request->not_before_us <= entry->command_started_us) {
+            *link = request->next_waiter;
+            request->is_suspended = false;
             MHD_resume_connection(request->connection);
         } else {
-            at = &request->next;
+            link = &request->next_waiter;
         }
     }
-    answer->wanted_us = answer->waiting != NULL ? answer->wanted_us : 0;
-}
-
-/* The refusal for those as well who wait for something else of a daemon that does not answer. */
-static void share(struct answers *answers, const struct answer *refusal, const struct asked *asked)
-{
-    FOR_FIRST(answer, answers->all, ANSWERS_MAX) {
-        char *text = answer != refusal && answer->waiting != NULL ? strndup(asked->text, asked->len) : NULL;
-        struct asked copy = *asked;
-        copy.text = text;
-        struct MHD_Response *response = text == NULL ? NULL : response_of(&copy, &answer->route);
-        if (response != NULL) {
-            if (answer->response != NULL) {
-                MHD_destroy_response(answer->response);
-            }
-            answer->response = response;
-            answer->status = status_of(asked, &answer->route);
-            answer->begun_us = 0;
-            resume(answer, true);
-        }
+    if (entry->waiters == NULL) {
+        entry->scheduled_us = 0;
     }
 }
 
-void answers_take(struct answers *answers)
+/* Sends the error of a command that timed out to the requests that wait for all other routes. */
+static void fail_other_waiting_requests(struct response_cache *cache, const struct cache_entry *failed,
+                                        const struct command_result *error)
 {
-    struct answer *answer = answers->at_work;
-    struct asked asked;
+    FOR_ALL(entry, cache->entries) {
+        if (entry == failed || entry->waiters == NULL) {
+            continue;
+        }
+        char *body = strndup(error->output, error->output_len);
+        if (body == NULL) {
+            continue;
+        }
+        struct MHD_Response *response = create_command_response(body, error->output_len, &entry->route);
+        if (response == NULL) {
+            continue;
+        }
+        release_cached_response(entry);
+        entry->response = response;
+        entry->http_status = choose_http_status(error, &entry->route);
+        entry->command_started_us = 0; /* Later requests must not reuse this error. */
+        resume_waiting_requests(entry, true);
+    }
+}
 
-    if (answer == NULL || !command_thread_take(answers->commands, &asked)) {
+void response_cache_collect_result(struct response_cache *cache)
+{
+    struct cache_entry *entry = cache->running;
+    struct command_result result;
+
+    if (entry == NULL) {
         return;
     }
-    answers->at_work = NULL;
-    uint64_t took_us = asked.ended_us - asked.begun_us;
-    answers->rest_us = asked.ended_us + took_us;
-    if (answer->watched) {
-        answers->watcher(answers->context, &asked);
+    if (!command_thread_collect_result(cache->command_thread, &result)) {
+        return;
     }
-    answer->status = status_of(&asked, &answer->route);
-    if (asked.refused && took_us >= HUNG_US && asked.text != NULL) {
-        share(answers, answer, &asked);
-        answers->rest_us = asked.ended_us;
+    cache->running = NULL;
+    uint64_t duration_us = result.finished_us - result.started_us;
+    cache->paused_until_us = result.finished_us + duration_us;
+    if (entry->is_watched) {
+        cache->watcher(cache->watcher_context, &result);
     }
-    if (answer->response != NULL) {
-        MHD_destroy_response(answer->response);
+    entry->http_status = choose_http_status(&result, &entry->route);
+    if (result.is_error && duration_us >= DAEMON_HUNG_US && result.output != NULL) {
+        fail_other_waiting_requests(cache, entry, &result);
+        cache->paused_until_us = result.finished_us;
     }
-    answer->response = asked.text == NULL ? NULL : response_of(&asked, &answer->route);
-    answer->begun_us = asked.begun_us;
-    resume(answer, answer->response == NULL);
-    if (asked.len >= LARGE_BYTES) {
+    release_cached_response(entry);
+    if (result.output != NULL) {
+        entry->response = create_command_response(result.output, result.output_len, &entry->route);
+    }
+    entry->command_started_us = result.started_us;
+    resume_waiting_requests(entry, entry->response == NULL);
+    if (result.output_len >= LARGE_OUTPUT_BYTES) {
         malloc_trim(0);
     }
 }
 
-static struct answer *next_wanted(struct answers *answers, uint64_t now_us)
+static void drop_expired_entries(struct response_cache *cache, uint64_t now_us)
 {
-    struct answer *next = NULL;
-
-    FOR_FIRST(answer, answers->all, ANSWERS_MAX) {
-        if (answer->wanted_us != 0 && (next == NULL || answer->wanted_us < next->wanted_us)) {
-            next = answer;
-        } else if (answer->used && answer->users == 0 && answer->wanted_us == 0 && answer->used_us + KEPT_US < now_us) {
-            forget(answer);
+    FOR_ALL(entry, cache->entries) {
+        if (entry->is_allocated && is_entry_idle(entry) &&
+            entry->last_used_us + IDLE_ENTRY_LIFETIME_US < now_us) {
+            clear_cache_entry(entry);
         }
     }
-    return next;
 }
 
-int answers_ask(struct answers *answers)
+static struct cache_entry *find_longest_waiting_entry(struct response_cache *cache)
+{
+    struct cache_entry *longest = NULL;
+
+    FOR_ALL(entry, cache->entries) {
+        if (entry->scheduled_us != 0 && (longest == NULL || entry->scheduled_us < longest->scheduled_us)) {
+            longest = entry;
+        }
+    }
+    return longest;
+}
+
+int response_cache_start_next_command(struct response_cache *cache)
 {
     uint64_t now_us = command_now_us();
-    struct answer *next = answers->at_work != NULL ? NULL : next_wanted(answers, now_us);
 
+    if (cache->running != NULL) {
+        return -1;
+    }
+    drop_expired_entries(cache, now_us);
+    struct cache_entry *next = find_longest_waiting_entry(cache);
     if (next == NULL) {
         return -1;
     }
-    if (now_us < answers->rest_us) {
-        return (int)((answers->rest_us - now_us) / 1000) + 1;
+    if (now_us < cache->paused_until_us) {
+        return (int)((cache->paused_until_us - now_us) / 1000) + 1;
     }
-    answers->at_work = next;
-    command_thread_ask(answers->commands, &next->route);
+    cache->running = next;
+    command_thread_submit_command(cache->command_thread, &next->route);
     return -1;
 }

@@ -1,42 +1,63 @@
 #ifndef VIPD_WEB_ANSWERS_H
 #define VIPD_WEB_ANSWERS_H
 
-/* Clients that request the same at the same time share one answer, and so one request to the daemon. */
+/* A cache of HTTP responses, with one entry per route. Clients that request the same route at the same time
+ * share one response, and so cause only one request to the daemon. All functions run on the server's thread.
+ */
 
 #include <microhttpd.h>
 
 #include "web/command_thread.h"
 
-#define ANSWERS_MAX 64 /* different questions at a time */
+#define ANSWERS_MAX 64 /* number of different routes that the cache holds at a time */
 
-struct answer;
-struct answers;
+struct cache_entry;
+struct response_cache;
 
-/* One HTTP request that asks. */
-struct request
+/* An HTTP request whose response is the output of a vipctl command. */
+struct http_request
 {
     struct MHD_Connection *connection;
-    struct answer *answer;
-    uint64_t since_us; /* an answer is good that was begun then or later */
-    bool waits;        /* its connection is suspended */
-    struct request *next;
+    struct cache_entry *entry; /* NULL until response_cache_attach() succeeds */
+    uint64_t
+        not_before_us; /* The request accepts the output of a command that started at this time or later. */
+    bool is_suspended; /* The connection is suspended until a fresh response is ready. */
+    struct http_request *next_waiter;
 };
 
-/* Called with each answer to the watched route, before those who wait for it. */
-typedef void (*answers_watcher)(void *context, const struct asked *asked);
+/* This callback receives each result for a watched route, before the requests that wait for the result are
+ * resumed. */
+typedef void (*response_cache_watcher)(void *context, const struct command_result *result);
 
-int answers_open(const char *socket, answers_watcher watcher, void *context, struct answers **ret);
-int answers_fd(const struct answers *answers);
-/* False: too many different things are asked. Otherwise request->answer is set, and its connection suspended if it waits. */
-bool answers_want(struct answers *answers, struct request *request, const struct route *route);
-/* When request->waits is false. */
-enum MHD_Result answers_queue(struct request *request);
-void answers_leave(struct request *request); /* it is over */
-/* Asks for the watched route, unless that is being done. */
-void answers_watch(struct answers *answers, const struct route *route);
-/* Takes what was answered, if anything was: connections are resumed, which MHD_run() has to be told before anybody waits. */
-void answers_take(struct answers *answers);
-/* Asks the next. In how many ms it wants to be called again at the latest; -1: only when there is an answer. */
-int answers_ask(struct answers *answers);
+/* Creates the cache, and starts the command thread that connects to the daemon at `socket`. Returns 0 or a
+ * negative errno. The cache lives until the process exits. */
+int response_cache_open(const char *socket, response_cache_watcher watcher, void *context,
+                        struct response_cache **ret);
+
+/* Returns a descriptor that becomes readable when response_cache_collect_result() has a result to collect. */
+int response_cache_get_fd(const struct response_cache *cache);
+
+/* Attaches a request to the cache entry for its route. If the entry has no fresh response, this schedules the
+ * command and suspends the connection. Returns false if all entries are in use for other routes. */
+bool response_cache_attach(struct response_cache *cache, struct http_request *request,
+                           const struct route *route);
+
+/* Queues the cached response on the connection of an attached request that is not suspended. Returns MHD_NO
+ * if there is no response, or if it cannot be queued. */
+enum MHD_Result response_cache_queue_response(struct http_request *request);
+
+/* Detaches a finished request from its cache entry, if it has one. */
+void response_cache_detach(struct http_request *request);
+
+/* Schedules the command for `route`, unless that command is running, and marks the route as watched. */
+void response_cache_refresh_watched(struct response_cache *cache, const struct route *route);
+
+/* Stores the result of the command thread, if one is ready, and resumes the connections that wait for it. The
+ * caller must call MHD_run() before it sleeps, so that those connections are served. */
+void response_cache_collect_result(struct response_cache *cache);
+
+/* Starts the command that has waited longest, if the command thread is free. Returns the milliseconds after
+ * which it must be called again, or -1 if there is no such deadline. */
+int response_cache_start_next_command(struct response_cache *cache);
 
 #endif

@@ -1,3 +1,8 @@
+/* Computes the fingerprint of the cluster's status.
+ *
+ * Times change even when the cluster does not. They appear as the values of JSON keys that end with "_ms", and as digits
+ * in messages such as "not heard for 5s". The hash skips both, and it stops at the key "counters". */
+
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdbool.h>
@@ -7,31 +12,35 @@
 #include "base/fnv.h"
 #include "web/fingerprint.h"
 
-/* Times go on by themselves, as members whose name ends with _ms and in sentences ("not heard for 5s"): their digits do not count, and neither do
- * the counters at the end. */
+#define COUNTERS_KEY "\"counters\": "
+#define TIME_KEY_SUFFIX "_ms\": "
+
 void fingerprint_of(const char *status, char ret[FINGERPRINT_SIZE])
 {
-    static const char counters[] = "\"counters\": ", time[] = "_ms\": ";
     uint64_t hash = FNV64_OFFSET_BASIS;
-    bool quoted = false, sentence = false;
+    bool in_string = false;
+    bool in_message = false; /* The current JSON string has contained a space, so it is a message and not a name. */
 
     for (const char *at = status; *at != '\0'; at++) {
-        if (!quoted && strncmp(at, counters, sizeof counters - 1) == 0) {
+        if (!in_string && strncmp(at, COUNTERS_KEY, strlen(COUNTERS_KEY)) == 0) {
             break;
         }
         if (*at == '"' && (at == status || at[-1] != '\\')) {
-            quoted = !quoted;
-            sentence = false;
+            in_string = !in_string;
+            in_message = false;
         }
-        sentence = sentence || (quoted && *at == ' ');
-        if (sentence && isdigit((unsigned char)*at)) {
+        if (in_string && *at == ' ') {
+            in_message = true;
+        }
+        if (in_message && isdigit((unsigned char)*at)) {
             continue;
         }
         hash = fnv64_update(hash, at, 1);
-        if (quoted && strncmp(at, time, sizeof time - 1) == 0) {
-            at += sizeof time - 2; /* to the blank */
-            at += strspn(at + 1, "0123456789");
-            quoted = false;
+        if (in_string && strncmp(at, TIME_KEY_SUFFIX, strlen(TIME_KEY_SUFFIX)) == 0) {
+            /* This skips the rest of the key and its value, and leaves `at` on the last byte that is skipped. */
+            const char *value = at + strlen(TIME_KEY_SUFFIX);
+            at = value + strspn(value, "0123456789") - 1;
+            in_string = false;
         }
     }
     snprintf(ret, FINGERPRINT_SIZE, "%016jx", hash);

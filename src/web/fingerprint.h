@@ -1,11 +1,13 @@
 #ifndef VIPD_WEB_FINGERPRINT_H
 #define VIPD_WEB_FINGERPRINT_H
 
-/* A hash of a status without the values that always change, to see whether two of them differ. */
+/* A fingerprint is a hash of the cluster's status that ignores the values that change all the time. The web
+ * page reloads its other data only when the fingerprint changes. */
 
-#define FINGERPRINT_SIZE 17
+#define FINGERPRINT_SIZE 17 /* 16 hexadecimal digits and a NUL */
 
-/* `status`: the JSON of `vipctl status`. Times, and the counters at its end, do not count. */
+/* Computes the fingerprint of `status`, which is the JSON output of `vipctl status`. Times, and the counters
+ * at the end of the output, do not affect the fingerprint. */
 void fingerprint_of(const char *status, char ret[FINGERPRINT_SIZE]);
 
 #endif

@@ -1,44 +1,58 @@
+/* Derives the response of /healthz from the findings of `vipctl doctor`. */
 
 #include "web/health.h"
 
-/* Findings that mean that VIPs are not held, or may soon not be, or that this node serves no clients. Others, such as a drained node, different
- * versions or a lost standby, are only in `vipctl doctor`. */
-static const char *const grave[] = { "founding", "quorum", "leader", "address", "disk", "held", "foreign" };
+/* If one of these doctor checks fails, VIPs are not held or are at risk, or this node serves no clients.
+ * Other findings, such as a drained node, mixed versions or a lost standby, do not affect /healthz. */
+static const char *const CRITICAL_CHECKS[] = {"founding", "quorum", "leader", "address",
+                                              "disk",     "held",   "foreign"};
 
-/* The first finding of `vipctl doctor` that is grave, and not another node's; NULL: none is. */
-static const struct vipd_value *find_grave(const struct vipd_value *result)
+static bool is_critical_doctor_check(const char *check)
 {
-    const char *self = get_text(result, "node");
-
-    FOR_EACH (row, vipd_get(result, "rows")) {
-        const char *check = get_text(row, "check");
-        if (!streq(vipd_text(vipd_get(row, "node"), self), self)) {
-            continue;
+    FOR_ALL(critical, CRITICAL_CHECKS) {
+        if (streq(*critical, check)) {
+            return true;
         }
-        for (size_t i = 0; i < LENGTH(grave) && !vipd_bool(vipd_get(row, "ok"), true); i++) {
-            if (streq(grave[i], check)) {
-                return row;
-            }
+    }
+    return false;
+}
+
+/* Returns the first failed critical check that concerns this node or the whole cluster, or NULL if there is
+ * none. */
+static const struct vipd_value *find_critical_finding(const struct vipd_value *doctor_result)
+{
+    const char *local_node = get_text(doctor_result, "node");
+
+    FOR_EACH(finding, vipd_get(doctor_result, "rows")) {
+        bool concerns_other_node = !streq(get_text_or(finding, "node", local_node), local_node);
+        bool is_ok = vipd_bool(vipd_get(finding, "ok"), true);
+        if (!concerns_other_node && !is_ok && is_critical_doctor_check(get_text(finding, "check"))) {
+            return finding;
         }
     }
     return NULL;
 }
 
-int health_run(struct cli *cli)
+int health_print_summary(struct cli *cli)
 {
-    char said[TEXT_SIZE] = "the daemon does not answer", clean[1024];
+    char error[TEXT_SIZE] = "the daemon does not answer";
     AUTO_REPLY struct vipd_reply *reply = NULL;
 
+    /* An error is captured instead of printed, because the response must be one line of plain text. */
     cli->quiet = true;
-    cli->said = said;
-    int r = cli_call(cli, "doctor", NULL, &reply);
+    cli->said = error;
+    int err = cli_call(cli, "doctor", NULL, &reply);
     cli->quiet = false;
     cli->said = NULL;
-    if (r != 0) {
-        say(cli, "%s\n", said);
+    if (err != 0) {
+        say(cli, "%s\n", error);
         return VIPD_FAILED;
     }
-    const struct vipd_value *row = find_grave(vipd_reply_result(reply));
-    say(cli, "%s\n", row == NULL ? "ok" : text_clean(vipd_text(vipd_get(row, "text"), "?"), clean, sizeof clean));
-    return row == NULL ? 0 : VIPD_FAILED;
+    const struct vipd_value *finding = find_critical_finding(vipd_reply_result(reply));
+    if (finding != NULL) {
+        say(cli, "%s\n", CLEAN(get_text_or(finding, "text", "?")));
+        return VIPD_FAILED;
+    }
+    say(cli, "ok\n");
+    return 0;
 }

@@ -1,12 +1,14 @@
 #ifndef VIPD_WEB_HEALTH_H
 #define VIPD_WEB_HEALTH_H
 
-/* /healthz: one line, "ok", or the reason why a monitor or load balancer should act. */
+/* The endpoint /healthz, which monitors and load balancers poll. */
 
 #include "cli/cli.h"
 
-#define HEALTH_COMMAND "health"
+#define HEALTH_COMMAND "health" /* the command name in the route of /healthz; vipctl has no such command */
 
-int health_run(struct cli *cli); /* 0, or VIPD_FAILED */
+/* Prints one line to cli->out: "ok", or the reason why this node is unhealthy. Returns 0 if the node is
+ * healthy, and VIPD_FAILED otherwise. Runs on the command thread. */
+int health_print_summary(struct cli *cli);
 
 #endif

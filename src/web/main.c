@@ -1,9 +1,10 @@
-/* vipd-web, which `vipctl web` executes: a separate program, so that vipctl needs no libraries for a web server and TLS. */
+/* The main function of vipd-web, which `vipctl web` executes. It is a separate program so that vipctl does
+ * not depend on the libraries for HTTP and TLS. */
 
 #include <getopt.h>
+#include <netinet/in.h>
 #include <signal.h>
 #include <sys/socket.h>
-#include <netinet/in.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
@@ -15,131 +16,200 @@
 #include "web/server.h"
 
 #define PEM_BYTES_MAX 262144
+#define LISTEN_BACKLOG 64
 
-static int fail(int code, const char *error, const char *hint)
+/* Prints an error and a hint in the format of vipctl. `hint` may be NULL. Returns `code`. */
+static int print_startup_error(enum vipd_code code, const char *error, const char *hint)
 {
-    struct cli cli = { .format = FORMAT_TABLE };
+    struct cli cli = {.format = FORMAT_TABLE};
 
-    return complain(&cli, (enum vipd_code)code, hint, "%s", error);
+    return complain(&cli, code, hint, "%s", error);
 }
 
-/* All of a file; NULL, after the complaint. */
-static char *read_file(const char *path, size_t max)
+static void report_unusable_file(const char *path, const char *reason)
 {
-    int r = 0;
-    char *text = file_text(path, max, NULL, &r);
+    (void)print_startup_error(VIPD_FAILED, PHRASE("%.400s: %s", path, reason),
+                              "vipctl web --help says what it is for");
+}
 
-    if (text != NULL && text[0] != '\0') {
-        return text;
+/* Reads a whole file that must not be empty. Returns its text, which the caller frees, or NULL after printing
+ * an error. */
+static char *read_nonempty_file(const char *path, size_t max_bytes)
+{
+    int err = 0;
+    char *text = file_text(path, max_bytes, NULL, &err);
+
+    if (text == NULL) {
+        report_unusable_file(path, err == -EFBIG ? "it is too long" : file_error(-err));
+        return NULL;
     }
-    (void)fail(VIPD_FAILED, PHRASE("%.400s: %s", path, text != NULL ? "it is empty" : r == -EFBIG ? "it is too long" : file_error(-r)), "vipctl web --help says what it is for");
-    free(text);
-    return NULL;
+    if (text[0] == '\0') {
+        report_unusable_file(path, "it is empty");
+        free(text);
+        return NULL;
+    }
+    return text;
 }
 
-static int open_listener(const struct endpoint *listen_at, int *ret)
+/* Opens a non-blocking TCP socket that listens on the endpoint. Returns 0 or a negative errno. */
+static int open_listening_socket(const struct endpoint *endpoint, int *ret_fd)
 {
-    struct sockaddr_storage at;
-    socklen_t len = sockaddr_from(listen_at, &at);
-    const int on = 1, off = 0;
-    AUTO_CLOSE int fd = socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    struct sockaddr_storage address;
+    socklen_t len = sockaddr_from(endpoint, &address);
+    const int on = 1;
+    const int off = 0;
+    AUTO_CLOSE int fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
     if (fd < 0) {
         return -errno;
     }
+    /* The server works without these options, and an IPv4 socket always rejects IPV6_V6ONLY. */
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off); /* which one of IPv4 refuses */
-    if (bind(fd, (const struct sockaddr *)&at, len) < 0 || listen(fd, 64) < 0) {
+    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    if (bind(fd, (const struct sockaddr *)&address, len) < 0) {
         return -errno;
     }
-    *ret = fd_take(&fd);
+    if (listen(fd, LISTEN_BACKLOG) < 0) {
+        return -errno;
+    }
+    *ret_fd = fd_take(&fd);
     return 0;
 }
 
-static int listen_there(const struct settings *settings, int *ret)
+/* Prints why the server cannot listen on the endpoint; `err` is a negative errno. Returns the exit code. */
+static int report_listen_error(const struct endpoint *endpoint, int err)
 {
-    int r = open_listener(&settings->listen, ret);
+    const char *reason = strerror(-err);
+    const char *hint = NULL;
 
-    if (r == 0) {
-        return 0;
+    if (err == -EADDRINUSE) {
+        reason = "another program does";
+        hint = "stop it, or take another port: --listen 127.0.0.1:7481";
+    } else if (err == -EADDRNOTAVAIL) {
+        reason = "this host does not have the address";
+        hint = "ip address shows what it has";
+    } else if (err == -EACCES) {
+        hint = "ports below 1024 are root's: take a higher one";
     }
-    return fail(VIPD_FAILED, PHRASE("cannot listen at %s: %s", ENDPOINT_TEXT(&settings->listen),
-             r == -EADDRINUSE ? "another program does" : r == -EADDRNOTAVAIL ? "this host does not have the address" : strerror(-r)),
-                r == -EADDRINUSE      ? "stop it, or take another port: --listen 127.0.0.1:7481"
-                : r == -EADDRNOTAVAIL ? "ip address shows what it has"
-                : r == -EACCES        ? "ports below 1024 are root's: take a higher one"
-                                      : NULL);
+    return print_startup_error(VIPD_FAILED,
+                               PHRASE("cannot listen at %s: %s", ENDPOINT_TEXT(endpoint), reason), hint);
 }
 
-static int read_users(const char *path, struct users **ret)
+/* Reads the password file. *ret points to static memory. Returns 0, or an exit code after printing the error.
+ */
+static int load_password_file(const char *path, struct users **ret)
 {
     static struct users users;
-    char *text = read_file(path, PASSWORDS_BYTES_MAX);
+    char *text = read_nonempty_file(path, PASSWORDS_BYTES_MAX);
 
     if (text == NULL) {
         return VIPD_FAILED;
     }
-    unsigned line = users_read(text, &users);
+    unsigned bad_line = users_read(text, &users);
     free(text);
-    if (line != 0) {
-        return fail(VIPD_USAGE, PHRASE("%.400s:%u: expected NAME:HASH, with a hash that this host can check", path, line), "htpasswd -nB NAME (apache2-utils) makes such a line; so does mkpasswd (whois) behind NAME:");
+    if (bad_line != 0) {
+        return print_startup_error(
+            VIPD_USAGE,
+            PHRASE("%.400s:%u: expected NAME:HASH, with a hash that this host can check", path, bad_line),
+            "htpasswd -nB NAME (apache2-utils) makes such a line; so does mkpasswd (whois) behind NAME:");
     }
     *ret = &users;
     return 0;
 }
 
-static int serve(const struct settings *settings)
+/* Does everything that may need root: reads the password file, the certificate and the key, and opens the
+ * port. Returns 0, or an exit code after printing the error. */
+static int acquire_server_resources(const struct web_settings *settings, struct server_resources *resources)
 {
-    struct served served = { .settings = settings };
-    struct settings_fault fault;
-    char where[ENDPOINT_TEXT_MAX];
-    int r = settings_allow(settings, &fault) ? 0 : fail(VIPD_UNSAFE, fault.error, fault.hint);
+    if (settings->passwords != NULL) {
+        int err = load_password_file(settings->passwords, &resources->users);
+        if (err != 0) {
+            return err;
+        }
+    }
+    if (settings->certificate != NULL) {
+        resources->certificate_pem = read_nonempty_file(settings->certificate, PEM_BYTES_MAX);
+        if (resources->certificate_pem == NULL) {
+            return VIPD_FAILED;
+        }
+        resources->key_pem = read_nonempty_file(settings->key, PEM_BYTES_MAX);
+        if (resources->key_pem == NULL) {
+            return VIPD_FAILED;
+        }
+    }
+    int err = open_listening_socket(&settings->listen, &resources->listen_fd);
+    if (err < 0) {
+        return report_listen_error(&settings->listen, err);
+    }
+    return 0;
+}
 
-    r = r != 0 || settings->passwords == NULL ? r : read_users(settings->passwords, &served.users);
-    if (r == 0 && settings->certificate != NULL) {
-        served.certificate = read_file(settings->certificate, PEM_BYTES_MAX);
-        served.key = served.certificate == NULL ? NULL : read_file(settings->key, PEM_BYTES_MAX);
-        r = served.key == NULL ? VIPD_FAILED : 0;
+/* Sets up the server, drops privileges and serves requests. It returns only after an error, with the exit
+ * code. */
+static int start_web_server(const struct web_settings *settings)
+{
+    struct server_resources resources = {.settings = settings};
+    struct settings_error settings_error;
+
+    if (!settings_validate(settings, &settings_error)) {
+        return print_startup_error(VIPD_UNSAFE, settings_error.error, settings_error.hint);
     }
-    r = r != 0 ? r : listen_there(settings, &served.fd);
-    if (r != 0) {
-        return r;
+    int err = acquire_server_resources(settings, &resources);
+    if (err != 0) {
+        return err;
     }
-    int dropped = rights_drop(settings->socket);
-    if (dropped < 0) {
-        return fail(VIPD_FAILED, strerror(-dropped), "it could not give up its rights: start it as a user of the group vipd");
+    err = rights_drop_privileges(settings->socket);
+    if (err < 0) {
+        return print_startup_error(VIPD_FAILED, strerror(-err),
+                                   "it could not give up its rights: start it as a user of the group vipd");
     }
-    if (dropped > 0) {
-        fputs("vipctl: the page runs as root, because no other user reaches the daemon's socket in its folder\n"
-              "        chmod a+x on that folder lets it run as nobody\n", stderr);
+    if (err == RIGHTS_STILL_ROOT) {
+        fputs(
+            "vipctl: the page runs as root, because no other user reaches the daemon's socket in its folder\n"
+            "        chmod a+x on that folder lets it run as nobody\n",
+            stderr);
     }
-    printf("http%s://%s/ shows the cluster; Ctrl-C ends it\n", served.certificate != NULL ? "s" : "", endpoint_format(&settings->listen, where));
+    bool uses_tls = resources.certificate_pem != NULL;
+    printf("http%s://%s/ shows the cluster; Ctrl-C ends it\n", uses_tls ? "s" : "",
+           ENDPOINT_TEXT(&settings->listen));
     fflush(stdout);
-    int complaints = dup(STDERR_FILENO);
-    r = server_run(&served);
-    (void)dprintf(complaints, "vipctl: %s\n", r == -EINVAL && served.certificate != NULL ? "the certificate and its key cannot be used: they have to be PEM files of each other"
-                                                                                        : strerror(-r));
+
+    /* The command thread redirects the stream `stderr`, so the final error is written to a descriptor. */
+    int error_fd = dup(STDERR_FILENO);
+    err = server_run(&resources);
+    const char *reason =
+        err == -EINVAL && uses_tls
+            ? "the certificate and its key cannot be used: they have to be PEM files of each other"
+            : strerror(-err);
+    (void)dprintf(error_fd, "vipctl: %s\n", reason);
     return VIPD_FAILED;
 }
 
 int main(int argc, char **argv)
 {
-    static const struct option options[] = {
-        { "socket", required_argument, NULL, 's' },      { "listen", required_argument, NULL, 'l' }, { "certificate", required_argument, NULL, 'c' },
-        { "key", required_argument, NULL, 'k' },         { "passwords", required_argument, NULL, 'p' }, { "behind-proxy", no_argument, NULL, 'b' },
-        { NULL, 0, NULL, 0 },
+    static const struct option OPTIONS[] = {
+        {"socket", required_argument, NULL, 's'},
+        {"listen", required_argument, NULL, 'l'},
+        {"certificate", required_argument, NULL, 'c'},
+        {"key", required_argument, NULL, 'k'},
+        {"passwords", required_argument, NULL, 'p'},
+        {"behind-proxy", no_argument, NULL, 'b'},
+        {NULL, 0, NULL, 0},
     };
-    struct settings settings = { .socket = NULL };
-    const char *at = SETTINGS_LISTEN;
-    int option;
+    struct web_settings settings = {.socket = NULL};
+    const char *listen_address = SETTINGS_DEFAULT_LISTEN;
 
-    while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
+    for (;;) {
+        int option = getopt_long(argc, argv, "", OPTIONS, NULL);
+        if (option == -1) {
+            break;
+        }
         switch (option) {
         case 's':
             settings.socket = optarg;
             break;
         case 'l':
-            at = optarg;
+            listen_address = optarg;
             break;
         case 'c':
             settings.certificate = optarg;
@@ -157,10 +227,12 @@ int main(int argc, char **argv)
             return VIPD_USAGE;
         }
     }
-    if (!settings_listen(at, &settings.listen)) {
-        return fail(VIPD_USAGE, PHRASE("\"%.400s\" is no address to listen at", at), "ADDRESS:PORT, as in 127.0.0.1:7480 or [::1]:7480");
+    if (!settings_listen(listen_address, &settings.listen)) {
+        return print_startup_error(VIPD_USAGE,
+                                   PHRASE("\"%.400s\" is no address to listen at", listen_address),
+                                   "ADDRESS:PORT, as in 127.0.0.1:7480 or [::1]:7480");
     }
     commands_prepare();
     (void)signal(SIGPIPE, SIG_IGN);
-    return serve(&settings);
+    return start_web_server(&settings);
 }

@@ -1,4 +1,5 @@
-# The page as C: page/page.html with its style and its scripts in it, and their hashes, by which browsers let these alone run.
+# Generates page_html.h: page/page.html as a C string, with the style sheet and the scripts inlined. The header also has their
+# SHA-256 hashes, with which the Content-Security-Policy permits only this style sheet and this script.
 set(page_files page/page.html page/page.css page/text.js page/live.js page/overview.js page/vips.js page/events.js page/detail.js page/start.js)
 set(page_script "\n")
 foreach(file ${page_files})

@@ -1,14 +1,19 @@
 #ifndef VIPD_WEB_PAGE_H
 #define VIPD_WEB_PAGE_H
 
-/* The page: HTML with its style and script, made of page.html, page.css and page.js by the build. */
+/* The web page as one HTML document. The build (page.cmake) inlines the style sheet and the scripts of page/
+ * into it. */
 
 #include <stddef.h>
 
 extern const char page_html[];
 extern const size_t page_html_len;
-/* Content-Security-Policy: nothing but that very style and script, and this server. */
+
+/* Returns the page's Content-Security-Policy, as a static string. The policy permits only the inlined style
+ * sheet and script, and connections to this server. */
 const char *page_policy(void);
-const char *page_tag(void); /* another one for another page */
+
+/* Returns the page's ETag, as a static string. The ETag changes whenever the content of the page changes. */
+const char *page_tag(void);
 
 #endif

@@ -1,3 +1,5 @@
+/* Drops the privileges of a web server that root has started. */
+
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -11,37 +13,54 @@
 #include "vipd/client.h"
 #include "web/rights.h"
 
-#define NOBODY 65534
-#define GROUP "vipd"
+#define NOBODY_ID 65534 /* the user id and the group id of nobody */
+#define CONTROL_GROUP_NAME "vipd"
 
-/* Whose group the socket is, or will be. */
-static gid_t group_of(const char *socket)
+/* Returns the group that owns the daemon's socket. If the socket does not exist yet, it returns the expected
+ * group. */
+static gid_t get_socket_group(const char *socket)
 {
     struct stat status;
-    const struct group *group;
 
     if (stat(socket, &status) == 0) {
         return status.st_gid;
     }
-    group = getgrnam(GROUP);
-    return group != NULL ? group->gr_gid : NOBODY;
+    const struct group *group = getgrnam(CONTROL_GROUP_NAME);
+    return group != NULL ? group->gr_gid : NOBODY_ID;
 }
 
-/* Whether that user may use the socket; when it is not there, whether he would find it. */
-static bool reaches(const char *socket, gid_t group)
+static bool set_effective_ids_to_nobody(gid_t group)
 {
-    bool reached = false;
-
-    if (setegid(group) == 0 && seteuid(NOBODY) == 0) {
-        reached = faccessat(AT_FDCWD, socket, R_OK | W_OK, AT_EACCESS) == 0 || errno == ENOENT;
+    if (setegid(group) != 0) {
+        return false;
     }
-    return seteuid(0) == 0 && setegid(0) == 0 && reached;
+    return seteuid(NOBODY_ID) == 0;
 }
 
-int rights_drop(const char *socket)
+/* Returns whether the user nobody, as a member of `group`, may use the socket. If the socket does not exist
+ * yet, it is enough that the user may search its directory. The test switches the effective ids temporarily.
+ */
+static bool is_socket_accessible_unprivileged(const char *socket, gid_t group)
 {
-    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = { { 0 } };
+    bool is_accessible = false;
+
+    if (set_effective_ids_to_nobody(group)) {
+        is_accessible = faccessat(AT_FDCWD, socket, R_OK | W_OK, AT_EACCESS) == 0 || errno == ENOENT;
+    }
+    if (seteuid(0) != 0) {
+        return false;
+    }
+    if (setegid(0) != 0) {
+        return false;
+    }
+    return is_accessible;
+}
+
+int rights_drop_privileges(const char *socket)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct no_capabilities[_LINUX_CAPABILITY_U32S_3] = {{0}};
+    const char *path = socket != NULL ? socket : VIPD_SOCKET_DEFAULT;
 
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) {
         return -errno;
@@ -49,14 +68,23 @@ int rights_drop(const char *socket)
     if (geteuid() != 0) {
         return 0;
     }
-    socket = socket != NULL ? socket : VIPD_SOCKET_DEFAULT;
-    gid_t group = group_of(socket);
+    gid_t group = get_socket_group(path);
     if (setgroups(0, NULL) < 0) {
         return -errno;
     }
-    bool reached = group != 0 && reaches(socket, group); /* root's group: the daemon's control group does not exist */
-    if (reached && (setresgid(group, group, group) < 0 || setresuid(NOBODY, NOBODY, NOBODY) < 0)) {
+    /* The socket belongs to group 0 if the daemon's control group does not exist; only root is meant to use
+     * it then. */
+    bool can_become_nobody = group != 0 && is_socket_accessible_unprivileged(path, group);
+    if (can_become_nobody) {
+        if (setresgid(group, group, group) < 0) {
+            return -errno;
+        }
+        if (setresuid(NOBODY_ID, NOBODY_ID, NOBODY_ID) < 0) {
+            return -errno;
+        }
+    }
+    if (syscall(SYS_capset, &header, no_capabilities) < 0) {
         return -errno;
     }
-    return syscall(SYS_capset, &header, none) < 0 ? -errno : !reached;
+    return can_become_nobody ? 0 : RIGHTS_STILL_ROOT;
 }

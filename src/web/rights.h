@@ -1,9 +1,15 @@
 #ifndef VIPD_WEB_RIGHTS_H
 #define VIPD_WEB_RIGHTS_H
 
-/* Gives up root's rights after the port was opened and the files were read. The process changes to the user nobody, in the group that may read
- * from the daemon's socket. If it cannot reach the socket in this way, for example in a folder that only root can open, it stays root, but without
- * capabilities: 1. Does nothing for other users. 0 or -errno. */
-int rights_drop(const char *socket);
+/* The web server drops root's privileges after it has opened its port and read its files. */
+
+#define RIGHTS_STILL_ROOT 1
+
+/* Switches a root process to the user nobody and to the group of the daemon's socket. A process of another
+ * user only sets no_new_privs. `socket` is NULL for the default path.
+ *
+ * Returns 0 or a negative errno. Returns RIGHTS_STILL_ROOT if the user nobody could not open the socket, for
+ * example in a directory that only root can enter; the process then stays root, but without capabilities. */
+int rights_drop_privileges(const char *socket);
 
 #endif

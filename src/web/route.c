@@ -1,70 +1,87 @@
+/* Contains the table of the HTTP API's paths, and matches requests against it. */
+
 #include "base/base.h"
 
 #include "web/route.h"
 
-/* "*" stands for one part of the path, which is an argument of the command; "vip" etc. after "explain" are arguments as well. */
-static const struct
+#define EXPLAIN_PATH_PREFIX "/api/explain/"
+
+/* A "*" at the end of a path matches the rest of the requested path, which becomes an argument of the
+ * command. In the paths of the command "explain", the component "vip", "node" or "service" is an argument as
+ * well. */
+static const struct api_path
 {
-    const char *path, *command, *options;
-} routes[] = {
-    { "/api/status", "status", "" },
-    { "/api/vips", "vip list", "node state group" },
-    { "/api/vips/*", "vip show", "" },
-    { "/api/nodes", "node list", "" },
-    { "/api/nodes/*", "node show", "" },
-    { "/api/services", "service list", "" },
-    { "/api/services/*", "service show", "" },
-    { "/api/groups", "group list", "" },
-    { "/api/groups/*", "group show", "" },
-    { "/api/checks", "check list", "" },
-    { "/api/checks/*", "check show", "" },
-    { "/api/hooks", "hook list", "" },
-    { "/api/notify", "notify list", "" },
-    { "/api/notify/*", "notify show", "" },
-    { "/api/history", "history", "vip node service since limit" },
-    { "/api/events", "events", "vip node service since limit" },
-    { "/api/explain/vip/*", "explain", "" },
-    { "/api/explain/node/*", "explain", "" },
-    { "/api/explain/service/*", "explain", "client" },
-    { "/api/plan", "plan", "fail drain" },
-    { "/api/doctor", "doctor", "" },
-    { "/api/maintenance", "maintenance status", "" },
-    { "/api/settings", "settings", "" },
-    { "/api/leader", "leader", "" },
-    { "/api/revisions", "revisions", "" },
-    { "/api/metrics", "metrics", "" },
-    { "/api/version", "version", "" },
+    const char *pattern;
+    const char *command;
+    const char *options;
+} API_PATHS[] = {
+    {"/api/status", "status", ""},
+    {"/api/vips", "vip list", "node state group"},
+    {"/api/vips/*", "vip show", ""},
+    {"/api/nodes", "node list", ""},
+    {"/api/nodes/*", "node show", ""},
+    {"/api/services", "service list", ""},
+    {"/api/services/*", "service show", ""},
+    {"/api/groups", "group list", ""},
+    {"/api/groups/*", "group show", ""},
+    {"/api/checks", "check list", ""},
+    {"/api/checks/*", "check show", ""},
+    {"/api/hooks", "hook list", ""},
+    {"/api/notify", "notify list", ""},
+    {"/api/notify/*", "notify show", ""},
+    {"/api/history", "history", "vip node service since limit"},
+    {"/api/events", "events", "vip node service since limit"},
+    {"/api/explain/vip/*", "explain", ""},
+    {"/api/explain/node/*", "explain", ""},
+    {"/api/explain/service/*", "explain", "client"},
+    {"/api/plan", "plan", "fail drain"},
+    {"/api/doctor", "doctor", ""},
+    {"/api/maintenance", "maintenance status", ""},
+    {"/api/settings", "settings", ""},
+    {"/api/leader", "leader", ""},
+    {"/api/revisions", "revisions", ""},
+    {"/api/metrics", "metrics", ""},
+    {"/api/version", "version", ""},
 };
 
-/* An argument: "" when it is too long, which no name is. */
-static void add_arg(struct route *route, const char *text, size_t len)
+/* Appends an argument to the route. An argument that is too long becomes "", which is not the name of any
+ * object. */
+static void append_route_argument(struct route *route, const char *text, size_t len)
 {
-    (void)text_fill(route->args[route->n_args++], ROUTE_TEXT_SIZE, text, len);
+    (void)text_fill(route->args[route->n_args], ROUTE_TEXT_SIZE, text, len);
+    route->n_args++;
 }
 
-/* Whether the path is as the pattern, whose last part may be "*": a name may have slashes in it, as an address with its length has. */
-static bool match(const char *pattern, const char *path, struct route *ret)
+/* Returns whether a path matches a pattern, and if so appends the path's arguments to the route. The "*" also
+ * matches slashes, because a VIP can be named by its address and prefix length. */
+static bool match_path_pattern(const char *pattern, const char *path, struct route *route)
 {
-    const char *star = strchr(pattern, '*'), *explain = "/api/explain/";
-    size_t n = star == NULL ? strlen(pattern) : (size_t)(star - pattern);
+    size_t fixed_len = strcspn(pattern, "*");
+    size_t explain_len = strlen(EXPLAIN_PATH_PREFIX);
+    bool has_wildcard = pattern[fixed_len] == '*';
 
-    if (strncmp(pattern, path, n) != 0 || (star == NULL ? path[n] != '\0' : path[n] == '\0')) {
+    if (strncmp(pattern, path, fixed_len) != 0) {
         return false;
     }
-    if (strncmp(pattern, explain, strlen(explain)) == 0) {
-        add_arg(ret, pattern + strlen(explain), n - strlen(explain) - 1);
+    const char *rest = path + fixed_len;
+    bool has_rest = rest[0] != '\0';
+    if (has_rest != has_wildcard) {
+        return false;
     }
-    if (star != NULL) {
-        add_arg(ret, path + n, strlen(path + n));
+    if (strncmp(pattern, EXPLAIN_PATH_PREFIX, explain_len) == 0) {
+        append_route_argument(route, pattern + explain_len, fixed_len - explain_len - 1);
+    }
+    if (has_wildcard) {
+        append_route_argument(route, rest, strlen(rest));
     }
     return true;
 }
 
 bool route_find(const char *path, struct route *ret)
 {
-    for (size_t i = 0; i < LENGTH(routes); i++) {
-        struct route route = { .command = routes[i].command, .options = routes[i].options };
-        if (match(routes[i].path, path, &route)) {
+    FOR_ALL(entry, API_PATHS) {
+        struct route route = {.command = entry->command, .options = entry->options};
+        if (match_path_pattern(entry->pattern, path, &route)) {
             *ret = route;
             return true;
         }
@@ -72,13 +89,33 @@ bool route_find(const char *path, struct route *ret)
     return false;
 }
 
+static bool route_accepts_option(const struct route *route, const char *name)
+{
+    if (name[0] == '\0' || strchr(name, ' ') != NULL) {
+        return false;
+    }
+    const char *found = strstr(route->options, name);
+    if (found == NULL) {
+        return false;
+    }
+    size_t len = strlen(name);
+    bool starts_word = found == route->options || found[-1] == ' ';
+    bool ends_word = found[len] == ' ' || found[len] == '\0';
+    return starts_word && ends_word;
+}
+
 bool route_option(struct route *route, const char *name, const char *value)
 {
-    const char *at = name[0] == '\0' || strchr(name, ' ') != NULL ? NULL : strstr(route->options, name);
-    size_t n = strlen(name);
-
-    if (at == NULL || (at != route->options && at[-1] != ' ') || (at[n] != ' ' && at[n] != '\0') ||
-        route->n_options == ROUTE_OPTIONS_MAX || n >= sizeof route->given[0].name || strlen(value) >= ROUTE_TEXT_SIZE) {
+    if (!route_accepts_option(route, name)) {
+        return false;
+    }
+    if (route->n_options == ROUTE_OPTIONS_MAX) {
+        return false;
+    }
+    if (strlen(name) >= ROUTE_OPTION_NAME_SIZE) {
+        return false;
+    }
+    if (strlen(value) >= ROUTE_TEXT_SIZE) {
         return false;
     }
     TEXT_COPY(route->given[route->n_options].name, name);
@@ -89,7 +126,8 @@ bool route_option(struct route *route, const char *name, const char *value)
 
 bool route_equal(const struct route *a, const struct route *b)
 {
-    if (!streq(a->command, b->command) || !streq(a->options, b->options) || a->n_args != b->n_args || a->n_options != b->n_options) {
+    if (!streq(a->command, b->command) || !streq(a->options, b->options) || a->n_args != b->n_args ||
+        a->n_options != b->n_options) {
         return false;
     }
     for (int i = 0; i < a->n_args; i++) {
@@ -105,12 +143,12 @@ bool route_equal(const struct route *a, const struct route *b)
     return true;
 }
 
-const char *route_path(unsigned i, const char **ret_command, const char **ret_options)
+const char *route_get_table_entry(unsigned index, const char **ret_command, const char **ret_options)
 {
-    if (i >= LENGTH(routes)) {
+    if (index >= LENGTH(API_PATHS)) {
         return NULL;
     }
-    *ret_command = routes[i].command;
-    *ret_options = routes[i].options;
-    return routes[i].path;
+    *ret_command = API_PATHS[index].command;
+    *ret_options = API_PATHS[index].options;
+    return API_PATHS[index].pattern;
 }

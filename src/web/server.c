@@ -1,5 +1,7 @@
-/* One thread serves all connections. A request that needs the daemon is suspended until the command thread has an answer, so neither a slow
- * client nor a slow daemon delays other clients. */
+/* Implements the HTTP server with libmicrohttpd.
+ *
+ * One thread serves all connections. A request that needs the daemon is suspended until the command thread
+ * has its result, so neither a slow client nor a slow daemon delays other clients. */
 
 #include <poll.h>
 
@@ -15,401 +17,622 @@
 #include "web/server.h"
 #include "web/stream.h"
 
-#define REFRESH_US 1000000u /* from one status to the next, while a page is open */
-#define SECOND_US 1000000u
+#define US_PER_SECOND 1000000u
+#define STATUS_INTERVAL_US 1000000u /* interval of the status events while a page is open */
+#define SLOW_CLIENT_SCAN_INTERVAL_US 1000000u
+#define POLL_TIMEOUT_MAX_MS 1000 /* longest sleep of the server's loop while it has connections */
+#define NO_TIMEOUT (-1)
+#define ERROR_BODY_SIZE 1024
+#define PATH_LIST_SIZE 4096
 
-/* A connection, in one of two states: its next request arrives, or is answered. */
-struct client
+/* The state of one TCP connection, for enforcing REQUEST_S_MAX and RESPONSE_S_MAX. */
+struct http_client
 {
     int fd;
-    uint64_t since_us;
-    bool answering, follows; /* the events */
-    struct client *next;
+    bool is_responding;        /* false while the server waits for the client's next request */
+    uint64_t phase_started_us; /* time at which is_responding last changed */
+    bool is_event_stream;      /* The response is the event stream, which has no time limit. */
+    struct http_client *next;
 };
 
-struct server
+struct http_server
 {
-    const struct served *served;
+    const struct server_resources *resources;
     struct MHD_Daemon *daemon;
-    struct answers *answers;
+    struct response_cache *cache;
     struct streams *streams;
-    struct client *clients;
-    struct route status;
-    uint64_t refreshed_us, swept_us;
-    uint64_t changed_us; /* when the asking began that first saw the cluster as it is now */
-    char fingerprint[FINGERPRINT_SIZE];
+    struct http_client *clients;
+    struct route status_route;
+    uint64_t last_status_request_us;
+    uint64_t last_slow_client_scan_us;
+    char fingerprint[FINGERPRINT_SIZE]; /* fingerprint of the latest status */
+    /* This is the start time of the status command that first returned the current fingerprint. It is 0 while
+     * no page is open, because the status is not polled then. */
+    uint64_t last_change_us;
 };
 
-/* --------------------------------------------------------------------------------------------------------- answers */
+/* An error response. Its JSON body has the keys that vipctl prints for an error. The strings are not escaped.
+ */
+struct http_error
+{
+    unsigned status;
+    enum vipd_code code;
+    const char *error;
+    const char *hint;
+    const char *header_name; /* name of an additional response header, or NULL */
+    const char *header_value;
+};
 
-static void header(struct MHD_Response *response, const char *name, const char *value)
+/* Adds a header to a response. This fails only for lack of memory, and the response is then sent without the
+ * header. */
+static void add_response_header(struct MHD_Response *response, const char *name, const char *value)
 {
     (void)MHD_add_response_header(response, name, value);
 }
 
-/* {"error": ..., "hint": ..., "code": N}, as vipctl has it. */
-static enum MHD_Result refuse(struct MHD_Connection *connection, unsigned status, int code, const char *error, const char *hint,
-                              const char *name, const char *value)
+static enum MHD_Result queue_and_release_response(struct MHD_Connection *connection, unsigned status,
+                                                  struct MHD_Response *response)
 {
-    char text[1024];
-    int n = TEXT_PRINT(text, "{\"error\": \"%s\", \"hint\": \"%s\", \"code\": %d}\n", error, hint, code);
-    struct MHD_Response *response = MHD_create_response_from_buffer((size_t)n, text, MHD_RESPMEM_MUST_COPY);
+    enum MHD_Result result = MHD_queue_response(connection, status, response);
+
+    MHD_destroy_response(response);
+    return result;
+}
+
+static enum MHD_Result send_error_response(struct MHD_Connection *connection, const struct http_error *error)
+{
+    char body[ERROR_BODY_SIZE];
+    int len = TEXT_PRINT(body, "{\"error\": \"%s\", \"hint\": \"%s\", \"code\": %d}\n", error->error,
+                         error->hint, (int)error->code);
+    struct MHD_Response *response = MHD_create_response_from_buffer((size_t)len, body, MHD_RESPMEM_MUST_COPY);
 
     if (response == NULL) {
         return MHD_NO;
     }
-    header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/json");
-    header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    header(response, "X-Content-Type-Options", "nosniff");
-    if (name != NULL) {
-        header(response, name, value);
+    add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/json");
+    add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    add_response_header(response, "X-Content-Type-Options", "nosniff");
+    if (error->header_name != NULL) {
+        add_response_header(response, error->header_name, error->header_value);
     }
-    enum MHD_Result r = MHD_queue_response(connection, status, response);
-    MHD_destroy_response(response);
-    return r;
+    return queue_and_release_response(connection, error->status, response);
 }
 
-static enum MHD_Result send_page(struct MHD_Connection *connection)
+static enum MHD_Result send_html_page(struct MHD_Connection *connection)
 {
-    struct MHD_Response *response = MHD_create_response_from_buffer(page_html_len, (void *)(uintptr_t)page_html, MHD_RESPMEM_PERSISTENT);
+    struct MHD_Response *response =
+        MHD_create_response_from_buffer(page_html_len, (void *)(uintptr_t)page_html, MHD_RESPMEM_PERSISTENT);
 
     if (response == NULL) {
         return MHD_NO;
     }
-    header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/html; charset=utf-8");
-    header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-cache");
-    header(response, "Content-Security-Policy", page_policy());
-    header(response, "X-Content-Type-Options", "nosniff");
-    header(response, "X-Frame-Options", "DENY");
-    header(response, "Referrer-Policy", "no-referrer");
-    header(response, MHD_HTTP_HEADER_ETAG, page_tag()); /* an open page sees by it that there is another one */
-    enum MHD_Result r = MHD_queue_response(connection, MHD_HTTP_OK, response);
-    MHD_destroy_response(response);
-    return r;
+    add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/html; charset=utf-8");
+    add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-cache");
+    add_response_header(response, "Content-Security-Policy", page_policy());
+    add_response_header(response, "X-Content-Type-Options", "nosniff");
+    add_response_header(response, "X-Frame-Options", "DENY");
+    add_response_header(response, "Referrer-Policy", "no-referrer");
+    /* An open page compares the ETag to detect that the server was upgraded, and then reloads itself. */
+    add_response_header(response, MHD_HTTP_HEADER_ETAG, page_tag());
+    return queue_and_release_response(connection, MHD_HTTP_OK, response);
 }
 
-static enum MHD_Result send_paths(struct MHD_Connection *connection)
+static enum MHD_Result send_api_path_list(struct MHD_Connection *connection)
 {
-    char bytes[4096];
-    const char *path, *command, *options;
-    struct buffer text = buffer_of(bytes, sizeof bytes);
+    char bytes[PATH_LIST_SIZE];
+    struct buffer body = buffer_of(bytes, sizeof bytes);
 
-    for (unsigned i = 0; (path = route_path(i, &command, &options)) != NULL; i++) {
-        buffer_print(&text, "%s\n{\"path\": \"%s\", \"command\": \"%s\", \"options\": \"%s\"}", i == 0 ? "[" : ",", path, command, options);
+    for (unsigned i = 0;; i++) {
+        const char *command;
+        const char *options;
+        const char *path = route_get_table_entry(i, &command, &options);
+        if (path == NULL) {
+            break;
+        }
+        buffer_print(&body, "%s\n{\"path\": \"%s\", \"command\": \"%s\", \"options\": \"%s\"}",
+                     i == 0 ? "[" : ",", path, command, options);
     }
-    buffer_put(&text, "\n]\n");
-    struct MHD_Response *response = MHD_create_response_from_buffer(text.used, bytes, MHD_RESPMEM_MUST_COPY);
+    buffer_put(&body, "\n]\n");
+    struct MHD_Response *response = MHD_create_response_from_buffer(body.used, bytes, MHD_RESPMEM_MUST_COPY);
     if (response == NULL) {
         return MHD_NO;
     }
-    header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/json");
-    enum MHD_Result r = MHD_queue_response(connection, MHD_HTTP_OK, response);
-    MHD_destroy_response(response);
-    return r;
+    add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/json");
+    return queue_and_release_response(connection, MHD_HTTP_OK, response);
 }
 
-static enum MHD_Result send_events(struct server *server, struct MHD_Connection *connection, struct client *client)
+static enum MHD_Result start_event_stream(struct http_server *server, struct MHD_Connection *connection,
+                                          struct http_client *client)
 {
-    bool first = streams_count(server->streams) == 0;
-    struct MHD_Response *response = streams_join(server->streams, connection);
+    static const struct http_error TOO_MANY_STREAMS = {
+        .status = MHD_HTTP_SERVICE_UNAVAILABLE,
+        .code = VIPD_FAILED,
+        .error = "too many pages are open",
+        .hint = "close some of them",
+        .header_name = "Retry-After",
+        .header_value = "10",
+    };
+    bool is_first_stream = streams_count(server->streams) == 0;
+    struct MHD_Response *response = streams_subscribe(server->streams, connection);
 
     if (response == NULL) {
-        return refuse(connection, MHD_HTTP_SERVICE_UNAVAILABLE, VIPD_FAILED, "too many pages are open", "close some of them", "Retry-After", "10");
+        return send_error_response(connection, &TOO_MANY_STREAMS);
     }
-    header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
-    header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    header(response, "X-Accel-Buffering", "no"); /* nginx would keep the events */
-    enum MHD_Result r = MHD_queue_response(connection, MHD_HTTP_OK, response);
-    MHD_destroy_response(response);
-    client->follows = r == MHD_YES;
-    server->refreshed_us = first ? 0 : server->refreshed_us;
-    return r;
+    add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
+    add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    add_response_header(response, "X-Accel-Buffering",
+                        "no"); /* Without this header, nginx buffers the events. */
+    enum MHD_Result result = queue_and_release_response(connection, MHD_HTTP_OK, response);
+    client->is_event_stream = result == MHD_YES;
+    if (is_first_stream) {
+        server->last_status_request_us = 0; /* The first page gets a status without delay. */
+    }
+    return result;
 }
 
-/* --------------------------------------------------------------------------------------------------------- requests */
-
-struct query
+/* The state of copying the query parameters of a request to its route. */
+struct query_parser
 {
     struct route *route;
-    char unknown[64];
+    char rejected_name[64]; /* name of the first rejected parameter; empty if all were accepted */
 };
 
-static enum MHD_Result on_option(void *context, enum MHD_ValueKind kind, const char *name, const char *value)
+static enum MHD_Result on_query_parameter(void *context, enum MHD_ValueKind kind, const char *name,
+                                          const char *value)
 {
-    struct query *query = context;
+    struct query_parser *parser = context;
 
-    if (!route_option(query->route, name, value != NULL ? value : "") && query->unknown[0] == '\0') {
-        size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
-        TEXT_PRINT(query->unknown, "%.*s", n == 0 ? 4 : (int)n, n == 0 ? "that" : name);
-        return MHD_NO;
+    if (route_option(parser->route, name, value != NULL ? value : "")) {
+        return MHD_YES;
     }
-    return MHD_YES;
-}
-
-/* A page says "max-age=N": it takes what others were told, if it is no older and the cluster was no other then. */
-static uint64_t since_of(const struct server *server, struct MHD_Connection *connection, uint64_t now_us)
-{
-    const char *control = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_CACHE_CONTROL);
-    const char *age = control == NULL ? NULL : strstr(control, "max-age=");
-    uint64_t age_us = age == NULL ? 0 : strtoul(age + strlen("max-age="), NULL, 10) * SECOND_US;
-    uint64_t oldest_us = age_us < now_us ? now_us - age_us : 0;
-
-    return age_us == 0 || server->changed_us == 0 ? now_us : MAX(oldest_us, server->changed_us);
-}
-
-static enum MHD_Result ask(struct server *server, struct request *request, const struct route *route)
-{
-    request->since_us = since_of(server, request->connection, command_now_us());
-    if (!answers_want(server->answers, request, route)) {
-        return refuse(request->connection, MHD_HTTP_SERVICE_UNAVAILABLE, VIPD_FAILED, "too many different things are asked for at a time", "ask again",
-                      "Retry-After", "1");
+    /* The name appears unescaped in a JSON string, so only its harmless prefix is kept. */
+    size_t safe_len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
+    if (safe_len == 0) {
+        TEXT_COPY(parser->rejected_name, "that");
+    } else {
+        TEXT_PRINT(parser->rejected_name, "%.*s", (int)safe_len, name);
     }
-    return request->waits ? MHD_YES : answers_queue(request);
+    return MHD_NO;
 }
 
-static enum MHD_Result answer(struct server *server, struct request *request, const char *path)
+static const char *get_request_header(struct MHD_Connection *connection, const char *name)
 {
-    struct route route = { .command = "metrics", .options = ROUTE_TEXT };
-    struct query query = { .route = &route };
+    return MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
+}
+
+/* Returns the earliest start time of a command whose cached output may be sent for this request. With the
+ * header "Cache-Control: max-age=N", the output may be N seconds old, provided that the cluster has not
+ * changed since then. */
+static uint64_t compute_oldest_acceptable_time(const struct http_server *server,
+                                               struct MHD_Connection *connection, uint64_t now_us)
+{
+    const char *cache_control = get_request_header(connection, MHD_HTTP_HEADER_CACHE_CONTROL);
+
+    if (cache_control == NULL || server->last_change_us == 0) {
+        return now_us;
+    }
+    const char *max_age = strstr(cache_control, "max-age=");
+    if (max_age == NULL) {
+        return now_us;
+    }
+    uint64_t max_age_us = strtoul(max_age + strlen("max-age="), NULL, 10) * US_PER_SECOND;
+    if (max_age_us == 0) {
+        return now_us;
+    }
+    uint64_t oldest_us = max_age_us < now_us ? now_us - max_age_us : 0;
+    return MAX(oldest_us, server->last_change_us);
+}
+
+/* Sends the cached output of the route's command, or suspends the request until the command has run. */
+static enum MHD_Result respond_with_command_output(struct http_server *server, struct http_request *request,
+                                                   const struct route *route)
+{
+    static const struct http_error CACHE_FULL = {
+        .status = MHD_HTTP_SERVICE_UNAVAILABLE,
+        .code = VIPD_FAILED,
+        .error = "too many different things are asked for at a time",
+        .hint = "ask again",
+        .header_name = "Retry-After",
+        .header_value = "1",
+    };
+
+    request->not_before_us = compute_oldest_acceptable_time(server, request->connection, command_now_us());
+    if (!response_cache_attach(server->cache, request, route)) {
+        return send_error_response(request->connection, &CACHE_FULL);
+    }
+    if (request->is_suspended) {
+        return MHD_YES;
+    }
+    return response_cache_queue_response(request);
+}
+
+static enum MHD_Result reject_query_parameter(struct MHD_Connection *connection, const char *name,
+                                              const struct route *route)
+{
+    const struct http_error error = {
+        .status = MHD_HTTP_BAD_REQUEST,
+        .code = VIPD_USAGE,
+        .error = PHRASE("%.60s is not asked for so, or too long", name),
+        .hint =
+            route->options[0] == '\0' ? "this path takes no options" : PHRASE("it takes: %s", route->options),
+    };
+
+    return send_error_response(connection, &error);
+}
+
+/* Responds to a completely received request for /metrics, /healthz or a path of the API. */
+static enum MHD_Result dispatch_api_request(struct http_server *server, struct http_request *request,
+                                            const char *path)
+{
+    static const struct route METRICS_ROUTE = {.command = "metrics", .options = ROUTE_PLAIN_TEXT};
+    static const struct route HEALTH_ROUTE = {.command = HEALTH_COMMAND, .options = ROUTE_PLAIN_TEXT};
+    static const struct http_error UNKNOWN_PATH = {
+        .status = MHD_HTTP_NOT_FOUND,
+        .code = VIPD_NOT_FOUND,
+        .error = "there is no such path",
+        .hint = "/api lists what can be asked; / is the page",
+    };
+    struct route route;
+    struct query_parser parser = {.route = &route};
 
     if (streq(path, "/metrics")) {
-        return ask(server, request, &route);
+        return respond_with_command_output(server, request, &METRICS_ROUTE);
     }
     if (streq(path, "/healthz")) {
-        route.command = HEALTH_COMMAND;
-        return ask(server, request, &route);
+        return respond_with_command_output(server, request, &HEALTH_ROUTE);
     }
     if (streq(path, "/api") || streq(path, "/api/")) {
-        return send_paths(request->connection);
+        return send_api_path_list(request->connection);
     }
     if (!route_find(path, &route)) {
-        return refuse(request->connection, MHD_HTTP_NOT_FOUND, VIPD_NOT_FOUND, "there is no such path", "/api lists what can be asked; / is the page", NULL,
-                      NULL);
+        return send_error_response(request->connection, &UNKNOWN_PATH);
     }
-    (void)MHD_get_connection_values(request->connection, MHD_GET_ARGUMENT_KIND, on_option, &query);
-    if (query.unknown[0] != '\0') {
-        char error[128];
-        TEXT_PRINT(error, "%.60s is not asked for so, or too long", query.unknown);
-        return refuse(request->connection, MHD_HTTP_BAD_REQUEST, VIPD_USAGE, error, PHRASE(route.options[0] == '\0' ? "this path takes no options%s" : "it takes: %s", route.options), NULL, NULL);
+    (void)MHD_get_connection_values(request->connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, &parser);
+    if (parser.rejected_name[0] != '\0') {
+        return reject_query_parameter(request->connection, parser.rejected_name, &route);
     }
-    return ask(server, request, &route);
+    return respond_with_command_output(server, request, &route);
 }
 
-/* A number for the address from which the request comes; of IPv6 for its network, as one host has all addresses of that. */
-static uint64_t client_of(struct MHD_Connection *connection)
+/* Returns a number that identifies the client for the password lockout: its IPv4 address, or the /64 prefix
+ * of its IPv6 address, because one host can use every address of that prefix. */
+static uint64_t get_client_lockout_id(struct MHD_Connection *connection)
 {
-    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-    struct endpoint from;
-    uint64_t network = 0;
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+    struct endpoint peer;
+    uint64_t id = 0;
 
-    if (info != NULL && sockaddr_to(info->client_addr, &from)) {
-        memcpy(&network, from.addr.bytes, from.addr.family == 4 ? 4 : sizeof network);
+    if (info != NULL && sockaddr_to(info->client_addr, &peer)) {
+        memcpy(&id, peer.addr.bytes, peer.addr.family == 4 ? 4 : sizeof id);
     }
-    return network;
+    return id;
 }
 
-/* Whether the request may look; otherwise its answer is in *ret. */
-static bool let_in(struct server *server, struct MHD_Connection *connection, enum MHD_Result *ret)
+static enum access_result check_basic_authentication(struct users *users, struct MHD_Connection *connection)
 {
-    const struct served *served = server->served;
-    const char *host = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST);
-    bool by_name = settings_is_loopback(&served->settings->listen) && !served->settings->behind_proxy && served->certificate == NULL;
+    char *password = NULL;
+    char *name = MHD_basic_auth_get_username_password(connection, &password);
+    const char *header = get_request_header(connection, MHD_HTTP_HEADER_AUTHORIZATION);
+    enum access_result result = users_authenticate(users, get_client_lockout_id(connection), header, name,
+                                                   password, command_now_us());
 
-    if (by_name && !access_host(host)) {
-        *ret = refuse(connection, MHD_HTTP_MISDIRECTED_REQUEST, VIPD_UNSAFE, "this page is at localhost, and was asked for by another name",
-                      "use http://localhost and its port; vipctl web --behind-proxy when a proxy passes its own name on", NULL, NULL);
-        return false;
-    }
-    if (served->users == NULL) {
-        return true;
-    }
-    char *password = NULL, *name = MHD_basic_auth_get_username_password(connection, &password);
-    enum access access = users_check(served->users, client_of(connection), MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION), name,
-                                     password, command_now_us());
     MHD_free(name);
     MHD_free(password);
-    if (access == ACCESS_LATER) {
-        *ret = refuse(connection, MHD_HTTP_TOO_MANY_REQUESTS, VIPD_FAILED, "passwords were wrong just now", "try again in a second", "Retry-After", "1");
-    } else if (access == ACCESS_REFUSED) {
-        *ret = refuse(connection, MHD_HTTP_UNAUTHORIZED, VIPD_FAILED, "a name and a password are needed", "they are in the file of --passwords",
-                      MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Basic realm=\"vipd\", charset=\"UTF-8\"");
-    }
-    return access == ACCESS_GRANTED;
+    return result;
 }
 
-static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *path, const char *method, const char *version,
-                                  const char *data, size_t *data_size, void **of_request)
+/* Checks the Host header and the password of a request. Returns NULL if the request is allowed, or else the
+ * error to send. */
+static const struct http_error *authorize_request(const struct server_resources *resources,
+                                                  struct MHD_Connection *connection)
 {
-    struct server *server = context;
-    struct request *request = *of_request;
-    enum MHD_Result r = MHD_NO;
+    static const struct http_error WRONG_HOST = {
+        .status = MHD_HTTP_MISDIRECTED_REQUEST,
+        .code = VIPD_UNSAFE,
+        .error = "this page is at localhost, and was asked for by another name",
+        .hint = "use http://localhost and its port; vipctl web --behind-proxy when a proxy passes its own "
+                "name on",
+    };
+    static const struct http_error LOCKED_OUT = {
+        .status = MHD_HTTP_TOO_MANY_REQUESTS,
+        .code = VIPD_FAILED,
+        .error = "passwords were wrong just now",
+        .hint = "try again in a second",
+        .header_name = "Retry-After",
+        .header_value = "1",
+    };
+    static const struct http_error PASSWORD_REQUIRED = {
+        .status = MHD_HTTP_UNAUTHORIZED,
+        .code = VIPD_FAILED,
+        .error = "a name and a password are needed",
+        .hint = "they are in the file of --passwords",
+        .header_name = MHD_HTTP_HEADER_WWW_AUTHENTICATE,
+        .header_value = "Basic realm=\"vipd\", charset=\"UTF-8\"",
+    };
+    const struct web_settings *settings = resources->settings;
+    bool checks_host = settings_is_loopback(&settings->listen) && !settings->behind_proxy &&
+                       resources->certificate_pem == NULL;
 
-    if (request != NULL) {
-        return request->answer != NULL ? answers_queue(request) : answer(server, request, path);
+    if (checks_host && !access_host(get_request_header(connection, MHD_HTTP_HEADER_HOST))) {
+        return &WRONG_HOST;
     }
-    struct client *client = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
-    client->answering = true;
-    client->since_us = command_now_us();
-    if (!let_in(server, connection, &r)) {
-        return r;
+    if (resources->users == NULL) {
+        return NULL;
+    }
+    switch (check_basic_authentication(resources->users, connection)) {
+    case ACCESS_GRANTED:
+        return NULL;
+    case ACCESS_LOCKED_OUT:
+        return &LOCKED_OUT;
+    case ACCESS_DENIED:
+        break;
+    }
+    return &PASSWORD_REQUIRED;
+}
+
+/* Handles a request whose headers have just arrived. It either responds at once, or stores a new struct
+ * http_request in *request_context; libmicrohttpd then calls on_http_request() again when the whole request
+ * has arrived. */
+static enum MHD_Result handle_request_headers(struct http_server *server, struct MHD_Connection *connection,
+                                              const char *path, const char *method, void **request_context)
+{
+    static const struct http_error WRONG_METHOD = {
+        .status = MHD_HTTP_METHOD_NOT_ALLOWED,
+        .code = VIPD_USAGE,
+        .error = "this only shows, and changes nothing",
+        .hint = "use GET, or vipctl for changes",
+        .header_name = MHD_HTTP_HEADER_ALLOW,
+        .header_value = "GET, HEAD",
+    };
+    struct http_client *client =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+
+    client->is_responding = true;
+    client->phase_started_us = command_now_us();
+    const struct http_error *rejection = authorize_request(server->resources, connection);
+    if (rejection != NULL) {
+        return send_error_response(connection, rejection);
     }
     if (!streq(method, MHD_HTTP_METHOD_GET) && !streq(method, MHD_HTTP_METHOD_HEAD)) {
-        return refuse(connection, MHD_HTTP_METHOD_NOT_ALLOWED, VIPD_USAGE, "this only shows, and changes nothing", "use GET, or vipctl for changes",
-                      MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+        return send_error_response(connection, &WRONG_METHOD);
     }
     if (streq(path, "/")) {
-        return send_page(connection);
+        return send_html_page(connection);
     }
     if (streq(path, "/events")) {
-        return send_events(server, connection, client);
+        return start_event_stream(server, connection, client);
     }
-    request = calloc(1, sizeof *request);
+    struct http_request *request = calloc(1, sizeof *request);
     if (request == NULL) {
         return MHD_NO;
     }
     request->connection = connection;
-    *of_request = request; /* called again when all of the request is there */
+    *request_context = request;
     return MHD_YES;
 }
 
-static void on_completed(void *context, struct MHD_Connection *connection, void **of_request, enum MHD_RequestTerminationCode code)
+/* libmicrohttpd calls this function up to three times for a request: when its headers have arrived, when it
+ * is complete, and when its suspended connection is resumed. */
+static enum MHD_Result on_http_request(void *context, struct MHD_Connection *connection, const char *path,
+                                       const char *method, const char *version, const char *data,
+                                       size_t *data_size, void **request_context)
 {
-    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    struct client *client = info == NULL ? NULL : info->socket_context;
+    struct http_server *server = context;
+    struct http_request *request = *request_context;
+
+    if (request == NULL) {
+        return handle_request_headers(server, connection, path, method, request_context);
+    }
+    if (request->entry == NULL) {
+        return dispatch_api_request(server, request, path);
+    }
+    return response_cache_queue_response(request);
+}
+
+static void on_http_request_completed(void *context, struct MHD_Connection *connection,
+                                      void **request_context, enum MHD_RequestTerminationCode code)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
+    struct http_client *client = info == NULL ? NULL : info->socket_context;
+    struct http_request *request = *request_context;
 
     if (client != NULL) {
-        client->answering = client->follows = false;
-        client->since_us = command_now_us();
+        client->is_responding = false;
+        client->is_event_stream = false;
+        client->phase_started_us = command_now_us();
     }
-    if (*of_request != NULL) {
-        answers_leave(*of_request);
-        free(*of_request);
-        *of_request = NULL;
+    if (request != NULL) {
+        response_cache_detach(request);
+        free(request);
+        *request_context = NULL;
     }
 }
 
-/* ----------------------------------------------------------------------------------------------------- connections */
-
-static void on_connection(void *context, struct MHD_Connection *connection, void **of_client, enum MHD_ConnectionNotificationCode code)
+static struct http_client *add_http_client(struct http_server *server, struct MHD_Connection *connection)
 {
-    struct server *server = context;
+    struct http_client *client = calloc(1, sizeof *client);
 
-    if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-        struct client *client = calloc(1, sizeof *client);
-        if (client == NULL) {
-            abort();
-        }
-        *client = (struct client){ .fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
-                                   .since_us = command_now_us(), .next = server->clients };
-        *of_client = server->clients = client;
-        return;
+    if (client == NULL) {
+        abort();
     }
-    struct client *client = *of_client, **at = &server->clients;
-    while (*at != client) {
-        at = &(*at)->next;
+    client->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    client->phase_started_us = command_now_us();
+    client->next = server->clients;
+    server->clients = client;
+    return client;
+}
+
+static void remove_http_client(struct http_server *server, struct http_client *client)
+{
+    struct http_client **link = &server->clients;
+
+    while (*link != client) {
+        link = &(*link)->next;
     }
-    *at = client->next;
+    *link = client->next;
     free(client);
-    *of_client = NULL;
 }
 
-/* Who sends a request, or takes an answer, too slowly is cut off: the library's own timeout is for who does nothing at all. */
-static void sweep(struct server *server, uint64_t now_us)
+static void on_connection_opened_or_closed(void *context, struct MHD_Connection *connection,
+                                           void **socket_context, enum MHD_ConnectionNotificationCode code)
 {
-    for (struct client *client = server->clients; client != NULL; client = client->next) {
-        uint64_t max_us = (client->answering ? RESPONSE_S_MAX : REQUEST_S_MAX) * (uint64_t)SECOND_US;
-        if (!client->follows && client->since_us + max_us < now_us) {
+    struct http_server *server = context;
+
+    switch (code) {
+    case MHD_CONNECTION_NOTIFY_STARTED:
+        *socket_context = add_http_client(server, connection);
+        break;
+    case MHD_CONNECTION_NOTIFY_CLOSED:
+        remove_http_client(server, *socket_context);
+        *socket_context = NULL;
+        break;
+    }
+}
+
+/* Disconnects clients that send their request or read their response too slowly. The timeout of libmicrohttpd
+ * is not enough, because it closes only connections that are completely idle. */
+static void disconnect_slow_clients(struct http_server *server, uint64_t now_us)
+{
+    for (struct http_client *client = server->clients; client != NULL; client = client->next) {
+        uint64_t limit_s = client->is_responding ? RESPONSE_S_MAX : REQUEST_S_MAX;
+        if (!client->is_event_stream && client->phase_started_us + limit_s * US_PER_SECOND < now_us) {
+            /* shutdown() fails only if the client has already disconnected. */
             (void)shutdown(client->fd, SHUT_RDWR);
         }
     }
 }
 
-/* ------------------------------------------------------------------------------------------------------------ status */
-
-/* Each page gets the status, and asks for the rest when the id is another one. */
-static void on_status(void *context, const struct asked *asked)
+/* Sends a new status to all open pages. The event's id is the fingerprint; a page reloads its other data when
+ * the id changes. */
+static void broadcast_status_result(void *context, const struct command_result *result)
 {
-    struct server *server = context;
+    struct http_server *server = context;
+    const char *status = result->output != NULL ? result->output : "";
+    size_t len = strcspn(status, "\n");
     char fingerprint[FINGERPRINT_SIZE];
-    size_t len = asked->text == NULL ? 0 : strcspn(asked->text, "\n");
 
-    fingerprint_of(asked->text == NULL ? "" : asked->text, fingerprint);
+    fingerprint_of(status, fingerprint);
     if (!streq(fingerprint, server->fingerprint)) {
         memcpy(server->fingerprint, fingerprint, sizeof fingerprint);
-        server->changed_us = asked->begun_us;
+        server->last_change_us = result->started_us;
     }
     if (streams_count(server->streams) > 0 && len > 0) {
-        streams_send(server->streams, asked->refused ? "away" : "status", fingerprint, asked->text, len);
+        streams_broadcast_event(server->streams, result->is_error ? "away" : "status", fingerprint, status,
+                                len);
     }
 }
 
-static int refresh(struct server *server, uint64_t now_us)
+/* Requests the status once per STATUS_INTERVAL_US while a page is open. Returns the milliseconds until the
+ * next request is due, or NO_TIMEOUT if no page is open. */
+static int request_status_if_due(struct http_server *server, uint64_t now_us)
 {
     if (streams_count(server->streams) == 0) {
-        server->changed_us = 0;
-        return -1;
+        server->last_change_us = 0;
+        return NO_TIMEOUT;
     }
-    if (now_us >= server->refreshed_us + REFRESH_US) {
-        server->refreshed_us = now_us;
-        answers_watch(server->answers, &server->status);
+    if (now_us >= server->last_status_request_us + STATUS_INTERVAL_US) {
+        server->last_status_request_us = now_us;
+        response_cache_refresh_watched(server->cache, &server->status_route);
     }
-    return (int)((server->refreshed_us + REFRESH_US - now_us) / 1000) + 1;
+    return (int)((server->last_status_request_us + STATUS_INTERVAL_US - now_us) / 1000) + 1;
 }
 
-/* -------------------------------------------------------------------------------------------------------------- loop */
-
-static int sooner(int a, int b)
+/* Returns the shorter of two poll() timeouts, where a negative value means no timeout. */
+static int choose_shorter_timeout(int a_ms, int b_ms)
 {
-    return a < 0 ? b : b < 0 || a < b ? a : b;
+    if (a_ms < 0) {
+        return b_ms;
+    }
+    if (b_ms < 0) {
+        return a_ms;
+    }
+    return MIN(a_ms, b_ms);
 }
 
-static int go(struct server *server)
+static int run_server_loop(struct http_server *server)
 {
     const union MHD_DaemonInfo *info = MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD);
-    struct pollfd fds[] = { { info->epoll_fd, POLLIN, 0 }, { answers_fd(server->answers), POLLIN, 0 } };
+    struct pollfd fds[] = {
+        {.fd = info->epoll_fd, .events = POLLIN},
+        {.fd = response_cache_get_fd(server->cache), .events = POLLIN},
+    };
 
     for (;;) {
-        MHD_UNSIGNED_LONG_LONG own_ms;
-        answers_take(server->answers);
+        response_cache_collect_result(server->cache);
         if (MHD_run(server->daemon) != MHD_YES) {
             return -EIO;
         }
         uint64_t now_us = command_now_us();
-        if (now_us > server->swept_us + SECOND_US) {
-            server->swept_us = now_us;
-            sweep(server, now_us);
+        if (now_us > server->last_slow_client_scan_us + SLOW_CLIENT_SCAN_INTERVAL_US) {
+            server->last_slow_client_scan_us = now_us;
+            disconnect_slow_clients(server, now_us);
         }
-        int wait_ms = refresh(server, now_us);
-        wait_ms = sooner(wait_ms, answers_ask(server->answers));
-        wait_ms = sooner(wait_ms, server->clients != NULL ? 1000 : -1);
-        if (MHD_get_timeout(server->daemon, &own_ms) == MHD_YES) {
-            wait_ms = sooner(wait_ms, own_ms > 1000 ? 1000 : (int)own_ms);
+
+        int status_timeout_ms = request_status_if_due(server, now_us);
+        int cache_timeout_ms = response_cache_start_next_command(server->cache);
+        int timeout_ms = choose_shorter_timeout(status_timeout_ms, cache_timeout_ms);
+        if (server->clients != NULL) {
+            timeout_ms = choose_shorter_timeout(timeout_ms, POLL_TIMEOUT_MAX_MS);
         }
-        if (poll(fds, 2, wait_ms) < 0 && errno != EINTR) {
+        MHD_UNSIGNED_LONG_LONG library_timeout_ms;
+        if (MHD_get_timeout(server->daemon, &library_timeout_ms) == MHD_YES) {
+            timeout_ms =
+                choose_shorter_timeout(timeout_ms, (int)MIN(library_timeout_ms, POLL_TIMEOUT_MAX_MS));
+        }
+        if (poll(fds, LENGTH(fds), timeout_ms) < 0 && errno != EINTR) {
             return -errno;
         }
     }
 }
 
-int server_run(const struct served *served)
+static struct MHD_Daemon *start_libmicrohttpd(struct http_server *server)
 {
-    struct server server = { .served = served, .streams = streams_open() };
-    bool tls = served->certificate != NULL;
-    struct MHD_OptionItem secure[] = { { MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)(uintptr_t)served->certificate },
-                                       { MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)(uintptr_t)served->key },
-                                       { MHD_OPTION_END, 0, NULL } };
-    struct MHD_OptionItem none[] = { { MHD_OPTION_END, 0, NULL } };
+    const struct server_resources *resources = server->resources;
+    bool uses_tls = resources->certificate_pem != NULL;
+    unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (uses_tls ? MHD_USE_TLS : 0);
+    /* Behind a proxy, all connections come from the proxy's address. */
+    unsigned per_address_limit =
+        resources->settings->behind_proxy ? CONNECTIONS_WEB_MAX : CONNECTIONS_CLIENT_MAX;
+    struct MHD_OptionItem tls_options[] = {
+        {MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)(uintptr_t)resources->certificate_pem},
+        {MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)(uintptr_t)resources->key_pem},
+        {MHD_OPTION_END, 0, NULL},
+    };
+    struct MHD_OptionItem no_options[] = {{MHD_OPTION_END, 0, NULL}};
 
-    (void)route_find("/api/status", &server.status);
-    int r = server.streams == NULL ? -ENOMEM : answers_open(served->settings->socket, on_status, &server, &server.answers);
-    if (r < 0) {
-        return r;
+    /* clang-format off */
+    return MHD_start_daemon(flags, 0, NULL, NULL, on_http_request, server,
+                            MHD_OPTION_LISTEN_SOCKET, resources->listen_fd,
+                            MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_WEB_MAX,
+                            MHD_OPTION_PER_IP_CONNECTION_LIMIT, per_address_limit,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)REQUEST_BYTES_MAX,
+                            MHD_OPTION_CONNECTION_TIMEOUT, REQUEST_S_MAX,
+                            MHD_OPTION_NOTIFY_COMPLETED, on_http_request_completed, server,
+                            MHD_OPTION_NOTIFY_CONNECTION, on_connection_opened_or_closed, server,
+                            MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
+                            MHD_OPTION_ARRAY, uses_tls ? tls_options : no_options,
+                            MHD_OPTION_END);
+    /* clang-format on */
+}
+
+int server_run(const struct server_resources *resources)
+{
+    struct http_server server = {.resources = resources, .streams = streams_open()};
+
+    if (server.streams == NULL) {
+        return -ENOMEM;
     }
-    server.daemon = MHD_start_daemon(
-        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (tls ? MHD_USE_TLS : 0), 0, NULL, NULL, on_request, &server, MHD_OPTION_LISTEN_SOCKET, served->fd,
-        MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_WEB_MAX, MHD_OPTION_PER_IP_CONNECTION_LIMIT,
-        served->settings->behind_proxy ? CONNECTIONS_WEB_MAX : CONNECTIONS_CLIENT_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)REQUEST_BYTES_MAX,
-        MHD_OPTION_CONNECTION_TIMEOUT, REQUEST_S_MAX, MHD_OPTION_NOTIFY_COMPLETED, on_completed, &server, MHD_OPTION_NOTIFY_CONNECTION, on_connection, &server,
-        MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1, MHD_OPTION_ARRAY, tls ? secure : none, MHD_OPTION_END);
-    return server.daemon == NULL ? -EINVAL : go(&server);
+    (void)route_find("/api/status", &server.status_route); /* The table of paths always has this path. */
+    int err =
+        response_cache_open(resources->settings->socket, broadcast_status_result, &server, &server.cache);
+    if (err < 0) {
+        return err;
+    }
+    server.daemon = start_libmicrohttpd(&server);
+    if (server.daemon == NULL) {
+        return -EINVAL;
+    }
+    return run_server_loop(&server);
 }

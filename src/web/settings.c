@@ -1,13 +1,27 @@
+/* Parses and validates the options of `vipctl web`. */
+
 #include <ctype.h>
 
 #include "base/buffer.h"
 #include "web/settings.h"
 
-static bool port_parse(const char *text, uint16_t *ret)
-{
-    size_t n = strspn(text, "0123456789");
-    unsigned long port = n > 0 && n < 6 && text[n] == '\0' ? strtoul(text, NULL, 10) : 0;
+#define PORT_DIGITS_MAX 5
 
+static const struct addr IPV4_LOOPBACK = {.family = 4, .bytes = {127, 0, 0, 1}};
+static const struct addr IPV6_LOOPBACK = {.family = 6, .bytes = {[15] = 1}};
+static const struct addr IPV6_ANY = {.family = 6};
+
+static bool parse_tcp_port(const char *text, uint16_t *ret)
+{
+    size_t n_digits = strspn(text, "0123456789");
+
+    if (n_digits == 0 || n_digits > PORT_DIGITS_MAX) {
+        return false;
+    }
+    if (text[n_digits] != '\0') {
+        return false;
+    }
+    unsigned long port = strtoul(text, NULL, 10);
     if (port == 0 || port > UINT16_MAX) {
         return false;
     }
@@ -15,29 +29,58 @@ static bool port_parse(const char *text, uint16_t *ret)
     return true;
 }
 
+/* Parses a string of the form ":PORT". Returns false if the string has another form. */
+static bool parse_port_suffix(const char *text, uint16_t *ret)
+{
+    if (text[0] != ':') {
+        return false;
+    }
+    return parse_tcp_port(text + 1, ret);
+}
+
+/* Parses the value of --listen into *endpoint, whose port is preset to the default. Returns false if the
+ * value is malformed. */
+static bool parse_listen_endpoint(const char *text, struct endpoint *endpoint)
+{
+    char unbracketed[ADDR_TEXT_MAX + 2];
+    size_t len = strlen(text);
+
+    if (strncasecmp(text, "localhost", strlen("localhost")) == 0) {
+        const char *suffix = text + strlen("localhost");
+        endpoint->addr = IPV4_LOOPBACK;
+        if (suffix[0] == '\0') {
+            return true;
+        }
+        return parse_port_suffix(suffix, &endpoint->port);
+    }
+    if (parse_tcp_port(text, &endpoint->port)) {
+        endpoint->addr = IPV4_LOOPBACK;
+        return true;
+    }
+    /* Both ":80" and "*:80" mean all addresses. */
+    const char *after_star = text[0] == '*' ? text + 1 : text;
+    if (parse_port_suffix(after_star, &endpoint->port)) {
+        endpoint->addr = IPV6_ANY;
+        return true;
+    }
+    if (len > 2 && text[0] == '[' && text[len - 1] == ']') {
+        if (len >= sizeof unbracketed) {
+            return false;
+        }
+        TEXT_PRINT(unbracketed, "%.*s", (int)len - 2, text + 1);
+        return addr_parse(unbracketed, &endpoint->addr) == 0;
+    }
+    if (addr_parse(text, &endpoint->addr) == 0) {
+        return true;
+    }
+    return endpoint_parse(text, endpoint) == 0;
+}
+
 bool settings_listen(const char *text, struct endpoint *ret)
 {
-    static const char local[] = "localhost";
-    struct endpoint endpoint = { .port = SETTINGS_PORT };
-    char bare[ADDR_TEXT_MAX + 2];
-    size_t n = strlen(text);
+    struct endpoint endpoint = {.port = SETTINGS_DEFAULT_PORT};
 
-    if (strncasecmp(text, local, sizeof local - 1) == 0) {
-        const char *rest = text + sizeof local - 1;
-        (void)!addr_parse("127.0.0.1", &endpoint.addr);
-        if (rest[0] != '\0' && !(rest[0] == ':' && port_parse(rest + 1, &endpoint.port))) {
-            return false;
-        }
-    } else if (port_parse(text, &endpoint.port)) {
-        (void)!addr_parse("127.0.0.1", &endpoint.addr);
-    } else if (text[text[0] == '*'] == ':' && port_parse(text + 1 + (text[0] == '*'), &endpoint.port)) { /* ":80", "*:80" */
-        (void)!addr_parse("::", &endpoint.addr);
-    } else if (n > 2 && n < sizeof bare && text[0] == '[' && text[n - 1] == ']') {
-        TEXT_PRINT(bare, "%.*s", (int)n - 2, text + 1);
-        if (addr_parse(bare, &endpoint.addr) != 0) {
-            return false;
-        }
-    } else if (addr_parse(text, &endpoint.addr) != 0 && endpoint_parse(text, &endpoint) != 0) {
+    if (!parse_listen_endpoint(text, &endpoint)) {
         return false;
     }
     *ret = endpoint;
@@ -46,31 +89,56 @@ bool settings_listen(const char *text, struct endpoint *ret)
 
 bool settings_is_loopback(const struct endpoint *listen)
 {
-    static const uint8_t six[16] = { [15] = 1 };
-
-    return listen->addr.family == 4 ? listen->addr.bytes[0] == 127 : memcmp(listen->addr.bytes, six, sizeof six) == 0;
+    if (listen->addr.family == 4) {
+        return listen->addr.bytes[0] == 127;
+    }
+    return memcmp(listen->addr.bytes, IPV6_LOOPBACK.bytes, sizeof IPV6_LOOPBACK.bytes) == 0;
 }
 
-static bool refuse(struct settings_fault *ret, const char *error, const char *hint)
+static void set_settings_error(struct settings_error *ret, const char *error, const char *hint)
 {
     TEXT_COPY(ret->error, error);
     TEXT_COPY(ret->hint, hint);
-    return false;
 }
 
-bool settings_allow(const struct settings *settings, struct settings_fault *ret)
+/* Returns what a server lacks to be safe for other hosts, as a phrase for an error message, or NULL if it
+ * lacks nothing. */
+static const char *describe_missing_protection(const struct web_settings *settings)
 {
-    if ((settings->certificate == NULL) != (settings->key == NULL)) {
-        return refuse(ret, settings->key == NULL ? "--certificate needs its private key" : "--key needs its certificate",
-                      settings->key == NULL ? "add --key FILE" : "add --certificate FILE");
+    if (settings->certificate == NULL && settings->passwords == NULL) {
+        return "a certificate and a password file";
+    }
+    if (settings->certificate == NULL) {
+        return "a certificate";
+    }
+    if (settings->passwords == NULL) {
+        return "a password file";
+    }
+    return NULL;
+}
+
+bool settings_validate(const struct web_settings *settings, struct settings_error *ret)
+{
+    if (settings->certificate != NULL && settings->key == NULL) {
+        set_settings_error(ret, "--certificate needs its private key", "add --key FILE");
+        return false;
+    }
+    if (settings->certificate == NULL && settings->key != NULL) {
+        set_settings_error(ret, "--key needs its certificate", "add --certificate FILE");
+        return false;
     }
     if (settings_is_loopback(&settings->listen) || settings->behind_proxy) {
         return true;
     }
-    if (settings->certificate != NULL && settings->passwords != NULL) {
+    const char *missing = describe_missing_protection(settings);
+    if (missing == NULL) {
         return true;
     }
-    return refuse(ret, PHRASE("%s is reached by other hosts, so the page needs %s", ENDPOINT_TEXT(&settings->listen),
-             settings->certificate != NULL ? "a password file" : settings->passwords != NULL ? "a certificate" : "a certificate and a password file"), "add --certificate FILE --key FILE --passwords FILE; or --behind-proxy when a proxy encrypts and asks for the "
-                              "password; or listen on 127.0.0.1 and use ssh -L 7480:127.0.0.1:7480");
+    set_settings_error(ret,
+                       PHRASE("%s is reached by other hosts, so the page needs %s",
+                              ENDPOINT_TEXT(&settings->listen), missing),
+                       "add --certificate FILE --key FILE --passwords FILE; or --behind-proxy when a proxy "
+                       "encrypts and asks "
+                       "for the password; or listen on 127.0.0.1 and use ssh -L 7480:127.0.0.1:7480");
+    return false;
 }

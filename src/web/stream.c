@@ -1,38 +1,49 @@
+/* Implements the streams of server-sent events. All streams share one reference-counted copy of each event.
+ */
+
 #include "base/base.h"
 
 #include "web/stream.h"
 
-#define BLOCK_BYTES 4096
+#define SEND_BLOCK_BYTES 4096
+#define EVENT_FRAMING_BYTES 64 /* upper bound for the field names, the newlines and the NUL of an event */
 
-struct event
+/* One event in the format of text/event-stream. */
+struct stream_event
 {
-    int shares;
+    int n_references;
     size_t len;
     char text[];
 };
 
-struct stream
+/* The event stream of one connection. */
+struct event_stream
 {
     struct streams *streams;
     struct MHD_Connection *connection;
-    struct event *event; /* being sent; NULL: it waits for one */
-    size_t sent;
-    uint64_t seen;       /* number of the latest event that was begun */
-    bool suspended;
-    struct stream *next;
+    struct stream_event
+        *event;            /* the event that is being sent; NULL while the stream waits for a new event */
+    size_t n_bytes_sent;   /* bytes of the current event that are already sent */
+    uint64_t event_number; /* number of the last event that this stream has started to send */
+    bool is_suspended;
+    struct event_stream *next;
 };
 
 struct streams
 {
-    int n;
-    uint64_t number; /* of the latest event */
-    struct event *latest;
-    struct stream *first;
+    int count;
+    struct stream_event *latest_event;
+    uint64_t latest_event_number;
+    struct event_stream *first;
 };
 
-static void leave(struct event *event)
+static void release_event_reference(struct stream_event *event)
 {
-    if (event != NULL && --event->shares == 0) {
+    if (event == NULL) {
+        return;
+    }
+    event->n_references--;
+    if (event->n_references == 0) {
         free(event);
     }
 }
@@ -44,91 +55,101 @@ struct streams *streams_open(void)
 
 int streams_count(const struct streams *streams)
 {
-    return streams->n;
+    return streams->count;
 }
 
-static ssize_t read_stream(void *context, uint64_t at, char *buf, size_t max)
+/* libmicrohttpd calls this function to get the next bytes of a stream. If there is no new event, the
+ * connection is suspended. */
+static ssize_t read_next_stream_bytes(void *context, uint64_t position, char *buf, size_t capacity)
 {
-    struct stream *stream = context;
+    struct event_stream *stream = context;
     struct streams *streams = stream->streams;
 
-    if (stream->event == NULL && streams->latest != NULL && streams->number != stream->seen) {
-        stream->event = streams->latest;
-        stream->event->shares++;
-        stream->seen = streams->number;
-        stream->sent = 0;
+    if (stream->event == NULL && streams->latest_event != NULL &&
+        streams->latest_event_number != stream->event_number) {
+        stream->event = streams->latest_event;
+        stream->event->n_references++;
+        stream->event_number = streams->latest_event_number;
+        stream->n_bytes_sent = 0;
     }
     if (stream->event == NULL) {
-        stream->suspended = true;
+        stream->is_suspended = true;
         MHD_suspend_connection(stream->connection);
         return 0;
     }
-    size_t left = stream->event->len - stream->sent, n = MIN(left, max);
-    memcpy(buf, stream->event->text + stream->sent, n);
-    stream->sent += n;
-    if (stream->sent == stream->event->len) {
-        leave(stream->event);
+    size_t len = MIN(stream->event->len - stream->n_bytes_sent, capacity);
+    memcpy(buf, stream->event->text + stream->n_bytes_sent, len);
+    stream->n_bytes_sent += len;
+    if (stream->n_bytes_sent == stream->event->len) {
+        release_event_reference(stream->event);
         stream->event = NULL;
     }
-    return (ssize_t)n;
+    return (ssize_t)len;
 }
 
-static void free_stream(void *context)
+static void free_event_stream(void *context)
 {
-    struct stream *stream = context, **at = &stream->streams->first;
+    struct event_stream *stream = context;
+    struct event_stream **link = &stream->streams->first;
 
-    while (*at != stream) {
-        at = &(*at)->next;
+    while (*link != stream) {
+        link = &(*link)->next;
     }
-    *at = stream->next;
-    stream->streams->n--;
-    leave(stream->event);
+    *link = stream->next;
+    stream->streams->count--;
+    release_event_reference(stream->event);
     free(stream);
 }
 
-struct MHD_Response *streams_join(struct streams *streams, struct MHD_Connection *connection)
+struct MHD_Response *streams_subscribe(struct streams *streams, struct MHD_Connection *connection)
 {
-    struct stream *stream = streams->n == STREAMS_MAX ? NULL : calloc(1, sizeof *stream);
-
+    if (streams->count == STREAMS_MAX) {
+        return NULL;
+    }
+    struct event_stream *stream = calloc(1, sizeof *stream);
     if (stream == NULL) {
         return NULL;
     }
-    if (streams->n == 0) { /* it is as old as the last page that was closed */
-        leave(streams->latest);
-        streams->latest = NULL;
+    if (streams->count == 0) {
+        /* No events are produced while no stream is open, so the stored event is stale. */
+        release_event_reference(streams->latest_event);
+        streams->latest_event = NULL;
     }
-    *stream = (struct stream){ .streams = streams, .connection = connection, .next = streams->first };
+    *stream = (struct event_stream){.streams = streams, .connection = connection, .next = streams->first};
     streams->first = stream;
-    streams->n++;
-    struct MHD_Response *response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK_BYTES, read_stream, stream, free_stream);
+    streams->count++;
+    struct MHD_Response *response = MHD_create_response_from_callback(
+        MHD_SIZE_UNKNOWN, SEND_BLOCK_BYTES, read_next_stream_bytes, stream, free_event_stream);
     if (response == NULL) {
-        free_stream(stream);
+        free_event_stream(stream);
     }
     return response;
 }
 
-static void resume(struct streams *streams)
+static void resume_suspended_streams(struct streams *streams)
 {
-    for (struct stream *stream = streams->first; stream != NULL; stream = stream->next) {
-        if (stream->suspended) {
-            stream->suspended = false;
+    for (struct event_stream *stream = streams->first; stream != NULL; stream = stream->next) {
+        if (stream->is_suspended) {
+            stream->is_suspended = false;
             MHD_resume_connection(stream->connection);
         }
     }
 }
 
-void streams_send(struct streams *streams, const char *event, const char *id, const char *data, size_t len)
+void streams_broadcast_event(struct streams *streams, const char *type, const char *id, const char *data,
+                             size_t len)
 {
-    size_t size = sizeof(struct event) + strlen(event) + strlen(id) + len + 64;
-    struct event *latest = malloc(size);
+    size_t text_size = strlen(type) + strlen(id) + len + EVENT_FRAMING_BYTES;
+    struct stream_event *event = malloc(sizeof *event + text_size);
 
-    if (latest == NULL) {
+    if (event == NULL) {
         return;
     }
-    latest->shares = 1;
-    latest->len = (size_t)snprintf(latest->text, size - sizeof *latest, "event: %s\nid: %s\ndata: %.*s\n\n", event, id, (int)len, data);
-    leave(streams->latest);
-    streams->latest = latest;
-    streams->number++;
-    resume(streams);
+    event->n_references = 1;
+    event->len = (size_t)snprintf(event->text, text_size, "event: %s\nid: %s\ndata: %.*s\n\n", type, id,
+                                  (int)len, data);
+    release_event_reference(streams->latest_event);
+    streams->latest_event = event;
+    streams->latest_event_number++;
+    resume_suspended_streams(streams);
 }

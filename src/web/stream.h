@@ -1,7 +1,9 @@
 #ifndef VIPD_WEB_STREAM_H
 #define VIPD_WEB_STREAM_H
 
-/* Server-sent events: each open page gets the newest status. A slow page misses those in between. */
+/* The streams of server-sent events, through which open pages receive the status. Only the latest event is
+ * kept, so a slow client skips events instead of building up a backlog. All functions run on the server's
+ * thread. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,11 +14,20 @@
 
 struct streams;
 
-struct streams *streams_open(void); /* NULL: no memory */
+/* Creates an empty set of event streams, which lives until the process exits. Returns NULL if there is no
+ * memory. */
+struct streams *streams_open(void);
+
+/* Returns the number of open event streams. */
 int streams_count(const struct streams *streams);
-/* The response to a connection; NULL: there are too many. */
-struct MHD_Response *streams_join(struct streams *streams, struct MHD_Connection *connection);
-/* An event for all: `data` is one line. `id`: what the page compares. */
-void streams_send(struct streams *streams, const char *event, const char *id, const char *data, size_t len);
+
+/* Opens an event stream for a connection. Returns the HTTP response, which the caller queues and releases, or
+ * NULL if there are already STREAMS_MAX streams or there is no memory. */
+struct MHD_Response *streams_subscribe(struct streams *streams, struct MHD_Connection *connection);
+
+/* Sends an event to all streams. `data` has `len` bytes, and must not contain a newline. The event is dropped
+ * if there is no memory. */
+void streams_broadcast_event(struct streams *streams, const char *type, const char *id, const char *data,
+                             size_t len);
 
 #endif

@@ -1,45 +1,47 @@
+/* Prints the list of VIPs page by page, so that the parsed rows of a large cluster are never all in memory.
+ */
 
 #include "web/vips.h"
 
-/* Where the next page begins: as the last one told. */
-static void put_next(struct vipd_args *args, const struct vipd_value *next)
-{
-    for (const struct vipd_value *item = vipd_first(next); item != NULL; item = vipd_next(item)) {
-        struct vipd_value *copy = vipd_type(item) == VIPD_TEXT ? vipd_new_text(args, vipd_text(item, "")) : vipd_new_int(args, vipd_int(item, 0));
-        vipd_put(args, vipd_args_root(args), vipd_key(item), copy);
-    }
-}
-
-static struct vipd_args *args_of(const struct cli *cli, const struct vipd_value *next)
+/* Builds the arguments of a "vip.list" request from the filter options. `cursor` is the item "next" of the
+ * previous page, or NULL for the first page. */
+static struct vipd_args *build_page_request_args(const struct cli *cli, const struct vipd_value *cursor)
 {
     struct vipd_args *args = vipd_args_new();
 
     for (int i = 0; i < cli->n_given; i++) {
         args_text(args, cli->given[i].option->name, cli->given[i].value);
     }
-    put_next(args, next);
+    FOR_EACH(item, cursor) {
+        if (vipd_type(item) == VIPD_TEXT) {
+            args_text(args, vipd_key(item), vipd_text(item, ""));
+        } else {
+            args_int(args, vipd_key(item), vipd_int(item, 0));
+        }
+    }
     return args;
 }
 
-int vips_run(struct cli *cli)
+int vips_print_list_in_pages(struct cli *cli)
 {
     struct vipd_reply *page = NULL;
-    const struct vipd_value *next = NULL;
+    const struct vipd_value *cursor = NULL;
 
     print_open(cli, NULL, '[');
     do {
         struct vipd_reply *reply = NULL;
-        int r = cli_ask(cli, "vip.list", args_of(cli, next), &reply);
+        int err = cli_ask(cli, "vip.list", build_page_request_args(cli, cursor), &reply);
         vipd_reply_free(page);
-        if (r < 0 || vipd_reply_code(reply) != VIPD_DONE) {
-            (void)fseek(cli->out, 0, SEEK_SET); /* the refusal takes the place of what was written */
+        if (err < 0 || vipd_reply_code(reply) != VIPD_DONE) {
+            /* The error object replaces the rows that are already written. */
+            (void)fseek(cli->out, 0, SEEK_SET);
             cli->depth = 0;
-            return cli_failed(cli, r, reply);
+            return cli_failed(cli, err, reply);
         }
         page = reply;
         print_items(cli, vipd_get(result_of(page), "rows"), NULL);
-        next = vipd_get(vipd_reply_result(page), "next");
-    } while (next != NULL);
+        cursor = vipd_get(vipd_reply_result(page), "next");
+    } while (cursor != NULL);
     vipd_reply_free(page);
     print_close(cli);
     return 0;
