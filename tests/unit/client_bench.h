@@ -1,7 +1,8 @@
 #ifndef VIPD_TESTS_UNIT_CLIENT_BENCH_H
 #define VIPD_TESTS_UNIT_CLIENT_BENCH_H
 
-/* A daemon for the client library: the real control server and the real api, in a thread of their own, which the test gives orders. */
+/* A test daemon for the client library. It runs the real control server and the real API on a thread of its
+ * own, and a test can make it simulate faults. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,24 +20,25 @@
 #define WAITS_MAX 32
 #define TICK_MS 10
 
-/* What the test tells the server's thread, under `lock`. */
+/* The faults that the test daemon simulates, and its counters. bench.lock protects this struct. */
 struct orders
 {
-    bool stop;
-    bool no_leader;      /* changes and waits are answered with code 4 */
-    unsigned refuse;     /* ... so many of them */
-    bool unsure;         /* the next change may have been done, and then there is no leader */
-    bool slow;           /* requests are kept and never answered */
-    unsigned alone;      /* so many readings are answered from the node's own table */
-    unsigned drop;       /* so many replies are lost: done, and the connection closed instead ... */
-    bool only_changes;   /* ... of changes ... */
-    bool crowd;          /* ... and then others make so many changes that this client is forgotten */
-    bool frozen;         /* time does not pass: nothing becomes real */
-    unsigned served;     /* requests of every kind */
-    unsigned changes;
-    uint32_t timeout_ms; /* of the last one: what it may take */
+    bool stop;           /* The daemon shuts down at its next tick. */
+    bool no_leader;      /* Every request that needs the leader is rejected with "no quorum". */
+    unsigned refuse;     /* number of further requests that are rejected with "no quorum" */
+    bool unsure;         /* The next change gets the reply "outcome unknown", and then no_leader is set. */
+    bool slow;           /* Requests are accepted, but never get a reply. */
+    unsigned alone;      /* number of further read requests that are served from the node's local table */
+    unsigned drop;       /* number of further requests that are executed, but whose reply is lost */
+    bool only_changes;   /* The counter `drop` applies only to changes. */
+    bool crowd;          /* After a lost reply, other clients evict this client's session. */
+    bool frozen;         /* The cluster's time stands still, so no change takes effect. */
+    unsigned served;     /* number of requests received */
+    unsigned changes;    /* number of changes executed */
+    uint32_t timeout_ms; /* the timeout that the last change has carried */
 };
 
+/* A decoded request. A "wait" request is stored in this form until its reply is due. */
 struct wait
 {
     struct control_call *call;
@@ -59,134 +61,140 @@ struct bench
     struct control *control;
     struct cluster *cluster;
     struct wait waits[WAITS_MAX];
-    uint64_t others; /* clients that have made a change */
-    struct control_call *kept[WAITS_MAX];
+    uint64_t others;                      /* number of simulated other clients that have made a change */
+    struct control_call *kept[WAITS_MAX]; /* calls that are left without a reply because of orders.slow */
     unsigned n_kept;
 };
 
-/* --------------------------------------------------------------------------------------------------- the daemon */
-
-static inline void reply(struct control_call *call, const struct control_reply *with)
+static inline void send_control_reply(struct control_call *call, const struct control_reply *response)
 {
     void *frame;
     size_t len;
 
-    if (control_reply_encode(with, &frame, &len) < 0) {
+    if (control_reply_encode(response, &frame, &len) < 0) {
         abort();
     }
     control_reply(call, frame, len);
     free(frame);
 }
 
-static inline void keep_wait(struct bench *bench, struct control_call *call, struct wait with)
+static inline void park_wait_request(struct bench *bench, struct control_call *call, struct wait request)
 {
     for (int i = 0; i < WAITS_MAX; i++) {
         if (bench->waits[i].call == NULL) {
-            with.call = call;
-            with.until_ms = uv_now(&bench->loop) + api_wait_ms(&with.request);
-            bench->waits[i] = with;
+            request.call = call;
+            request.until_ms = uv_now(&bench->loop) + api_wait_ms(&request.request);
+            bench->waits[i] = request;
             return;
         }
     }
     abort();
 }
 
-/* Twice as many other clients as are remembered have each made a change since. */
-static inline void others_change(struct bench *bench)
+/* Simulates changes by twice as many other clients as the table has sessions, which evicts the session of the
+ * test client. */
+static inline void evict_client_sessions(struct bench *bench)
 {
     struct table *table = bench->cluster->table;
 
     for (uint64_t i = 0; i < 2 * SESSIONS_MAX; i++) {
         table_skip(table, table->applied + 1);
-        sessions_remember(&table->sessions, (bench->others++ + 1) << CONTROL_SERIAL_BITS, OUTCOME_DONE, table->applied, table->applied, NULL, 0);
+        sessions_remember(&table->sessions, (bench->others++ + 1) << CONTROL_SERIAL_BITS, OUTCOME_DONE,
+                          table->applied, table->applied, NULL, 0);
     }
 }
 
-static inline void serve(struct bench *bench, struct control_call *call, struct wait now, struct orders *orders)
+static inline void serve_decoded_request(struct bench *bench, struct control_call *call, struct wait pending,
+                                         struct orders *orders)
 {
-    enum api_kind kind = api_kind(now.request.op);
-    struct control_reply with;
+    enum api_kind kind = api_kind(pending.request.op);
+    struct control_reply response;
 
     if (orders->unsure && kind == API_CHANGE) {
         orders->unsure = false;
         orders->no_leader = true;
-        api_unknown(&with);
-        reply(call, &with);
+        api_unknown(&response);
+        send_control_reply(call, &response);
     } else if ((orders->no_leader || orders->refuse > 0) && kind != API_OWN) {
-        orders->refuse -= orders->refuse > 0;
+        if (orders->refuse > 0) {
+            orders->refuse--;
+        }
         struct api_view view = cluster_view(bench->cluster);
-        api_no_quorum(&view, &with);
-        reply(call, &with);
+        api_no_quorum(&view, &response);
+        send_control_reply(call, &response);
     } else if (kind == API_READ && orders->alone > 0) {
         struct api_view view = cluster_view(bench->cluster);
         orders->alone--;
         view.local = true;
-        api_read(&view, &now.request, &now.arena, &with);
-        reply(call, &with);
+        api_read(&view, &pending.request, &pending.arena, &response);
+        send_control_reply(call, &response);
     } else if (kind == API_WAIT) {
-        keep_wait(bench, call, now);
+        park_wait_request(bench, call, pending);
         return;
     } else {
-        orders->changes += kind == API_CHANGE;
-        orders->timeout_ms = kind == API_CHANGE ? now.request.timeout_ms : orders->timeout_ms;
-        cluster_serve(bench->cluster, &now.request, &now.arena, &with);
+        if (kind == API_CHANGE) {
+            orders->changes++;
+            orders->timeout_ms = pending.request.timeout_ms;
+        }
+        cluster_serve(bench->cluster, &pending.request, &pending.arena, &response);
         if (orders->drop > 0 && (kind == API_CHANGE || !orders->only_changes)) {
             orders->drop--;
             control_reply(call, NULL, 0);
             if (orders->crowd) {
-                others_change(bench);
+                evict_client_sessions(bench);
             }
         } else {
-            reply(call, &with);
+            send_control_reply(call, &response);
         }
     }
-    value_arena_close(&now.arena);
+    value_arena_close(&pending.arena);
 }
 
-static inline void on_request(void *ud, struct control_call *call, const void *bytes, size_t len, uid_t uid)
+static inline void on_control_request(void *ud, struct control_call *call, const void *bytes, size_t len,
+                                      uid_t uid)
 {
     struct bench *bench = ud;
-    struct wait now = { .call = NULL };
+    struct wait pending = {.call = NULL};
     const char *why;
 
     (void)uid;
     pthread_mutex_lock(&bench->lock);
     bench->orders.served++;
-    value_arena_init(&now.arena, CONTROL_REQUEST_ARENA_MAX);
+    value_arena_init(&pending.arena, CONTROL_REQUEST_ARENA_MAX);
     if (bench->orders.slow) {
         bench->kept[bench->n_kept++ % WAITS_MAX] = call;
-    } else if (control_request_decode(&now.arena, bytes, len, &now.request, &why) < 0) {
-        struct control_reply with;
-        api_refuse(&now.arena, &with, CONTROL_USAGE, NULL, "%s", why);
-        reply(call, &with);
-        value_arena_close(&now.arena);
+    } else if (control_request_decode(&pending.arena, bytes, len, &pending.request, &why) < 0) {
+        struct control_reply response;
+        api_refuse(&pending.arena, &response, CONTROL_USAGE, NULL, "%s", why);
+        send_control_reply(call, &response);
+        value_arena_close(&pending.arena);
     } else {
-        serve(bench, call, now, &bench->orders);
+        serve_decoded_request(bench, call, pending, &bench->orders);
     }
     pthread_mutex_unlock(&bench->lock);
 }
 
-static inline void look_at_waits(struct bench *bench)
+static inline void complete_due_wait_requests(struct bench *bench)
 {
     struct api_view view = cluster_view(bench->cluster);
 
     for (int i = 0; i < WAITS_MAX; i++) {
         struct wait *wait = &bench->waits[i];
-        struct control_reply with;
+        struct control_reply response;
         bool bad;
         if (wait->call == NULL) {
             continue;
         }
         if (api_settled(&view, &wait->request, &bad) || bad || uv_now(&bench->loop) >= wait->until_ms) {
-            api_read(&view, &wait->request, &wait->arena, &with);
-            reply(wait->call, &with);
+            api_read(&view, &wait->request, &wait->arena, &response);
+            send_control_reply(wait->call, &response);
             value_arena_close(&wait->arena);
             wait->call = NULL;
         }
     }
 }
 
-static inline void end_daemon(struct bench *bench)
+static inline void shut_down_test_daemon(struct bench *bench)
 {
     for (int i = 0; i < WAITS_MAX; i++) {
         if (bench->waits[i].call != NULL) {
@@ -203,35 +211,37 @@ static inline void end_daemon(struct bench *bench)
     uv_close((uv_handle_t *)&bench->tick, NULL);
 }
 
-static inline void on_tick(uv_timer_t *timer)
+static inline void on_daemon_tick(uv_timer_t *timer)
 {
     struct bench *bench = timer->data;
 
     pthread_mutex_lock(&bench->lock);
     if (bench->orders.stop) {
-        end_daemon(bench);
+        shut_down_test_daemon(bench);
     } else {
         if (!bench->orders.frozen) {
             cluster_pass(bench->cluster, 25);
         }
-        look_at_waits(bench);
+        complete_due_wait_requests(bench);
     }
     pthread_mutex_unlock(&bench->lock);
 }
 
-static const struct control_ops ops = { .request = on_request };
+static const struct control_ops ops = {.request = on_control_request};
 
-static inline void *run(void *ud)
+static inline void *run_test_daemon_thread(void *ud)
 {
     struct bench *bench = ud;
 
-    if (uv_loop_init(&bench->loop) < 0 ||
-        control_open(&bench->control, &bench->loop, bench->path, (gid_t)-1, &ops, bench) < 0) {
+    if (uv_loop_init(&bench->loop) < 0) {
+        abort();
+    }
+    if (control_open(&bench->control, &bench->loop, bench->path, (gid_t)-1, &ops, bench) < 0) {
         abort();
     }
     uv_timer_init(&bench->loop, &bench->tick);
     bench->tick.data = bench;
-    uv_timer_start(&bench->tick, on_tick, TICK_MS, TICK_MS);
+    uv_timer_start(&bench->tick, on_daemon_tick, TICK_MS, TICK_MS);
     pthread_mutex_lock(&bench->lock);
     bench->is_ready = true;
     pthread_cond_signal(&bench->ready);
@@ -243,11 +253,11 @@ static inline void *run(void *ud)
     return NULL;
 }
 
-static inline void start(struct bench *bench)
+static inline void start_test_daemon(struct bench *bench)
 {
     bench->is_ready = false;
-    bench->orders = (struct orders){ .stop = false };
-    assert_int_equal(pthread_create(&bench->thread, NULL, run, bench), 0);
+    bench->orders = (struct orders){.stop = false};
+    assert_int_equal(pthread_create(&bench->thread, NULL, run_test_daemon_thread, bench), 0);
     pthread_mutex_lock(&bench->lock);
     while (!bench->is_ready) {
         pthread_cond_wait(&bench->ready, &bench->lock);
@@ -255,7 +265,7 @@ static inline void start(struct bench *bench)
     pthread_mutex_unlock(&bench->lock);
 }
 
-static inline void stop(struct bench *bench)
+static inline void stop_test_daemon(struct bench *bench)
 {
     pthread_mutex_lock(&bench->lock);
     bench->orders.stop = true;
@@ -263,7 +273,8 @@ static inline void stop(struct bench *bench)
     assert_int_equal(pthread_join(bench->thread, NULL), 0);
 }
 
-static inline void order(struct bench *bench, struct orders orders)
+/* Replaces the simulated faults, and keeps the counters of requests and changes. */
+static inline void set_daemon_faults(struct bench *bench, struct orders orders)
 {
     pthread_mutex_lock(&bench->lock);
     orders.served = bench->orders.served;
@@ -272,7 +283,7 @@ static inline void order(struct bench *bench, struct orders orders)
     pthread_mutex_unlock(&bench->lock);
 }
 
-static inline struct orders orders_now(struct bench *bench)
+static inline struct orders get_daemon_counters(struct bench *bench)
 {
     pthread_mutex_lock(&bench->lock);
     struct orders orders = bench->orders;
@@ -280,7 +291,7 @@ static inline struct orders orders_now(struct bench *bench)
     return orders;
 }
 
-static inline int setup(void **state)
+static inline int set_up_test_daemon(void **state)
 {
     struct bench *bench = calloc(1, sizeof *bench);
 
@@ -290,25 +301,23 @@ static inline int setup(void **state)
     pthread_mutex_init(&bench->lock, NULL);
     pthread_cond_init(&bench->ready, NULL);
     bench->cluster = cluster_open();
-    start(bench);
+    start_test_daemon(bench);
     *state = bench;
     return 0;
 }
 
-static inline int teardown(void **state)
+static inline int tear_down_test_daemon(void **state)
 {
     struct bench *bench = *state;
 
-    stop(bench);
+    stop_test_daemon(bench);
     cluster_close(bench->cluster);
     assert_int_equal(rmdir(bench->dir), 0);
     free(bench);
     return 0;
 }
 
-/* ------------------------------------------------------------------------------------------------------- the client */
-
-static inline struct vipd_client *dial(const struct bench *bench)
+static inline struct vipd_client *connect_test_client(const struct bench *bench)
 {
     struct vipd_client *client;
 
@@ -316,7 +325,7 @@ static inline struct vipd_client *dial(const struct bench *bench)
     return client;
 }
 
-static inline struct vipd_args *names(const char *name)
+static inline struct vipd_args *build_vip_name_args(const char *name)
 {
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *vips = vipd_new_array(args);
@@ -326,8 +335,8 @@ static inline struct vipd_args *names(const char *name)
     return args;
 }
 
-/* A request of at least so many texts of that size. */
-static inline struct vipd_args *texts(int n, int size)
+/* Builds request arguments that contain n strings of at least `size` bytes each. */
+static inline struct vipd_args *build_oversized_args(int n, int size)
 {
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *all = vipd_new_array(args);
@@ -341,8 +350,9 @@ static inline struct vipd_args *texts(int n, int size)
     return args;
 }
 
-/* VIPs number first and so on, that may be on `node` alone (NULL: anywhere). */
-static inline struct vipd_args *adding_to(const char *node, int first, int n)
+/* Builds the arguments of "vip.add" for n VIPs, numbered from `first`. The VIPs are restricted to `node`,
+ * unless it is NULL. */
+static inline struct vipd_args *build_vip_add_args_for_node(const char *node, int first, int n)
 {
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *vips = vipd_new_array(args);
@@ -363,13 +373,15 @@ static inline struct vipd_args *adding_to(const char *node, int first, int n)
     return args;
 }
 
-static inline struct vipd_args *adding(int first, int n)
+static inline struct vipd_args *build_vip_add_args(int first, int n)
 {
-    return adding_to(NULL, first, n);
+    return build_vip_add_args_for_node(NULL, first, n);
 }
 
-static inline enum vipd_code call(struct vipd_client *client, const char *op, struct vipd_args *args,
-                           const struct vipd_options *options, struct vipd_reply **ret)
+/* Sends a request, frees `args`, and returns the code of the reply. The caller frees *ret. */
+static inline enum vipd_code call_and_get_code(struct vipd_client *client, const char *op,
+                                               struct vipd_args *args, const struct vipd_options *options,
+                                               struct vipd_reply **ret)
 {
     assert_int_equal(vipd_call(client, op, args, options, ret), 0);
     vipd_args_free(args);

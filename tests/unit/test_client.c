@@ -11,19 +11,19 @@
 static void test_call_and_refusal(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_reply *reply;
 
-    assert_int_equal(call(client, "status", NULL, NULL, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(client, "status", NULL, NULL, &reply), VIPD_DONE);
     assert_null(vipd_reply_error(reply));
     assert_string_equal(vipd_text(vipd_get(vipd_reply_result(reply), "cluster"), ""), "prod");
     assert_int_equal(vipd_count(vipd_get(vipd_reply_result(reply), "nodes")), 3);
     vipd_reply_free(reply);
-    assert_int_equal(call(client, "vip.del", names("nosuch"), NULL, &reply), VIPD_NOT_FOUND);
+    assert_int_equal(call_and_get_code(client, "vip.del", build_vip_name_args("nosuch"), NULL, &reply), VIPD_NOT_FOUND);
     assert_non_null(strstr(vipd_reply_error(reply), "nosuch"));
     assert_non_null(vipd_reply_hint(reply));
     vipd_reply_free(reply);
-    assert_int_equal(call(client, "no.such.thing", NULL, NULL, &reply), VIPD_USAGE);
+    assert_int_equal(call_and_get_code(client, "no.such.thing", NULL, NULL, &reply), VIPD_USAGE);
     vipd_reply_free(reply);
     vipd_client_close(client);
 }
@@ -31,11 +31,11 @@ static void test_call_and_refusal(void **state)
 static void test_wait_until_it_is_real(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_options wait = { .wait = true };
     struct vipd_reply *reply;
 
-    assert_int_equal(call(client, "vip.add", adding(1, 3), &wait, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(1, 3), &wait, &reply), VIPD_DONE);
     const struct vipd_value *rows = vipd_get(vipd_reply_result(reply), "vips");
     assert_true(vipd_reply_index(reply) > 0);
     assert_int_equal(vipd_count(rows), 3);
@@ -49,12 +49,12 @@ static void test_wait_until_it_is_real(void **state)
 static void test_wait_times_out_and_says_why(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_options wait = { .wait = true, .timeout_ms = 300 };
     struct vipd_reply *reply;
 
-    order(bench, (struct orders){ .frozen = true });
-    assert_int_equal(call(client, "vip.add", adding_to("b", 1, 3), &wait, &reply), VIPD_TIMEOUT);
+    set_daemon_faults(bench, (struct orders){ .frozen = true });
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args_for_node("b", 1, 3), &wait, &reply), VIPD_TIMEOUT);
     assert_non_null(strstr(vipd_reply_error(reply), "committed"));
     assert_non_null(strstr(vipd_reply_error(reply), "2001:db8")); /* why */
     assert_true(vipd_reply_index(reply) > 0);
@@ -67,38 +67,38 @@ static void *lead_again(void *ud)
     struct bench *bench = ud;
     struct timespec pause = { .tv_nsec = 2000000 };
 
-    while (orders_now(bench).served < 3) { /* it was asked, refused and asked again */
+    while (get_daemon_counters(bench).served < 3) { /* it was asked, refused and asked again */
         nanosleep(&pause, NULL);
     }
-    order(bench, (struct orders){ .no_leader = false });
+    set_daemon_faults(bench, (struct orders){ .no_leader = false });
     return NULL;
 }
 
 static void test_no_leader_is_survived(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_options wait = { .wait = true };
     struct vipd_reply *reply;
     pthread_t other;
 
-    order(bench, (struct orders){ .no_leader = true });
+    set_daemon_faults(bench, (struct orders){ .no_leader = true });
     pthread_create(&other, NULL, lead_again, bench);
-    assert_int_equal(call(client, "vip.add", adding(1, 1), &wait, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(1, 1), &wait, &reply), VIPD_DONE);
     vipd_reply_free(reply);
     pthread_join(other, NULL);
 
-    order(bench, (struct orders){ .no_leader = true });
+    set_daemon_faults(bench, (struct orders){ .no_leader = true });
     struct vipd_options brief = { .timeout_ms = 500 };
-    unsigned served = orders_now(bench).served;
-    enum vipd_code code = call(client, "vip.add", adding(2, 1), &brief, &reply);
+    unsigned served = get_daemon_counters(bench).served;
+    enum vipd_code code = call_and_get_code(client, "vip.add", build_vip_add_args(2, 1), &brief, &reply);
     /* Where the machine stands still during the last try, that one stays without an answer, and it is not known what came of it. */
     for (int i = 0; i < 20 && code == VIPD_TIMEOUT; i++) {
         vipd_reply_free(reply);
-        code = call(client, "vip.add", adding(2, 1), &brief, &reply);
+        code = call_and_get_code(client, "vip.add", build_vip_add_args(2, 1), &brief, &reply);
     }
     assert_int_equal(code, VIPD_NO_QUORUM);
-    assert_true(orders_now(bench).served > served + 1);
+    assert_true(get_daemon_counters(bench).served > served + 1);
     vipd_reply_free(reply);
     vipd_client_close(client);
 }
@@ -106,14 +106,14 @@ static void test_no_leader_is_survived(void **state)
 static void test_a_lost_answer_is_asked_again(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_reply *reply;
 
-    assert_int_equal(call(client, "version", NULL, NULL, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(client, "version", NULL, NULL, &reply), VIPD_DONE);
     vipd_reply_free(reply);
-    order(bench, (struct orders){ .drop = 1 });
-    assert_int_equal(call(client, "vip.add", adding(1, 1), NULL, &reply), VIPD_DONE);
-    assert_int_equal(orders_now(bench).changes, 2); /* came twice, */
+    set_daemon_faults(bench, (struct orders){ .drop = 1 });
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(1, 1), NULL, &reply), VIPD_DONE);
+    assert_int_equal(get_daemon_counters(bench).changes, 2); /* came twice, */
     assert_int_equal(bench->cluster->table->n_vips, 1);
     assert_true(vipd_reply_index(reply) > 0); /* and the second time it was known to be done */
     vipd_reply_free(reply);
@@ -123,19 +123,19 @@ static void test_a_lost_answer_is_asked_again(void **state)
 static void test_the_daemon_is_restarted(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_reply *reply;
 
-    assert_int_equal(call(client, "version", NULL, NULL, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(client, "version", NULL, NULL, &reply), VIPD_DONE);
     vipd_reply_free(reply);
-    stop(bench);
+    stop_test_daemon(bench);
     assert_int_equal(vipd_call(client, "version", NULL, NULL, &reply), -ENOENT);
-    start(bench);
-    assert_int_equal(call(client, "version", NULL, NULL, &reply), VIPD_DONE);
+    start_test_daemon(bench);
+    assert_int_equal(call_and_get_code(client, "version", NULL, NULL, &reply), VIPD_DONE);
     vipd_reply_free(reply);
-    stop(bench);
-    start(bench); /* the connection is an old one now */
-    assert_int_equal(call(client, "version", NULL, NULL, &reply), VIPD_DONE);
+    stop_test_daemon(bench);
+    start_test_daemon(bench); /* the connection is an old one now */
+    assert_int_equal(call_and_get_code(client, "version", NULL, NULL, &reply), VIPD_DONE);
     vipd_reply_free(reply);
     vipd_client_close(client);
 }
@@ -143,16 +143,16 @@ static void test_the_daemon_is_restarted(void **state)
 static void test_no_answer(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_options brief = { .timeout_ms = 100 };
     struct vipd_reply *reply;
 
-    order(bench, (struct orders){ .slow = true });
-    assert_int_equal(call(client, "status", NULL, &brief, &reply), VIPD_TIMEOUT);
+    set_daemon_faults(bench, (struct orders){ .slow = true });
+    assert_int_equal(call_and_get_code(client, "status", NULL, &brief, &reply), VIPD_TIMEOUT);
     assert_non_null(strstr(vipd_reply_error(reply), "in time"));
     vipd_reply_free(reply);
-    order(bench, (struct orders){ .slow = false });
-    assert_int_equal(call(client, "status", NULL, NULL, &reply), VIPD_DONE); /* not the late answer of the one before */
+    set_daemon_faults(bench, (struct orders){ .slow = false });
+    assert_int_equal(call_and_get_code(client, "status", NULL, NULL, &reply), VIPD_DONE); /* not the late answer of the one before */
     assert_non_null(vipd_get(vipd_reply_result(reply), "cluster"));
     vipd_reply_free(reply);
     vipd_client_close(client);
@@ -168,10 +168,10 @@ static void *end_when_asked(void *ud)
 {
     const struct ending *ending = ud;
 
-    while (orders_now(ending->bench).served <= ending->served) {
+    while (get_daemon_counters(ending->bench).served <= ending->served) {
         usleep(1000);
     }
-    stop(ending->bench);
+    stop_test_daemon(ending->bench);
     return NULL;
 }
 
@@ -179,12 +179,12 @@ static void *end_when_asked(void *ud)
 static void test_what_was_unknown_once_stays_so(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_options brief = { .timeout_ms = 300 };
     struct vipd_reply *reply;
 
-    order(bench, (struct orders){ .unsure = true });
-    assert_int_equal(call(client, "vip.add", adding(1, 1), &brief, &reply), VIPD_TIMEOUT);
+    set_daemon_faults(bench, (struct orders){ .unsure = true });
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(1, 1), &brief, &reply), VIPD_TIMEOUT);
     assert_true(vipd_reply_unknown(reply));
     vipd_reply_free(reply);
     vipd_client_close(client);
@@ -193,25 +193,25 @@ static void test_what_was_unknown_once_stays_so(void **state)
 static void test_what_is_unknown_is_called_so(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_options brief = { .timeout_ms = 400 };
     struct vipd_reply *reply;
     pthread_t thread;
 
-    assert_int_equal(call(client, "vip.add", adding(0, 1), NULL, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(0, 1), NULL, &reply), VIPD_DONE);
     assert_false(vipd_reply_unknown(reply));
     vipd_reply_free(reply);
-    order(bench, (struct orders){ .slow = true });
-    struct ending ending = { bench, orders_now(bench).served };
+    set_daemon_faults(bench, (struct orders){ .slow = true });
+    struct ending ending = { bench, get_daemon_counters(bench).served };
     assert_int_equal(pthread_create(&thread, NULL, end_when_asked, &ending), 0);
-    assert_int_equal(call(client, "vip.add", adding(1, 1), &brief, &reply), VIPD_TIMEOUT);
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(1, 1), &brief, &reply), VIPD_TIMEOUT);
     assert_true(vipd_reply_unknown(reply) && vipd_reply_index(reply) == 0);
     assert_non_null(strstr(vipd_reply_error(reply), "may have been done"));
     assert_non_null(strstr(vipd_reply_hint(reply), "vipctl history"));
     vipd_reply_free(reply);
     assert_int_equal(pthread_join(thread, NULL), 0);
     assert_true(vipd_call(client, "vip.add", NULL, &brief, &reply) < 0); /* it was not asked at all */
-    start(bench);
+    start_test_daemon(bench);
     vipd_client_close(client);
 }
 
@@ -219,16 +219,16 @@ static void test_what_is_unknown_is_called_so(void **state)
 static void test_a_change_may_take_as_long_as_its_client_waits(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_options minute = { .timeout_ms = 60000 };
     struct vipd_reply *reply;
 
-    assert_int_equal(call(client, "vip.add", adding(1, 1), NULL, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(1, 1), NULL, &reply), VIPD_DONE);
     vipd_reply_free(reply);
-    assert_in_range(orders_now(bench).timeout_ms, VIPD_TIMEOUT_MS / 2, VIPD_TIMEOUT_MS - 1);
-    assert_int_equal(call(client, "vip.add", adding(2, 1), &minute, &reply), VIPD_DONE);
+    assert_in_range(get_daemon_counters(bench).timeout_ms, VIPD_TIMEOUT_MS / 2, VIPD_TIMEOUT_MS - 1);
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(2, 1), &minute, &reply), VIPD_DONE);
     vipd_reply_free(reply);
-    assert_in_range(orders_now(bench).timeout_ms, 30000, 59999);
+    assert_in_range(get_daemon_counters(bench).timeout_ms, 30000, 59999);
     vipd_client_close(client);
 }
 
@@ -238,15 +238,15 @@ static void test_a_reading_is_never_unknown(void **state)
     static const char *const reads[] = { "status", "vip.list", "explain", "plan", "diff", "export", "revisions", "history", "leader", "settings",
                                          "daemon", "doctor", "metrics", "version", "check.own", "maintenance.plan", "key.show" };
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_options brief = { .timeout_ms = 20 };
     struct vipd_reply *reply;
 
-    assert_int_equal(call(client, "version", NULL, NULL, &reply), VIPD_DONE); /* so that a change would be sent at once */
+    assert_int_equal(call_and_get_code(client, "version", NULL, NULL, &reply), VIPD_DONE); /* so that a change would be sent at once */
     vipd_reply_free(reply);
-    order(bench, (struct orders){ .slow = true });
+    set_daemon_faults(bench, (struct orders){ .slow = true });
     for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++) {
-        assert_int_equal(call(client, reads[i], NULL, &brief, &reply), VIPD_TIMEOUT);
+        assert_int_equal(call_and_get_code(client, reads[i], NULL, &brief, &reply), VIPD_TIMEOUT);
         assert_false(vipd_reply_unknown(reply));
         vipd_reply_free(reply);
     }
@@ -256,11 +256,11 @@ static void test_a_reading_is_never_unknown(void **state)
 static void test_lists_come_whole(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_reply *reply;
 
     for (int i = 0; i < 3; i++) {
-        assert_int_equal(call(client, "vip.add", adding(1000 * i, 1000), NULL, &reply), VIPD_DONE);
+        assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(1000 * i, 1000), NULL, &reply), VIPD_DONE);
         vipd_reply_free(reply);
     }
     assert_int_equal(vipd_list(client, "vip.list", NULL, NULL, 0, &reply), 0);
@@ -278,9 +278,9 @@ static void test_lists_come_whole(void **state)
         last = number;
     }
     vipd_reply_free(reply);
-    assert_int_equal(call(client, "vip.add", adding(9000, VIPD_VIPS_MAX + 1), NULL, &reply), VIPD_USAGE);
+    assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(9000, VIPD_VIPS_MAX + 1), NULL, &reply), VIPD_USAGE);
     vipd_reply_free(reply);
-    struct vipd_args *huge = texts(160, 60000);
+    struct vipd_args *huge = build_oversized_args(160, 60000);
     assert_int_equal(vipd_call(client, "vip.add", huge, NULL, &reply), -EMSGSIZE);
     vipd_args_free(huge);
     vipd_client_close(client);
@@ -290,14 +290,14 @@ static void test_lists_come_whole(void **state)
 static void test_a_list_that_is_old_in_part_says_so(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench);
+    struct vipd_client *client = connect_test_client(bench);
     struct vipd_reply *reply;
 
     for (int i = 0; i < 2; i++) {
-        assert_int_equal(call(client, "vip.add", adding(1000 * i, 1000), NULL, &reply), VIPD_DONE);
+        assert_int_equal(call_and_get_code(client, "vip.add", build_vip_add_args(1000 * i, 1000), NULL, &reply), VIPD_DONE);
         vipd_reply_free(reply);
     }
-    order(bench, (struct orders){ .alone = 1 });
+    set_daemon_faults(bench, (struct orders){ .alone = 1 });
     assert_int_equal(vipd_list(client, "vip.list", NULL, NULL, 0, &reply), 0);
     assert_int_equal(vipd_count(vipd_reply_result(reply)), 2000);
     assert_true(vipd_reply_local(reply));
@@ -387,22 +387,22 @@ static uint32_t events(struct vipd_client *client, struct vipd_position *positio
 static void test_events_go_on_where_they_were(void **state)
 {
     struct bench *bench = *state;
-    struct vipd_client *client = dial(bench), *other = dial(bench);
+    struct vipd_client *client = connect_test_client(bench), *other = connect_test_client(bench);
     struct vipd_position position = { 0 };
     struct vipd_reply *reply;
 
     assert_int_equal(events(client, &position, 0), 0);
     assert_true(position.begun);
     assert_int_equal(events(client, &position, 0), 0);
-    assert_int_equal(call(other, "vip.add", adding(1, 2), NULL, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(other, "vip.add", build_vip_add_args(1, 2), NULL, &reply), VIPD_DONE);
     vipd_reply_free(reply);
-    stop(bench);
+    stop_test_daemon(bench);
     assert_int_equal(vipd_events(client, NULL, &position, 0, &reply), -ENOENT);
-    start(bench);
+    start_test_daemon(bench);
     uint32_t n = events(client, &position, 0);
     assert_true(n >= 2); /* added, and perhaps moved */
     uint64_t at = position.number;
-    assert_int_equal(call(other, "vip.del", names("2001:db8::1:1"), NULL, &reply), VIPD_DONE);
+    assert_int_equal(call_and_get_code(other, "vip.del", build_vip_name_args("2001:db8::1:1"), NULL, &reply), VIPD_DONE);
     vipd_reply_free(reply);
     assert_true(events(client, &position, 0) >= 1 && position.number > at);
     position = (struct vipd_position){ 0 };
@@ -424,22 +424,22 @@ static void test_strangers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_call_and_refusal, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_wait_until_it_is_real, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_wait_times_out_and_says_why, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_no_leader_is_survived, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_lost_answer_is_asked_again, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_the_daemon_is_restarted, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_no_answer, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_unknown_is_called_so, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_was_unknown_once_stays_so, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_change_may_take_as_long_as_its_client_waits, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_reading_is_never_unknown, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_lists_come_whole, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_list_that_is_old_in_part_says_so, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_events_go_on_where_they_were, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_cannot_be_reached, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_strangers, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_call_and_refusal, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_wait_until_it_is_real, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_wait_times_out_and_says_why, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_no_leader_is_survived, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_a_lost_answer_is_asked_again, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_the_daemon_is_restarted, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_no_answer, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_what_is_unknown_is_called_so, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_what_was_unknown_once_stays_so, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_a_change_may_take_as_long_as_its_client_waits, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_a_reading_is_never_unknown, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_lists_come_whole, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_a_list_that_is_old_in_part_says_so, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_events_go_on_where_they_were, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_what_cannot_be_reached, set_up_test_daemon, tear_down_test_daemon),
+        cmocka_unit_test_setup_teardown(test_strangers, set_up_test_daemon, tear_down_test_daemon),
     };
     signal(SIGPIPE, SIG_IGN);
     return cmocka_run_group_tests(tests, NULL, NULL);
