@@ -1,60 +1,210 @@
-/* One VIP or node: why it is as it is. The address of the page names it, so that it can be sent to somebody. */
+/* Renders the dialog that explains the state of one VIP or node. The fragment of the page's URL names the VIP
+ * or node, so that users can share a link to the dialog. */
 
-const facts = (list) => h("dl", { class: "facts" }, list.filter(([, value]) => value !== null && value !== undefined && value !== "").flatMap(([name, value]) => [h("dt", {}, name), h("dd", {}, value)]));
-const reason = (is, text, ...rest) => h("li", { "data-is": is }, sign(is), h("span", {}, h("b", {}, text), ...rest));
+const createFactList = (list) =>
+  createElement(
+    "dl",
+    { class: "facts" },
+    list
+      .filter(([, value]) => value !== null && value !== undefined && value !== "")
+      .flatMap(([name, value]) => [createElement("dt", {}, name), createElement("dd", {}, value)]),
+  );
+const createReasonItem = (is, text, ...rest) =>
+  createElement(
+    "li",
+    { "data-is": is },
+    createToneSymbol(is),
+    createElement("span", {}, createElement("b", {}, text), ...rest),
+  );
 
-/* Nodes of which the same is said are one line: there may be 64. */
-function reasonsOf(nodes) {
+/* Creates the list items that explain why each node is or is not chosen for a VIP. Nodes with the same reason
+ * share one item, because a cluster may have 64 nodes. */
+function createPlacementReasons(nodes) {
   const lines = new Map();
   for (const node of nodes) {
     const key = `${node.chosen} ${node.because}`;
     lines.set(key, { ...node, names: [...(lines.get(key)?.names || []), node.node] });
   }
-  return [...lines.values()].sort((a, b) => b.chosen - a.chosen).map(({ chosen, because, names }) =>
-    reason(chosen ? "good" : "calm", names.slice(0, 12).join(", ") + (names.length > 12 ? ` and ${names.length - 12} more` : ""), `: ${because}`));
+  return [...lines.values()]
+    .sort((a, b) => b.chosen - a.chosen)
+    .map(({ chosen, because, names }) =>
+      createReasonItem(
+        chosen ? "good" : "calm",
+        names.slice(0, 12).join(", ") + (names.length > 12 ? ` and ${names.length - 12} more` : ""),
+        `: ${because}`,
+      ),
+    );
 }
 
-/* What the cluster's list has of it. */
-function problemsWith(key, name) {
+/* Creates the list of the cluster's problems that concern one VIP or node. Returns null if there are none. */
+function createProblemListFor(key, name) {
   const problems = (known.status?.problems || []).filter((problem) => problem[key] === name);
-  return problems.length > 0 ? h("ul", { class: "problems" }, problems.map(problemOf)) : null;
+  return problems.length > 0
+    ? createElement("ul", { class: "problems" }, problems.map(createProblemItem))
+    : null;
 }
 
-async function vipDetail(name) {
-  const [why, vip] = await Promise.all([ask(`explain/vip/${encodeURIComponent(name)}`), ask(`vips/${encodeURIComponent(name)}`)]);
+async function loadVipDetails(name) {
+  const [why, vip] = await Promise.all([
+    fetchApiJson(`explain/vip/${encodeURIComponent(name)}`),
+    fetchApiJson(`vips/${encodeURIComponent(name)}`),
+  ]);
   const history = (vip.history || []).slice(-12).reverse();
-  return [problemsWith("vip", name), facts([["State", [pill(vip.state), " since ", moment(vip.state_since_ms), " (", since(vip.state_since_ms), ")"]],
-    ["Held by", vip.owner ? h("a", { href: link("node", vip.owner) }, vip.owner) : vip.state === "unknown" ? "not known here" : "nobody"], ["Why", vip.why || vip.reason], ["Pinned", vip.pinned ? [`to ${vip.pinned} by hand, until:`, commandOf({ command: `vipctl vip set ${name} --unpin` })] : null], ["Address", vip.address], ["Interface", vip.dev],
-    ["Group", vip.group], ["Last move", since(vip.since_ms)], ["Other hosts", why.hosts]]),
-  h("h3", {}, vip.owner || vip.state === "unknown" ? "Why it is there" : "Why nobody holds it"), h("ul", { class: "reasons" }, reasonsOf(why.nodes || [])),
-  (why.checks || []).length > 0 ? [h("h3", {}, "Checks"), h("ul", { class: "reasons" }, why.checks.map((check) => reason(check.fails.length > 0 ? "bad" : "good", check.name,
-    check.fails.length > 0 ? `: fails on ${few(check.fails, 8)}` : `: passes on ${plural(check.passes.length, "node")}`)))] : null,
-  history.length > 0 ? [h("h3", {}, "What happened to it"), h("ol", { class: "events" }, history.map((row) => lineOf({ row, moves: row.kind === "move" ? [row] : [] })))] : null];
+  return [
+    createProblemListFor("vip", name),
+    createFactList([
+      [
+        "State",
+        [
+          createBadge(vip.state),
+          " since ",
+          formatTimeOrDate(vip.state_since_ms),
+          " (",
+          createAgeElement(vip.state_since_ms),
+          ")",
+        ],
+      ],
+      [
+        "Held by",
+        vip.owner
+          ? createElement("a", { href: buildDetailUrl("node", vip.owner) }, vip.owner)
+          : describeMissingOwner(vip),
+      ],
+      ["Why", vip.why || vip.reason],
+      [
+        "Pinned",
+        vip.pinned
+          ? [
+              `to ${vip.pinned} by hand, until:`,
+              createCommandBox({ command: `vipctl vip set ${name} --unpin` }),
+            ]
+          : null,
+      ],
+      ["Address", vip.address],
+      ["Interface", vip.dev],
+      ["Group", vip.group],
+      ["Last move", createAgeElement(vip.since_ms)],
+      ["Other hosts", why.hosts],
+    ]),
+    createElement("h3", {}, vip.owner || vip.state === "unknown" ? "Why it is there" : "Why nobody holds it"),
+    createElement("ul", { class: "reasons" }, createPlacementReasons(why.nodes || [])),
+    (why.checks || []).length > 0
+      ? [
+          createElement("h3", {}, "Checks"),
+          createElement(
+            "ul",
+            { class: "reasons" },
+            why.checks.map((check) =>
+              createReasonItem(
+                check.fails.length > 0 ? "bad" : "good",
+                check.name,
+                check.fails.length > 0
+                  ? `: fails on ${formatNameList(check.fails, 8)}`
+                  : `: passes on ${formatCount(check.passes.length, "node")}`,
+              ),
+            ),
+          ),
+        ]
+      : null,
+    history.length > 0
+      ? [
+          createElement("h3", {}, "What happened to it"),
+          createElement(
+            "ol",
+            { class: "events" },
+            history.map((row) => createEventItem({ row, moves: row.kind === "move" ? [row] : [] })),
+          ),
+        ]
+      : null,
+  ];
 }
 
-async function nodeDetail(name) {
+async function loadNodeDetails(name) {
   const path = encodeURIComponent(name);
-  const why = await ask(`explain/node/${path}`);
+  const why = await fetchApiJson(`explain/node/${path}`);
   const { node } = why;
-  const gone = STATES[node.status] === "bad" || node.status === "unknown", at = sinceOf(node, known.status?.problems);
-  const plan = gone ? null : await ask(`plan?fail=${path}`).catch((error) => ({ error: error.message }));
-  const search = () => { $("vip-text").value = name; view.from = 0; showVips(); };
-  return [problemsWith("node", name), facts([["Status", [pill(node.status), at > 0 ? [` since ${moment(at)} (`, since(at), ")"] : null].flat()], ["Why", node.why], ["VIPs", h("a", { href: "#vips", onclick: search }, plural(node.vips, "VIP"))],
-    ["Role", `${node.witness ? "witness, " : ""}${node.role}${node.leader ? ", leads" : ""}`], ["Address", node.address], ["Version", node.version], ["Elsewhere", pageOf(node)[0]]]),
-  h("h3", {}, why.can_hold ? "It can hold VIPs" : "It can hold no VIP"), h("ul", { class: "reasons" }, (why.checks || []).filter((check) => !gone || !check.ok).map((check) => reason(check.ok ? "good" : "bad", "", check.text))),
-  gone ? null : [h("h3", {}, "If it failed"), plan.error ? h("p", {}, plan.error) : h("ul", { class: "reasons" },
-    reason(plan.quorum ? "good" : "bad", "", plan.quorum ? `${plan.voters_left} of ${plan.voters} voters would remain, a majority` : "The majority would be lost: nothing would be held"),
-    plan.nowhere.length > 0 ? reason("bad", "", `Nobody could hold ${few(plan.nowhere, 8)}`) : null,
-    plan.quorum ? reason("calm", plural(plan.moves, "VIP"), " would go to others", plan.rows.length > 0 ? `: ${plan.rows.slice(0, 8).map((row) => `${row.vip} to ${row.to}`).join(", ")}${plan.moves > 8 ? ", …" : ""}` : "") : null)]];
+  const gone = STATE_TONES[node.status] === "bad" || node.status === "unknown",
+    at = getNodeStateTime(node, known.status?.problems);
+  const plan = gone
+    ? null
+    : await fetchApiJson(`plan?fail=${path}`).catch((error) => ({ error: error.message }));
+  const filterVipsByNode = () => {
+    getElement("vip-text").value = name;
+    view.from = 0;
+    renderVipTable();
+  };
+  return [
+    createProblemListFor("node", name),
+    createFactList([
+      [
+        "Status",
+        [
+          createBadge(node.status),
+          at > 0 ? [` since ${formatTimeOrDate(at)} (`, createAgeElement(at), ")"] : null,
+        ].flat(),
+      ],
+      ["Why", node.why],
+      [
+        "VIPs",
+        createElement("a", { href: "#vips", onclick: filterVipsByNode }, formatCount(node.vips, "VIP")),
+      ],
+      ["Role", `${node.witness ? "witness, " : ""}${node.role}${node.leader ? ", leads" : ""}`],
+      ["Address", node.address],
+      ["Version", node.version],
+      ["Elsewhere", createNodePageLink(node)[0]],
+    ]),
+    createElement("h3", {}, why.can_hold ? "It can hold VIPs" : "It can hold no VIP"),
+    createElement(
+      "ul",
+      { class: "reasons" },
+      (why.checks || [])
+        .filter((check) => !gone || !check.ok)
+        .map((check) => createReasonItem(check.ok ? "good" : "bad", "", check.text)),
+    ),
+    gone
+      ? null
+      : [
+          createElement("h3", {}, "If it failed"),
+          plan.error
+            ? createElement("p", {}, plan.error)
+            : createElement(
+                "ul",
+                { class: "reasons" },
+                createReasonItem(
+                  plan.quorum ? "good" : "bad",
+                  "",
+                  plan.quorum
+                    ? `${plan.voters_left} of ${plan.voters} voters would remain, a majority`
+                    : "The majority would be lost: nothing would be held",
+                ),
+                plan.nowhere.length > 0
+                  ? createReasonItem("bad", "", `Nobody could hold ${formatNameList(plan.nowhere, 8)}`)
+                  : null,
+                plan.quorum
+                  ? createReasonItem(
+                      "calm",
+                      formatCount(plan.moves, "VIP"),
+                      " would go to others",
+                      plan.rows.length > 0
+                        ? `: ${plan.rows
+                            .slice(0, 8)
+                            .map((row) => `${row.vip} to ${row.to}`)
+                            .join(", ")}${plan.moves > 8 ? ", …" : ""}`
+                        : "",
+                    )
+                  : null,
+              ),
+        ],
+  ];
 }
 
-let detail = "";
+let shownFragment = ""; /* the URL fragment that the dialog currently shows */
 
-async function showDetail(force) {
+async function renderDetailDialog(force) {
   const [, kind, name] = /^#(vip|node)\/(.+)$/.exec(location.hash) || [];
-  const dialog = $("detail");
-  const same = detail === location.hash;
-  detail = location.hash;
+  const dialog = getElement("detail");
+  const same = shownFragment === location.hash;
+  shownFragment = location.hash;
   if (!kind) {
     dialog.close();
     return;
@@ -65,34 +215,51 @@ async function showDetail(force) {
   let title = name;
   try {
     title = decodeURIComponent(name);
-  } catch (error) { /* typed by hand */
+  } catch (error) {
+    /* A URL that was typed by hand may have invalid escapes. The name is then used as it is. */
   }
   if (!dialog.open) {
     dialog.showModal();
   }
   if (!same) {
-    $("detail-title").textContent = title;
-    $("detail-body").replaceChildren(h("p", {}, "…"));
+    getElement("detail-title").textContent = title;
+    getElement("detail-body").replaceChildren(createElement("p", {}, "…"));
     dialog.scrollTop = 0;
-    $("detail-title").focus();
+    getElement("detail-title").focus();
   }
-  const asked = detail;
+  const asked = shownFragment;
   let parts;
   try {
-    parts = await (kind === "vip" ? vipDetail : nodeDetail)(title);
+    if (kind === "vip") {
+      parts = await loadVipDetails(title);
+    } else {
+      parts = await loadNodeDetails(title);
+    }
   } catch (error) {
-    parts = [h("p", {}, h("strong", {}, error.message)), error.hint ? h("p", {}, error.hint) : null];
+    parts = [
+      createElement("p", {}, createElement("strong", {}, error.message)),
+      error.hint ? createElement("p", {}, error.hint) : null,
+    ];
   }
-  if (detail === asked) {
-    $("detail-body").replaceChildren(...parts.flat().filter(Boolean));
+  if (shownFragment === asked) {
+    getElement("detail-body").replaceChildren(...parts.flat().filter(Boolean));
   }
 }
 
-function prepareDetail() {
-  const dialog = $("detail");
-  const leave = () => { if (/^#(vip|node)\//.test(location.hash)) { history.replaceState(null, "", location.pathname); detail = ""; } };
-  dialog.addEventListener("close", leave);
-  dialog.addEventListener("click", (event) => { if (event.target === dialog) { dialog.close(); } });
-  $("detail-close").addEventListener("click", () => dialog.close());
-  window.addEventListener("hashchange", () => showDetail(false));
+function setUpDetailDialog() {
+  const dialog = getElement("detail");
+  const clearDetailUrl = () => {
+    if (/^#(vip|node)\//.test(location.hash)) {
+      history.replaceState(null, "", location.pathname);
+      shownFragment = "";
+    }
+  };
+  dialog.addEventListener("close", clearDetailUrl);
+  dialog.addEventListener("click", (event) => {
+    if (event.target === dialog) {
+      dialog.close();
+    }
+  });
+  getElement("detail-close").addEventListener("click", () => dialog.close());
+  window.addEventListener("hashchange", () => renderDetailDialog(false));
 }

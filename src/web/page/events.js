@@ -1,57 +1,126 @@
-/* The last hour, day or week: a chart of its moves and of what users changed, and what happened, latest first. What has one cause is one line, as in `vipctl events`. */
+/* Renders the events of the last hour, day or week: a chart of the moves and configuration changes, and a
+ * list with the newest event first. Events with a common cause share one line, as in `vipctl events`. */
 
-const SLICES = 96; /* of a day: each has 15 minutes */
-const SHOWN = 15;
-let shown = SHOWN;
+const CHART_BARS = 96; /* number of bars in the chart; for a day, each bar covers 15 minutes */
+const EVENT_LINES_DEFAULT = 15;
+let eventLinesShown = EVENT_LINES_DEFAULT;
 
-const isFault = (event) => event.severity !== "info" && !event.over;
+const isFaultEvent = (event) => event.severity !== "info" && !event.over;
 
-function showChart(events) {
-  const end = Date.now(), start = begin(), slice = (end - start) / SLICES;
-  const slices = Array.from({ length: SLICES }, () => ({ planned: 0, failed: 0, changes: [] }));
+function renderEventChart(events) {
+  const end = Date.now(),
+    start = getPeriodStart(),
+    slice = (end - start) / CHART_BARS;
+  const slices = Array.from({ length: CHART_BARS }, () => ({ planned: 0, failed: 0, changes: [] }));
   for (const event of events) {
-    const of = slices[Math.min(Math.floor((event.at_ms - start) / slice), SLICES - 1)];
+    const of = slices[Math.min(Math.floor((event.at_ms - start) / slice), CHART_BARS - 1)];
     if (of && event.kind === "move") {
-      of[isFault(event) ? "failed" : "planned"]++;
+      of[isFaultEvent(event) ? "failed" : "planned"]++;
     } else if (of && event.who) {
       of.changes.push(event.text);
     }
   }
-  const when = (ms) => (range === "week" ? `${new Date(ms).toLocaleDateString("en", { weekday: "short" })} ${clock(ms)}` : clock(ms));
-  const planned = slices.reduce((sum, of) => sum + of.planned, 0), failed = slices.reduce((sum, of) => sum + of.failed, 0), changes = slices.reduce((sum, of) => sum + of.changes.length, 0);
+  const formatChartTime = (ms) =>
+    period === "week"
+      ? `${new Date(ms).toLocaleDateString("en", { weekday: "short" })} ${formatClockTime(ms)}`
+      : formatClockTime(ms);
+  const planned = slices.reduce((sum, of) => sum + of.planned, 0),
+    failed = slices.reduce((sum, of) => sum + of.failed, 0),
+    changes = slices.reduce((sum, of) => sum + of.changes.length, 0);
   const partly = known.complete > start;
-  show($("chart"), [range, slices, when(end - end % 900000)], () => {
+  renderIfChanged(getElement("chart"), [period, slices, formatChartTime(end - (end % 900000))], () => {
     const most = Math.sqrt(Math.max(1, ...slices.map((of) => of.planned + of.failed)));
     const bars = [];
     for (const [i, of] of slices.entries()) {
-      const all = of.planned + of.failed, height = all === 0 ? 0 : Math.max(4, 80 * Math.sqrt(all) / most), red = height * of.failed / (all || 1);
-      const time = `${when(start + i * slice)} to ${when(start + (i + 1) * slice)}`, moves = `${time}: ${plural(all, "move")}, ${of.failed} after failures`;
-      for (const [name, size, top, text] of [["unplanned", red, 88 - red, moves], ["planned", height - red, 88 - height, moves], ["change", of.changes.length > 0 ? 4 : 0, 0, `${time}: ${few(of.changes, 3)}`]]) {
+      const all = of.planned + of.failed,
+        height = all === 0 ? 0 : Math.max(4, (80 * Math.sqrt(all)) / most),
+        red = (height * of.failed) / (all || 1);
+      const time = `${formatChartTime(start + i * slice)} to ${formatChartTime(start + (i + 1) * slice)}`,
+        moves = `${time}: ${formatCount(all, "move")}, ${of.failed} after failures`;
+      for (const [name, size, top, text] of [
+        ["unplanned", red, 88 - red, moves],
+        ["planned", height - red, 88 - height, moves],
+        ["change", of.changes.length > 0 ? 4 : 0, 0, `${time}: ${formatNameList(of.changes, 3)}`],
+      ]) {
         if (size > 0) {
-          bars.push(h("rect", { class: name, x: i * 10 + 1, y: top, width: 8, height: size, rx: 1.5 }, h("title", {}, text)));
+          bars.push(
+            createElement(
+              "rect",
+              { class: name, x: i * 10 + 1, y: top, width: 8, height: size, rx: 1.5 },
+              createElement("title", {}, text),
+            ),
+          );
         }
       }
     }
-    const label = `Moves of the last ${range}: ${planned} planned, ${failed} after failures; ${plural(changes, "change")} by users`;
-    return [h("svg", { viewBox: `0 0 ${SLICES * 10} 90`, preserveAspectRatio: "none", role: "img", "aria-label": label }, h("line", { class: "floor", x1: 0, x2: SLICES * 10, y1: 89, y2: 89 }), bars),
-      h("div", { class: "hours", "aria-hidden": "true" }, [0, 1, 2, 3, 4].map((part) => h("span", {}, part === 4 ? "now" : when(start + part * (end - start) / 4))))];
+    const label = `Moves of the last ${period}: ${planned} planned, ${failed} after failures; ${formatCount(changes, "change")} by users`;
+    return [
+      createElement(
+        "svg",
+        {
+          viewBox: `0 0 ${CHART_BARS * 10} 90`,
+          preserveAspectRatio: "none",
+          role: "img",
+          "aria-label": label,
+        },
+        createElement("line", { class: "floor", x1: 0, x2: CHART_BARS * 10, y1: 89, y2: 89 }),
+        bars,
+      ),
+      createElement(
+        "div",
+        { class: "hours", "aria-hidden": "true" },
+        [0, 1, 2, 3, 4].map((part) =>
+          createElement("span", {}, part === 4 ? "now" : formatChartTime(start + (part * (end - start)) / 4)),
+        ),
+      ),
+    ];
   });
-  show($("chart-legend"), [planned, failed, changes, partly, known.complete], () => [h("span", {}, h("i"), `${plural(planned, "planned move")}`),
-    h("span", {}, h("i", { class: "unplanned" }), `${plural(failed, "move")} after failures`), h("span", {}, h("i", { class: "change" }), `${plural(changes, "change")} by users`),
-    partly ? h("span", {}, `only since ${clock(known.complete, true)}: there were more events than are shown`) : null].filter(Boolean));
+  renderIfChanged(getElement("chart-legend"), [planned, failed, changes, partly, known.complete], () =>
+    [
+      createElement("span", {}, createElement("i"), `${formatCount(planned, "planned move")}`),
+      createElement(
+        "span",
+        {},
+        createElement("i", { class: "unplanned" }),
+        `${formatCount(failed, "move")} after failures`,
+      ),
+      createElement(
+        "span",
+        {},
+        createElement("i", { class: "change" }),
+        `${formatCount(changes, "change")} by users`,
+      ),
+      partly
+        ? createElement(
+            "span",
+            {},
+            `only since ${formatClockTime(known.complete, true)}: there were more events than are shown`,
+          )
+        : null,
+    ].filter(Boolean),
+  );
 }
 
-/* Whether the move is for the same cause as what is in the group: the failure or the drain of its node, or moves from there for the same reason. */
-function belongs({ row, moves }, move) {
-  return move.kind === "move" && (moves.length > 0 ? moves[0].from === move.from && moves[0].reason === move.reason
-    : /^(fence|drain|leave)$/.test(row.kind) && row.subject === move.from && /^(crash|drain)$/.test(move.reason));
+/* Returns whether a move has the same cause as a group of events. The cause is the failure or drain of the
+ * node that the VIP left, or else an earlier move from the same node for the same reason. */
+function isMoveOfSameCause({ row, moves }, move) {
+  if (move.kind !== "move") {
+    return false;
+  }
+  if (moves.length > 0) {
+    return moves[0].from === move.from && moves[0].reason === move.reason;
+  }
+  return (
+    /^(fence|drain|leave)$/.test(row.kind) && row.subject === move.from && /^(crash|drain)$/.test(move.reason)
+  );
 }
 
-/* Latest first; `events` are the other way round. */
-function causesOf(events) {
+/* Groups events by their cause. `events` is sorted oldest first, and the groups are returned newest first. */
+function groupEventsByCause(events) {
   const groups = [];
   for (const event of events) {
-    const group = groups.slice(0, 4).find((other) => belongs(other, event)); /* two nodes may fail at once */
+    /* Several recent groups are searched, because two nodes may fail at the same time. */
+    const group = groups.slice(0, 4).find((other) => isMoveOfSameCause(other, event));
     if (group) {
       group.moves.push(event);
     } else {
@@ -61,61 +130,149 @@ function causesOf(events) {
   return groups;
 }
 
-/* "node b failed; 25 VIPs moved to 11 nodes" */
-function sentenceOf({ row, moves }) {
+/* Summarises moves that have a common cause, for example as "25 VIPs moved to 11 nodes". */
+function summarizeMoves(moves) {
+  const nodes = [...new Set(moves.map((move) => move.to).filter(Boolean))];
+  const nowhere = moves.filter((move) => !move.to).length;
+  const to = nodes.length === 1 ? ` to ${nodes[0]}` : ` to ${nodes.length} nodes`;
+  if (moves.length === 1) {
+    return `VIP ${moves[0].subject} ${nowhere > 0 ? "has no node" : `moved${to}`}`;
+  }
+  if (nodes.length === 0) {
+    return `${nowhere} VIPs have no node`;
+  }
+  const moved = `${formatCount(moves.length - nowhere, "VIP")} moved${to}`;
+  if (nowhere === 0) {
+    return moved;
+  }
+  return `${moved}; ${nowhere} ${nowhere === 1 ? "has" : "have"} no node`;
+}
+
+/* Returns the message for a group of events, such as "node b failed; 25 VIPs moved to 11 nodes". */
+function formatEventGroupMessage({ row, moves }) {
   if (moves.length === 0 || (row === moves[0] && moves.length === 1)) {
     return row.text;
   }
-  const nodes = [...new Set(moves.map((move) => move.to).filter(Boolean))], nowhere = moves.filter((move) => !move.to).length;
-  const to = nodes.length === 1 ? ` to ${nodes[0]}` : ` to ${nodes.length} nodes`;
   const [cause, ...why] = row.text.split(": ");
-  const what = moves.length === 1 ? `VIP ${moves[0].subject} ${nowhere > 0 ? "has no node" : `moved${to}`}`
-    : nodes.length === 0 ? `${nowhere} VIPs have no node`
-      : `${plural(moves.length - nowhere, "VIP")} moved${to}${nowhere > 0 ? `; ${nowhere} ${nowhere === 1 ? "has" : "have"} no node` : ""}`;
+  const what = summarizeMoves(moves);
   return row === moves[0] ? [what, ...why].join(": ") : `${cause}; ${what}`;
 }
 
-function lineOf(group) {
-  const { row, moves } = group;
-  const names = moves.length > 1 ? few(moves.map((move) => move.subject), 3) : null;
-  const notes = [names, moves.length === 1 && moves[0].held_ms !== undefined ? `held after ${short(moves[0].held_ms)}` : null, row.took_ms !== undefined && row.kind !== "outage" ? `took ${short(row.took_ms)}` : null,
-    row.kind === "outage" ? `for ${short(row.until - row.from)}` : null, row.who ? `by ${row.who}` : null];
-  const text = sentenceOf(group), vip = moves.length === 1 ? moves[0].subject : row.kind.startsWith("vip-") ? row.subject : null;
-  return h("li", {}, h("time", { datetime: new Date(row.at_ms).toISOString(), title: new Date(row.at_ms).toLocaleString() }, clock(row.at_ms, true)),
-    h("div", { class: "text" }, vip ? linked(text, "vip", vip) : linked(text, "node", moves.length > 0 ? moves[0].from : row.subject), h("div", { class: "note" }, notes.filter(Boolean).join(" · "))),
-    isFault(row) ? pill(row.severity, row.severity === "critical" ? "bad" : "warn") : row.over ? pill("over", "good") : h("span"));
+/* Returns the name of the one VIP that a group of events is about, or null if there is no such VIP. */
+function getEventVipName({ row, moves }) {
+  if (moves.length === 1) {
+    return moves[0].subject;
+  }
+  return row.kind.startsWith("vip-") ? row.subject : null;
 }
 
-function showEvents() {
+function createSeverityBadge(event) {
+  if (isFaultEvent(event)) {
+    return createBadge(event.severity, event.severity === "critical" ? "bad" : "warn");
+  }
+  return event.over ? createBadge("over", "good") : createElement("span");
+}
+
+function createEventItem(group) {
+  const { row, moves } = group;
+  const names =
+    moves.length > 1
+      ? formatNameList(
+          moves.map((move) => move.subject),
+          3,
+        )
+      : null;
+  const notes = [
+    names,
+    moves.length === 1 && moves[0].held_ms !== undefined
+      ? `held after ${formatPreciseDuration(moves[0].held_ms)}`
+      : null,
+    row.took_ms !== undefined && row.kind !== "outage" ? `took ${formatPreciseDuration(row.took_ms)}` : null,
+    row.kind === "outage" ? `for ${formatPreciseDuration(row.until - row.from)}` : null,
+    row.who ? `by ${row.who}` : null,
+  ];
+  const text = formatEventGroupMessage(group);
+  const vip = getEventVipName(group);
+  const node = moves.length > 0 ? moves[0].from : row.subject;
+  return createElement(
+    "li",
+    {},
+    createElement(
+      "time",
+      { datetime: new Date(row.at_ms).toISOString(), title: new Date(row.at_ms).toLocaleString() },
+      formatClockTime(row.at_ms, true),
+    ),
+    createElement(
+      "div",
+      { class: "text" },
+      vip ? linkNameInMessage(text, "vip", vip) : linkNameInMessage(text, "node", node),
+      createElement("div", { class: "note" }, notes.filter(Boolean).join(" · ")),
+    ),
+    createSeverityBadge(row),
+  );
+}
+
+function renderEventList() {
   const events = [...known.events.values()].sort((a, b) => a.number - b.number);
   const moves = events.filter((event) => event.kind === "move");
   const all = document.querySelector("input[name=kind]:checked").value === "all";
-  const groups = causesOf(events).filter((group) => all || group.moves.length > 0 || group.row.severity !== "info");
-  const today = day(Date.now());
-  showChart(events);
-  $("events-count").textContent = plural(moves.length, "move");
-  $("event-more").hidden = groups.length <= shown;
-  show($("event-list"), [range, all, shown, today, groups.slice(0, shown).map(({ row, moves: of }) => [row.number, of.length])], () => {
-    let last = today;
-    const lines = [];
-    for (const group of groups.slice(0, shown)) {
-      const of = day(group.row.at_ms);
-      if (of !== last) {
-        lines.push(h("li", { class: "day" }, of));
+  const groups = groupEventsByCause(events).filter(
+    (group) => all || group.moves.length > 0 || group.row.severity !== "info",
+  );
+  const today = formatDate(Date.now());
+  renderEventChart(events);
+  getElement("events-count").textContent = formatCount(moves.length, "move");
+  getElement("event-more").hidden = groups.length <= eventLinesShown;
+  renderIfChanged(
+    getElement("event-list"),
+    [
+      period,
+      all,
+      eventLinesShown,
+      today,
+      groups.slice(0, eventLinesShown).map(({ row, moves: of }) => [row.number, of.length]),
+    ],
+    () => {
+      let last = today;
+      const lines = [];
+      for (const group of groups.slice(0, eventLinesShown)) {
+        const of = formatDate(group.row.at_ms);
+        if (of !== last) {
+          lines.push(createElement("li", { class: "day" }, of));
+        }
+        last = of;
+        lines.push(createEventItem(group));
       }
-      last = of;
-      lines.push(lineOf(group));
-    }
-    return lines.length > 0 ? lines : [h("li", { class: "none" }, all ? `Nothing happened in the last ${range}.` : `Nothing moved or failed in the last ${range}.`)];
-  });
+      return lines.length > 0
+        ? lines
+        : [
+            createElement(
+              "li",
+              { class: "none" },
+              all
+                ? `Nothing happened in the last ${period}.`
+                : `Nothing moved or failed in the last ${period}.`,
+            ),
+          ];
+    },
+  );
 }
 
-function prepareEvents() {
+function setUpEventControls() {
   for (const choice of document.querySelectorAll("input[name=range]")) {
-    choice.addEventListener("change", () => { shown = SHOWN; chooseRange(choice.value); });
+    choice.addEventListener("change", () => {
+      eventLinesShown = EVENT_LINES_DEFAULT;
+      selectEventPeriod(choice.value);
+    });
   }
   for (const choice of document.querySelectorAll("input[name=kind]")) {
-    choice.addEventListener("change", () => { shown = SHOWN; showEvents(); });
+    choice.addEventListener("change", () => {
+      eventLinesShown = EVENT_LINES_DEFAULT;
+      renderEventList();
+    });
   }
-  $("event-more").addEventListener("click", () => { shown += 4 * SHOWN; showEvents(); });
+  getElement("event-more").addEventListener("click", () => {
+    eventLinesShown += 4 * EVENT_LINES_DEFAULT;
+    renderEventList();
+  });
 }

@@ -1,22 +1,45 @@
-/* What is known, and where it comes from: the status by /events, each second; the rest is fetched when the status says that it has changed. A
- * browser has six connections to a server, and a stream takes one for good, so that its pages share one: who hears another page with a smaller
- * number closes its own. */
+/* Keeps the page's data up to date. The status arrives every second through the event stream /events, and all
+ * other data is fetched when the status shows that the cluster has changed.
+ *
+ * A browser opens at most six connections to a server, and an event stream occupies one permanently. All tabs
+ * therefore share one stream: each tab has a random id, and closes its own stream when it receives a status
+ * from a tab with a smaller id. */
 
-const LOST_MS = 4500; /* without an event */
-const RANGES = { hour: 3600000, day: 86400000, week: 604800000 };
-let range = "day"; /* of the events that are shown */
-const begin = () => Date.now() - RANGES[range];
+const CONNECTION_LOST_MS = 4500; /* The connection counts as lost after this long without an event. */
+const PERIODS_MS = { hour: 3600000, day: 86400000, week: 604800000 };
+let period = "day"; /* the period for which events are shown; a key of PERIODS_MS */
+const getPeriodStart = () => Date.now() - PERIODS_MS[period];
 
-const EVENTS_MAX = 2000; /* of one answer */
+const EVENTS_MAX = 2000; /* number of events that one request returns at most */
 
-/* complete: since when no event is missing, where that is within the range. */
-const known = { status: null, vips: [], checks: [], services: [], events: new Map(), complete: 0, maintenance: null, at: 0, away: null, fetched: "" };
+/* This object holds all data that the page shows. If the period had more than EVENTS_MAX events, `complete`
+ * is the time of the oldest event that was fetched; otherwise it is 0. */
+const known = {
+  status: null,
+  vips: [],
+  checks: [],
+  services: [],
+  events: new Map(),
+  complete: 0,
+  maintenance: null,
+  at: 0,
+  away: null,
+  fetched: "",
+};
 const listeners = [];
-const changed = (what) => { for (const listener of listeners) { listener(what); } };
+const notifyListeners = (what) => {
+  for (const listener of listeners) {
+    listener(what);
+  }
+};
 
-/* The answer, and no older one than the change that the status told of. An error has the sentence and the hint of vipctl. */
-async function ask(path, maxAge) {
-  const answer = await fetch(`api/${path}`, { headers: { "Cache-Control": `max-age=${maxAge || 60}` }, cache: "no-store" });
+/* Fetches JSON from the API. The server may respond from its cache, but not with data from before the last
+ * change of the cluster. On failure this throws an Error that has the message and the hint of vipctl. */
+async function fetchApiJson(path, maxAge) {
+  const answer = await fetch(`api/${path}`, {
+    headers: { "Cache-Control": `max-age=${maxAge || 60}` },
+    cache: "no-store",
+  });
   const json = await answer.json();
   if (!answer.ok) {
     throw Object.assign(new Error(json.error || answer.statusText), json);
@@ -24,77 +47,114 @@ async function ask(path, maxAge) {
   return json;
 }
 
-/* -------------------------------------------------------------------------------------------------------- the rest */
-
 let fetching = false;
-let listed = ""; /* as of which status the VIPs were fetched, and when */
+let listed = ""; /* the status id and the period at the time when the VIP list was last fetched */
 let listedAt = 0;
 
-/* What the events say of VIPs, until the list is fetched again. */
-function moveVips(events) {
-  const moved = new Map(events.filter((event) => event.kind === "move" && event.to).map((event) => [event.subject, event]));
-  return moved.size === 0 ? known.vips : known.vips.map((vip) => {
-    const event = moved.get(vip.name);
-    return event && event.at_ms > vip.since_ms ? { ...vip, owner: event.to, since_ms: event.at_ms, state_since_ms: event.at_ms, reason: event.reason, why: null, state: "held" } : vip;
-  });
+/* Returns the VIP list with the moves among `events` applied. This keeps the owners current until the list is
+ * fetched again. */
+function applyMovesToVips(events) {
+  const moved = new Map(
+    events.filter((event) => event.kind === "move" && event.to).map((event) => [event.subject, event]),
+  );
+  return moved.size === 0
+    ? known.vips
+    : known.vips.map((vip) => {
+        const event = moved.get(vip.name);
+        return event && event.at_ms > vip.since_ms
+          ? {
+              ...vip,
+              owner: event.to,
+              since_ms: event.at_ms,
+              state_since_ms: event.at_ms,
+              reason: event.reason,
+              why: null,
+              state: "held",
+            }
+          : vip;
+      });
 }
 
-/* Of 10,000 VIPs the list is 2 MB: it is fetched every ten seconds at most. */
-async function fetchRest() {
-  const wanted = `${known.id} ${range}`, seen = known.events;
-  const due = listed !== wanted && Date.now() > listedAt + known.vips.length;
-  if (fetching || document.hidden || !known.status || (known.fetched === wanted && !due)) {
+/* Fetches everything except the status, if the cluster has changed. A list of 10,000 VIPs has 2 MB, so the
+ * list is fetched at most once in as many milliseconds as it has VIPs. */
+async function fetchChangedData() {
+  const version = `${known.id} ${period}`,
+    seen = known.events;
+  const due = listed !== version && Date.now() > listedAt + known.vips.length;
+  if (fetching || document.hidden || !known.status || (known.fetched === version && !due)) {
     return;
   }
   fetching = true;
   try {
-    const from = seen.size > 0 ? seen.get(Math.max(...seen.keys())).at_ms : begin();
-    const [vips, services, checks, events, maintenance] = await Promise.all([due ? ask("vips") : null, ask("services"), ask("checks"),
-      ask(`history?limit=${EVENTS_MAX}&since=@${Math.floor(from / 1000)}`), known.status.maintenance ? ask("maintenance") : null]);
-    Object.assign(known, { vips: vips || moveVips(events), services, checks, maintenance, fetched: wanted });
+    const from = seen.size > 0 ? seen.get(Math.max(...seen.keys())).at_ms : getPeriodStart();
+    const [vips, services, checks, events, maintenance] = await Promise.all([
+      due ? fetchApiJson("vips") : null,
+      fetchApiJson("services"),
+      fetchApiJson("checks"),
+      fetchApiJson(`history?limit=${EVENTS_MAX}&since=@${Math.floor(from / 1000)}`),
+      known.status.maintenance ? fetchApiJson("maintenance") : null,
+    ]);
+    Object.assign(known, {
+      vips: vips || applyMovesToVips(events),
+      services,
+      checks,
+      maintenance,
+      fetched: version,
+    });
     if (events.length === EVENTS_MAX && seen === known.events) {
       known.complete = events[0].at_ms;
     }
-    [listed, listedAt] = vips ? [wanted, Date.now()] : [listed, listedAt];
+    if (vips) {
+      listed = version;
+      listedAt = Date.now();
+    }
     for (const event of events) {
       seen.set(event.number, event);
     }
     for (const [number, event] of seen) {
-      if (event.at_ms < begin()) {
+      if (event.at_ms < getPeriodStart()) {
         seen.delete(number);
       }
     }
-    changed("rest");
-  } catch (error) { /* the next status tries again, or says what is wrong */
+    notifyListeners("rest");
+  } catch (error) {
+    /* The error is ignored: the next status either causes a retry or reports what is wrong. */
   }
   fetching = false;
-  if (known.fetched === wanted && `${known.id} ${range}` !== wanted) {
-    fetchRest();
+  if (known.fetched === version && `${known.id} ${period}` !== version) {
+    fetchChangedData();
   }
 }
 
-function chooseRange(name) {
-  range = name;
+function selectEventPeriod(name) {
+  period = name;
   Object.assign(known, { events: new Map(), complete: 0 });
-  fetchRest();
+  fetchChangedData();
 }
 
-/* The connections of services change all the time. */
+/* The connection counts of services change all the time without changing the status, so the services are
+ * polled. */
 setInterval(async () => {
-  if (known.services.length > 0 && !document.hidden && !known.away && Date.now() - known.at < LOST_MS) {
+  if (
+    known.services.length > 0 &&
+    !document.hidden &&
+    !known.away &&
+    Date.now() - known.at < CONNECTION_LOST_MS
+  ) {
     try {
-      known.services = await ask("services", 4);
-      changed("services");
-    } catch (error) { /* as above */
+      known.services = await fetchApiJson("services", 4);
+      notifyListeners("services");
+    } catch (error) {
+      /* The error is ignored, because the next poll retries. */
     }
   }
 }, 5000);
 
-/* -------------------------------------------------------------------------------------------------------- the stream */
+let edition = null; /* the ETag of the page that this tab has loaded */
 
-/* After an upgrade the server has another page. Once a minute at most: behind a balancer two versions may take turns. */
-let edition = null;
-function renew(tag) {
+/* Reloads the page if the server has a different version of it, as after an upgrade. It reloads at most once
+ * a minute, because two versions may alternate behind a load balancer. */
+function reloadIfEtagChanged(tag) {
   if (edition && tag && edition !== tag && Date.now() - Number(sessionStorage.getItem("renewed")) > 60000) {
     sessionStorage.setItem("renewed", Date.now());
     location.reload();
@@ -102,60 +162,67 @@ function renew(tag) {
   edition = edition || tag;
 }
 
-const me = Math.random();
-const others = "BroadcastChannel" in window ? new BroadcastChannel("vipd" + location.pathname) : null;
+const tabId = Math.random();
+const tabChannel = "BroadcastChannel" in window ? new BroadcastChannel("vipd" + location.pathname) : null;
 let stream = null;
-let heard = 0;
+let lastMessageAt = 0;
 
-function take(message) {
-  heard = Date.now();
+function handleStreamMessage(message) {
+  lastMessageAt = Date.now();
   if (message.event === "status") {
     const status = JSON.parse(message.data);
     Object.assign(known, { status, id: message.id, at: Date.now(), away: null });
   } else {
     known.away = JSON.parse(message.data);
   }
-  changed("status");
-  fetchRest();
+  notifyListeners("status");
+  fetchChangedData();
 }
 
-function follow() {
+function openEventStream() {
   stream = new EventSource("events");
   for (const event of ["status", "away"]) {
     stream.addEventListener(event, ({ data, lastEventId }) => {
-      const message = { event, data, id: lastEventId, from: me, edition };
-      others?.postMessage(message);
-      take(message);
+      const message = { event, data, id: lastEventId, from: tabId, edition };
+      tabChannel?.postMessage(message);
+      handleStreamMessage(message);
     });
   }
-  stream.addEventListener("open", reloadWhenNew);
+  stream.addEventListener("open", checkForNewPageVersion);
 }
 
-if (others) {
-  others.onmessage = ({ data }) => {
-    renew(data.edition);
-    if (stream && data.from < me) {
+if (tabChannel) {
+  tabChannel.onmessage = ({ data }) => {
+    reloadIfEtagChanged(data.edition);
+    if (stream && data.from < tabId) {
       stream.close();
       stream = null;
     }
     if (!stream) {
-      take(data);
+      handleStreamMessage(data);
     }
   };
 }
 
-/* Whoever has the stream may be closed, or put to sleep; and a browser gives up on a stream that was refused. */
+/* This timer opens a stream when no status arrives. The tab that owned the stream may have been closed or
+ * suspended, and a browser does not reconnect a stream that the server has rejected. */
 setInterval(() => {
-  if (Date.now() - heard > LOST_MS / 2 && (!stream || stream.readyState === EventSource.CLOSED)) {
-    follow();
+  if (
+    Date.now() - lastMessageAt > CONNECTION_LOST_MS / 2 &&
+    (!stream || stream.readyState === EventSource.CLOSED)
+  ) {
+    openEventStream();
   }
-  changed("age");
+  notifyListeners("age");
 }, 1000);
-document.addEventListener("visibilitychange", fetchRest);
+document.addEventListener("visibilitychange", fetchChangedData);
 
-async function reloadWhenNew() {
+async function checkForNewPageVersion() {
   try {
-    renew((await fetch(location.pathname, { method: "HEAD", cache: "no-store" })).headers.get("ETag"));
-  } catch (error) { /* it is away again */
+    reloadIfEtagChanged(
+      (await fetch(location.pathname, { method: "HEAD", cache: "no-store" })).headers.get("ETag"),
+    );
+  } catch (error) {
+    /* The server is unreachable again. The check is repeated when the stream reconnects. */
   }
 }

@@ -1,34 +1,36 @@
-/* What is shown when something else is known. */
+/* Starts the page, and redraws the affected sections whenever new data arrives. */
 
-let alone = false; /* without a majority; the list of VIPs is from before */
+/* This is true if the VIP table was last drawn without a quorum. The table is redrawn when the quorum is lost
+ * or regained. */
+let drawnWithoutQuorum = false;
 listeners.push((what) => {
-  showAge();
+  renderDataAge();
   const { status } = known;
   if (!status || what === "age") {
     return;
   }
   if (what === "status") {
-    showHealth(status);
-    showNodes(status);
-    $("source").textContent = `As node ${status.node} knows it · vipd ${status.version}`;
+    renderHealthSummary(status);
+    renderNodeList(status);
+    getElement("source").textContent = `As node ${status.node} knows it · vipd ${status.version}`;
   }
-  showProgress(status);
-  if (what === "rest" || alone === status.quorum) {
-    alone = !status.quorum;
-    showVips();
+  renderOperationsInProgress(status);
+  if (what === "rest" || drawnWithoutQuorum === status.quorum) {
+    drawnWithoutQuorum = !status.quorum;
+    renderVipTable();
   }
   if (what === "rest") {
-    showHealth(status); /* it has the outages */
-    showEvents();
-    showChecks(known.checks);
-    showDetail(true);
+    renderHealthSummary(status); /* The health summary includes the outages, which come from the events. */
+    renderEventList();
+    renderCheckTable(known.checks);
+    renderDetailDialog(true);
   }
   if (what !== "status") {
-    showServices(known.services);
+    renderServiceList(known.services);
   }
 });
-prepareVips();
-prepareEvents();
-prepareDetail();
-follow();
-showDetail(false);
+setUpVipTable();
+setUpEventControls();
+setUpDetailDialog();
+openEventStream();
+renderDetailDialog(false);

@@ -1,12 +1,25 @@
 "use strict";
-/* Elements and texts. What a user has named comes into the page by append() and setAttribute() alone: as text, never as markup. What happened, and
- * what is wrong, is said in the cluster's own sentences. */
+/* Helpers that create DOM elements and format values. The build concatenates all scripts of the page, so they
+ * share one scope.
+ *
+ * Names that users have chosen enter the page only through append() and setAttribute(), so they are never
+ * parsed as markup. The messages about events and problems come from the cluster, and are shown unchanged. */
 
-const $ = (id) => document.getElementById(id);
+const getElement = (id) => document.getElementById(id);
 
-function h(tag, attributes, ...children) {
-  const element = tag === "svg" || tag === "rect" || tag === "line" || tag === "title" ? document.createElementNS("http://www.w3.org/2000/svg", tag)
-    : document.createElement(tag);
+const SVG_TAGS = ["svg", "rect", "line", "title"];
+
+function createEmptyElement(tag) {
+  if (SVG_TAGS.includes(tag)) {
+    return document.createElementNS("http://www.w3.org/2000/svg", tag);
+  }
+  return document.createElement(tag);
+}
+
+/* Creates an element with attributes and children. An attribute whose name begins with "on" becomes an event
+ * listener. Attributes and children that are undefined, null or false are omitted. */
+function createElement(tag, attributes, ...children) {
+  const element = createEmptyElement(tag);
   for (const [name, value] of Object.entries(attributes || {})) {
     if (name.startsWith("on")) {
       element.addEventListener(name.slice(2), value);
@@ -14,66 +27,176 @@ function h(tag, attributes, ...children) {
       element.setAttribute(name, value === true ? "" : value);
     }
   }
-  element.append(...children.flat(2).filter((child) => child !== undefined && child !== null && child !== false));
+  element.append(
+    ...children.flat(2).filter((child) => child !== undefined && child !== null && child !== false),
+  );
   return element;
 }
 
-/* Replaces what an element has, when it is to be something else; who stands in it with the keyboard stays there. What is being pressed or
- * selected, to be copied, stays until that is over. */
-function show(element, key, build) {
+/* Replaces the children of an element with the result of build(), but only if `key` has changed since the
+ * last call. The keyboard focus stays on the same link. An element is left unchanged while the user is
+ * clicking it or has selected text in it. */
+function renderIfChanged(element, key, build) {
   const text = JSON.stringify(key);
   const selection = getSelection();
-  if (element.shown === text || element.matches(":active") || (!selection.isCollapsed && element.contains(selection.anchorNode))) {
+  if (
+    element.shown === text ||
+    element.matches(":active") ||
+    (!selection.isCollapsed && element.contains(selection.anchorNode))
+  ) {
     return;
   }
   element.shown = text;
   const focus = element.contains(document.activeElement) ? document.activeElement.getAttribute("href") : null;
   element.replaceChildren(...[build()].flat());
   if (focus) {
-    [...element.querySelectorAll("a")].find((link) => link.getAttribute("href") === focus)?.focus({ preventScroll: true });
+    [...element.querySelectorAll("a")]
+      .find((anchor) => anchor.getAttribute("href") === focus)
+      ?.focus({ preventScroll: true });
   }
 }
 
-const plural = (n, one, many) => `${n.toLocaleString("en")} ${n === 1 ? one : many || one + "s"}`;
-const few = (names, max) => names.slice(0, max).join(", ") + (names.length > max ? ` and ${(names.length - max).toLocaleString("en")} more` : "");
-const link = (kind, name) => `#${kind}/${encodeURIComponent(name)}`;
-const two = (n) => String(n).padStart(2, "0");
-const clock = (ms, seconds) => { const at = new Date(ms); return `${two(at.getHours())}:${two(at.getMinutes())}${seconds ? ":" + two(at.getSeconds()) : ""}`; };
-const day = (ms) => new Date(ms).toLocaleDateString("en", { weekday: "long", day: "numeric", month: "long" });
-const moment = (ms) => (day(ms) === day(Date.now()) ? clock(ms) : new Date(ms).toLocaleDateString("en", { day: "numeric", month: "short" }));
+const formatCount = (n, one, many) => `${n.toLocaleString("en")} ${n === 1 ? one : many || one + "s"}`;
+const formatNameList = (names, max) =>
+  names.slice(0, max).join(", ") +
+  (names.length > max ? ` and ${(names.length - max).toLocaleString("en")} more` : "");
+const buildDetailUrl = (kind, name) => `#${kind}/${encodeURIComponent(name)}`;
+const padTwoDigits = (n) => String(n).padStart(2, "0");
+const formatClockTime = (ms, seconds) => {
+  const at = new Date(ms);
+  return `${padTwoDigits(at.getHours())}:${padTwoDigits(at.getMinutes())}${seconds ? ":" + padTwoDigits(at.getSeconds()) : ""}`;
+};
+const formatDate = (ms) =>
+  new Date(ms).toLocaleDateString("en", { weekday: "long", day: "numeric", month: "long" });
+const formatTimeOrDate = (ms) =>
+  formatDate(ms) === formatDate(Date.now())
+    ? formatClockTime(ms)
+    : new Date(ms).toLocaleDateString("en", { day: "numeric", month: "short" });
 
-function span(ms) {
+function formatRoughDuration(ms) {
   const s = Math.max(0, Math.round(ms / 1000));
-  return s < 60 ? `${s}s` : s < 3600 ? `${Math.floor(s / 60)}m` : s < 172800 ? `${Math.floor(s / 3600)}h` : `${Math.floor(s / 86400)}d`;
+  if (s < 60) {
+    return `${s}s`;
+  }
+  if (s < 3600) {
+    return `${Math.floor(s / 60)}m`;
+  }
+  if (s < 172800) {
+    return `${Math.floor(s / 3600)}h`;
+  }
+  return `${Math.floor(s / 86400)}d`;
 }
-const short = (ms) => (ms < 1000 ? `${ms} ms` : ms < 120000 ? `${(ms / 1000).toFixed(1)} s` : span(ms));
-const ago = (ms) => (Date.now() - ms < 5000 ? "now" : span(Date.now() - ms));
-const since = (ms) => (ms > 0 ? h("time", { "data-ms": ms, datetime: new Date(ms).toISOString(), title: new Date(ms).toLocaleString() }, ago(ms)) : "");
-setInterval(() => { for (const time of document.querySelectorAll("time[data-ms]")) { time.textContent = ago(Number(time.dataset.ms)); } }, 5000);
 
-const STATES = { held: "good", up: "good", ok: "good", done: "good", passes: "good", moving: "calm", attaching: "calm", draining: "warn", drained: "warn", paused: "warn", fenced: "bad", unheld: "bad",
-  down: "bad", failed: "bad", stopped: "bad", fails: "bad", disabled: "none", unknown: "none", waiting: "none", skipped: "none", standby: "none" };
-const pill = (text, is) => h("span", { class: "pill", "data-is": is || STATES[text] || "calm" }, text);
-const sign = (is) => h("span", { class: "sign", "aria-hidden": "true" }, is === "good" ? "✓" : is === "calm" ? "i" : "!");
+function formatPreciseDuration(ms) {
+  if (ms < 1000) {
+    return `${ms} ms`;
+  }
+  return ms < 120000 ? `${(ms / 1000).toFixed(1)} s` : formatRoughDuration(ms);
+}
 
-/* The sentence, in which the name leads to what has it. */
-function linked(text, kind, name) {
+const formatAge = (ms) => (Date.now() - ms < 5000 ? "now" : formatRoughDuration(Date.now() - ms));
+const createAgeElement = (ms) =>
+  ms > 0
+    ? createElement(
+        "time",
+        { "data-ms": ms, datetime: new Date(ms).toISOString(), title: new Date(ms).toLocaleString() },
+        formatAge(ms),
+      )
+    : "";
+setInterval(() => {
+  for (const time of document.querySelectorAll("time[data-ms]")) {
+    time.textContent = formatAge(Number(time.dataset.ms));
+  }
+}, 5000);
+
+/* This table maps each state of a VIP, node, backend or check to the value of data-is, which selects its
+ * colour in the style sheet. */
+const STATE_TONES = {
+  held: "good",
+  up: "good",
+  ok: "good",
+  done: "good",
+  passes: "good",
+  moving: "calm",
+  attaching: "calm",
+  draining: "warn",
+  drained: "warn",
+  paused: "warn",
+  fenced: "bad",
+  unheld: "bad",
+  down: "bad",
+  failed: "bad",
+  stopped: "bad",
+  fails: "bad",
+  disabled: "none",
+  unknown: "none",
+  waiting: "none",
+  skipped: "none",
+  standby: "none",
+};
+const createBadge = (text, is) =>
+  createElement("span", { class: "pill", "data-is": is || STATE_TONES[text] || "calm" }, text);
+const TONE_SYMBOLS = { good: "✓", calm: "i" };
+const createToneSymbol = (is) =>
+  createElement("span", { class: "sign", "aria-hidden": "true" }, TONE_SYMBOLS[is] || "!");
+
+/* Splits a message into DOM children, in which the first occurrence of `name` is a link to the details of
+ * that VIP or node. */
+function linkNameInMessage(text, kind, name) {
   const at = name ? new RegExp(`(?<![\\w.-])${name.replace(/\W/g, "\\$&")}(?![\\w-])`).exec(text) : null;
-  return at ? [text.slice(0, at.index), h("a", { href: link(kind, name) }, name), text.slice(at.index + name.length)] : [text];
+  return at
+    ? [
+        text.slice(0, at.index),
+        createElement("a", { href: buildDetailUrl(kind, name) }, name),
+        text.slice(at.index + name.length),
+      ]
+    : [text];
 }
 
-/* A line to copy; where it is not for any node, the one that it is for. */
-function commandOf({ command, node }) {
+/* Creates a suggested command with a copy button. If the command must run on a particular node, that node is
+ * named next to it. */
+function createCommandBox({ command, node }) {
   const [, line, where] = /^(.*?)(?:, (there|on .*))?$/.exec(command);
-  const copy = async ({ target }) => {
+  const copyToClipboard = async ({ target }) => {
     await navigator.clipboard.writeText(line);
     target.textContent = "Copied";
   };
-  return h("div", { class: "command" }, h("code", {}, line), where === "there" && node ? `on ${node}` : where,
-    navigator.clipboard ? h("button", { type: "button", "aria-label": `Copy ${line}`, onclick: copy }, "Copy") : null);
+  return createElement(
+    "div",
+    { class: "command" },
+    createElement("code", {}, line),
+    where === "there" && node ? `on ${node}` : where,
+    navigator.clipboard
+      ? createElement(
+          "button",
+          { type: "button", "aria-label": `Copy ${line}`, onclick: copyToClipboard },
+          "Copy",
+        )
+      : null,
+  );
 }
 
-/* Cause, effect, what to type: a problem of the cluster's list. */
-const problemOf = (problem) => h("li", { "data-is": "bad" }, sign("bad"), h("div", {}, h("p", { class: "text" }, problem.vip ? linked(problem.text, "vip", problem.vip) : linked(problem.text, "node", problem.node)),
-  problem.effect ? h("p", { class: "note" }, problem.effect) : null, problem.command ? commandOf(problem) : null,
-  problem.advice && problem.advice !== problem.command ? h("p", { class: "note" }, problem.advice) : null));
+/* Creates the list item for one problem of the cluster, with its cause, its effect and the command that fixes
+ * it. */
+const createProblemItem = (problem) =>
+  createElement(
+    "li",
+    { "data-is": "bad" },
+    createToneSymbol("bad"),
+    createElement(
+      "div",
+      {},
+      createElement(
+        "p",
+        { class: "text" },
+        problem.vip
+          ? linkNameInMessage(problem.text, "vip", problem.vip)
+          : linkNameInMessage(problem.text, "node", problem.node),
+      ),
+      problem.effect ? createElement("p", { class: "note" }, problem.effect) : null,
+      problem.command ? createCommandBox(problem) : null,
+      problem.advice && problem.advice !== problem.command
+        ? createElement("p", { class: "note" }, problem.advice)
+        : null,
+    ),
+  );
