@@ -13,8 +13,8 @@
 
 #define NODE_UP_TIMEOUT_MS 60000
 #define FIREWALL_HINT_DELAY_MS 3000 /* time without heartbeats before vipctl prints what it waits for */
-#define PROMOTION_TIMEOUT_MS                                                                                 \
-    15000 /* time to wait for three voters, which includes promotions of other nodes */
+/* time to wait for three voters, which includes promotions of other nodes */
+#define PROMOTION_TIMEOUT_MS 15000
 #define STATUS_REQUEST_TIMEOUT_MS 1000
 #define STATUS_POLL_INTERVAL_MS 100
 #define CLOCK_SKEW_WARNING_MS 60000

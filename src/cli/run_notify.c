@@ -4,11 +4,11 @@
 
 #include "cli/cli.h"
 
-#define TEST_TIMEOUT_MS                                                                                      \
-    40000u /* default timeout of `notify test`, longer than one delivery attempt may take */
+/* default timeout of `notify test`, longer than one delivery attempt may take */
+#define TEST_TIMEOUT_MS 40000u
 #define TEST_POLL_INTERVAL_MS 100
-#define RETRY_TIME_TOLERANCE_MS                                                                              \
-    1000 /* If the next retry moves by more than this, another attempt has failed. */
+/* If the next retry moves by more than this, another attempt has failed. */
+#define RETRY_TIME_TOLERANCE_MS 1000
 #define DELIVERY_PENDING (-1)
 
 /* Each row has the name of an option and the key that a cluster document uses for it. */

@@ -5,10 +5,10 @@
 
 #include "cli/cli.h"
 
-#define DRAIN_TIMEOUT_MS 30000u       /* default timeout of `service drain --wait` */
-#define WAIT_REQUEST_TIMEOUT_MS 3000u /* timeout of one "wait" request; the daemon replies within a second   \
-                                       */
-#define FIRST_CHECK_TIMEOUT_MS 5000u  /* time to wait for the first result of a new health check program */
+#define DRAIN_TIMEOUT_MS 30000u /* default timeout of `service drain --wait` */
+/* timeout of one "wait" request; the daemon replies within a second */
+#define WAIT_REQUEST_TIMEOUT_MS 3000u
+#define FIRST_CHECK_TIMEOUT_MS 5000u /* time to wait for the first result of a new health check program */
 
 /* Each row has the name of an option and the key that a cluster document uses for it. */
 static const char *const OPTION_KEYS[][2] = {

@@ -11,8 +11,8 @@
 #define VIPS_REQUESTED_MAX 1000 /* In a cluster with more VIPs, only the moving VIPs are requested. */
 #define VIP_ROWS_MIN 5          /* VIP rows that are printed however small the screen is */
 #define EVENTS_REQUESTED 50     /* number of recent events that are searched for the last moves */
-#define NODES_SHOWN_MAX 8 /* In a larger cluster, only the leader and the nodes that are not up are listed.  \
-                           */
+/* In a larger cluster, only the leader and the nodes that are not up are listed. */
+#define NODES_SHOWN_MAX 8
 #define MOVES_SHOWN_MAX 5
 #define LOSSES_SHOWN_MAX 5
 #define SLOW_DISKS_SHOWN_MAX 3

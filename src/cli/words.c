@@ -14,11 +14,11 @@
 #define TEMPLATE_WORDS_MAX 16
 #define SEARCHED_WORDS_MAX 8   /* Command words are searched for only among this many typed words. */
 #define SUGGESTION_SCORE_MIN 2 /* A template with a lower score is not suggested. */
-#define RUNNER_UP_SCORE_GAP_MAX                                                                              \
-    2 /* A second suggestion is shown if its score is at most this far below the best. */
+/* A second suggestion is shown if its score is at most this far below the best. */
+#define RUNNER_UP_SCORE_GAP_MAX 2
 #define WHOLE_COMMAND_BONUS 2 /* extra score for a typed word that identifies a whole command */
-#define WEB_COMMAND_PENALTY                                                                                  \
-    3 /* "web" is a common name for a VIP, so it rarely means the command `vipctl web`. */
+/* "web" is a common name for a VIP, so it rarely means the command `vipctl web`. */
+#define WEB_COMMAND_PENALTY 3
 
 /* How closely a typed word matches a word of a template. The values are added to the template's score. */
 enum word_similarity

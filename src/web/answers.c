@@ -12,11 +12,11 @@
 #include "web/answers.h"
 #include "web/health.h"
 
-#define IDLE_ENTRY_LIFETIME_US 10000000u /* An entry is dropped when no request has used it for this long.   \
-                                          */
-#define DAEMON_HUNG_US 2000000u    /* A command that fails after this long shows that the daemon hangs. */
-#define LARGE_OUTPUT_BYTES 262144u /* After an output of this size, free memory is returned to the kernel.   \
-                                    */
+/* An entry is dropped when no request has used it for this long. */
+#define IDLE_ENTRY_LIFETIME_US 10000000u
+#define DAEMON_HUNG_US 2000000u /* A command that fails after this long shows that the daemon hangs. */
+/* After an output of this size, free memory is returned to the kernel. */
+#define LARGE_OUTPUT_BYTES 262144u
 
 struct cache_entry
 {
@@ -41,7 +41,7 @@ struct response_cache
     /* No command starts before this time. After each command the cache pauses for as long as the command
      * took, so that web clients use at most half of the daemon's time. */
     uint64_t paused_until_us;
-    struct cache_entry entries[ANSWERS_MAX];
+    struct cache_entry entries[RESPONSE_CACHE_ENTRIES];
 };
 
 int response_cache_open(const char *socket, response_cache_watcher watcher, void *context,

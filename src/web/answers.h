@@ -9,7 +9,7 @@
 
 #include "web/command_thread.h"
 
-#define ANSWERS_MAX 64 /* number of different routes that the cache holds at a time */
+#define RESPONSE_CACHE_ENTRIES 64 /* number of different routes that the cache holds at a time */
 
 struct cache_entry;
 struct response_cache;
@@ -19,8 +19,8 @@ struct http_request
 {
     struct MHD_Connection *connection;
     struct cache_entry *entry; /* NULL until response_cache_attach() succeeds */
-    uint64_t
-        not_before_us; /* The request accepts the output of a command that started at this time or later. */
+    /* The request accepts the output of a command that started at this time or later. */
+    uint64_t not_before_us;
     bool is_suspended; /* The connection is suspended until a fresh response is ready. */
     struct http_request *next_waiter;
 };

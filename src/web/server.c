@@ -160,8 +160,8 @@ static enum MHD_Result start_event_stream(struct http_server *server, struct MHD
     }
     add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
     add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    add_response_header(response, "X-Accel-Buffering",
-                        "no"); /* Without this header, nginx buffers the events. */
+    /* Without this header, nginx buffers the events. */
+    add_response_header(response, "X-Accel-Buffering", "no");
     enum MHD_Result result = queue_and_release_response(connection, MHD_HTTP_OK, response);
     client->is_event_stream = result == MHD_YES;
     if (is_first_stream) {

@@ -36,8 +36,8 @@ static void test_control_characters_are_replaced(void **state)
     assert_sanitized_text("a\033]0;title\007b", "a?]0;title?b");
     assert_sanitized_text("a\302\2332Jb", "a?2Jb"); /* U+009B is the one-character form of ESC [. */
     assert_sanitized_text("a\2332Jb", "a?2Jb");     /* The raw byte 0x9b also acts as ESC [. */
-    assert_sanitized_text("a\342\200\256b\342\201\246c",
-                          "a?b?c"); /* U+202E and U+2066 change the text direction. */
+    /* U+202E and U+2066 change the text direction. */
+    assert_sanitized_text("a\342\200\256b\342\201\246c", "a?b?c");
     assert_string_equal(text_clean("abc\303\245\303\245", small, sizeof small), "abc\303\245");
     char own[] = "\033[31mbad\033[0m\n";
     output_clean(own);

@@ -332,8 +332,8 @@ static void assert_negated_options_get_valid_suggestions(const struct command *c
         struct cli cli;
         snprintf(name, sizeof name, "--no-%s", option->name);
         edit_line_word(line, count_command_name_words(line) + 1, true, name, &typed);
-        if (parse_command_line(&typed, &cli) ==
-            0) { /* Some negations, such as --no-probe, are real options. */
+        /* Some negations, such as --no-probe, are real options. */
+        if (parse_command_line(&typed, &cli) == 0) {
             continue;
         }
         char *shown = words_suggest_command_lines(typed.argc, typed.argv);
