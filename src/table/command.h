@@ -60,6 +60,9 @@ enum command_type
 };
 
 #define COMMAND_LAST COMMAND_RESTART
+#if !VIPD_PRETEND_FORMAT
+ASSERT_ENUM_RANGE(command_type, COMMAND_FOUND, COMMAND_LAST);
+#endif
 
 struct move
 {

@@ -75,6 +75,7 @@ enum history_kind
     HISTORY_SERVICES_ACCEPTED,
 };
 #define HISTORY_KINDS_N 62
+ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Whether an entry has a text beside its subject, in history_was. */
 static inline bool history_has_was(enum history_kind kind)

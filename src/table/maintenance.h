@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "table/enum_count.h"
 #include "table/limits.h"
 #include "table/link.h"
 
@@ -29,6 +30,7 @@ enum step_state
     STEP_SKIPPED, /* the run was aborted, or the node removed */
 };
 #define STEP_STATES_N 8
+ASSERT_ENUM_COUNT(step_state, STEP_STATES_N);
 
 enum maintenance_state
 {
@@ -40,6 +42,7 @@ enum maintenance_state
     MAINTENANCE_ABORTED,
 };
 #define MAINTENANCE_STATES_N 6
+ASSERT_ENUM_COUNT(maintenance_state, MAINTENANCE_STATES_N);
 
 struct maintenance_step
 {
@@ -106,6 +109,7 @@ enum maintenance_op
     MAINTENANCE_ABORT,
 };
 #define MAINTENANCE_OPS_N 10
+ASSERT_ENUM_COUNT(maintenance_op, MAINTENANCE_OPS_N);
 
 /* What a resume makes of a command whose end is not known, or that failed. */
 enum maintenance_again
@@ -115,6 +119,7 @@ enum maintenance_again
     AGAIN_DONE,      /* it is taken as done */
 };
 #define MAINTENANCE_AGAINS_N 3
+ASSERT_ENUM_COUNT(maintenance_again, MAINTENANCE_AGAINS_N);
 
 struct maintenance_command
 {

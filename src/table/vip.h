@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/addr.h"
+#include "table/enum_count.h"
 #include "table/limits.h"
 
 /* Why a VIP was moved; history and `vip show` tell it. */
@@ -24,6 +25,7 @@ enum reason
     REASON_RETURN,    /* it was there before the cluster was started */
 };
 #define REASONS_N 10
+ASSERT_ENUM_COUNT(reason, REASONS_N);
 
 struct prefer
 {
@@ -42,6 +44,7 @@ enum check_kind
     CHECK_PING,
 };
 #define CHECK_KINDS_N 6
+ASSERT_ENUM_COUNT(check_kind, CHECK_KINDS_N);
 
 /* What a user can say of a health check, its name and what it looks at aside: one row each. The member of struct check_spec, its bytes, documents,
  * requests, answers, diff, options, their completion and help follow from the row:
@@ -91,6 +94,8 @@ enum hook_point
 };
 #define HOOK_POINTS_N 4 /* that a user gives hooks */
 #define HOOK_RUNS_N 6
+ASSERT_ENUM_COUNT(hook_point, HOOK_RUNS_N);
+_Static_assert(HOOK_POINTS_N == HOOK_ATTACH, "the points of user hooks come before HOOK_ATTACH");
 
 /* A program that is run then: by its name in the node's own directory of hooks. */
 struct hook
@@ -121,6 +126,7 @@ enum conflict_kind
     CONFLICT_ATTACHING,    /* its provider does not send it to its owner yet (docs/design/provider-addresses.md) */
 };
 #define CONFLICT_KINDS_N 7
+ASSERT_ENUM_COUNT(conflict_kind, CONFLICT_KINDS_N);
 
 static inline bool conflict_is_refusal(enum conflict_kind kind)
 {

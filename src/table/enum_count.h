@@ -1,0 +1,24 @@
+#ifndef VIPD_TABLE_ENUM_COUNT_H
+#define VIPD_TABLE_ENUM_COUNT_H
+
+/* This header checks at compile time the constants that count the values of an enum. */
+
+/* Fails to compile unless the values of `enum tag` range from `first` to `last`.
+ *
+ * A count cannot be the last value of its enum, because every switch would then need a case for it. C has no
+ * expression for the number of values either, so this macro relies on -Wswitch: the compiler reports a value
+ * outside the range of the case, and an end of the range that is not a value. */
+#define ASSERT_ENUM_RANGE(tag, first, last)                                                                  \
+    static inline void assert_range_of_##tag(enum tag value)                                                 \
+    {                                                                                                        \
+        switch (value) {                                                                                     \
+        case (first)...(last):                                                                               \
+            break;                                                                                           \
+        }                                                                                                    \
+    }                                                                                                        \
+    _Static_assert((first) < (last), "the range is not empty")
+
+/* Fails to compile unless the values of `enum tag` range from 0 to count - 1. */
+#define ASSERT_ENUM_COUNT(tag, count) ASSERT_ENUM_RANGE(tag, 0, (count)-1)
+
+#endif
