@@ -327,7 +327,9 @@ static void set_costs(struct plan *plan)
     }
     for (int node = 0; node < NODES_MAX; node++) {
         plan->cost[node] = scale / capacity_of(&plan->table->nodes[node]);
-        plan->cost[node] += plan->cost[node] == 0; /* of nodes that are not in question */
+        if (plan->cost[node] == 0) {
+            plan->cost[node] = 1; /* This happens only to nodes that cannot be given VIPs. */
+        }
     }
 }
 

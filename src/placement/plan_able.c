@@ -86,10 +86,10 @@ static void add_network(struct networks *networks, const struct prefix *prefix)
 
 static void list_networks(const struct plan *plan, struct networks *networks)
 {
-    for (int node = 0; node < NODES_MAX; node++) {
+    FOR_BITS(node, plan->base) {
         const struct node *at = &plan->table->nodes[node];
 
-        for (int i = 0; plan_in(plan->base, node) && i < at->n_links; i++) {
+        for (int i = 0; i < at->n_links; i++) {
             for (int k = 0; k < at->links[i].n_prefixes && !networks->too_many; k++) {
                 add_network(networks, &at->links[i].prefixes[k]);
             }
@@ -238,10 +238,16 @@ void plan_could_hold(const struct plan_input *input, struct plan_scratch *scratc
 
 bool plan_link_is_dead(const struct table *table, int node, const struct link *link)
 {
-    for (int other = 0; other < NODES_MAX && link->up && link->alone_ms != 0; other++) {
+    if (!link->up || link->alone_ms == 0) {
+        return false;
+    }
+    for (int other = 0; other < NODES_MAX; other++) {
         const struct node *at = &table->nodes[other];
 
-        for (int i = 0; at->used && at->status == NODE_ADMITTED && other != node && i < link->n_prefixes; i++) {
+        if (!at->used || at->status != NODE_ADMITTED || other == node) {
+            continue;
+        }
+        for (int i = 0; i < link->n_prefixes; i++) {
             if (is_answered_in(at, &link->prefixes[i].addr)) {
                 return true;
             }
@@ -318,8 +324,13 @@ void plan_able(struct plan *plan)
         const struct vip *vip = &plan->table->vips[slot];
 
         if ((plan->scratch->aux[slot] & PLAN_ACTIVE) != 0) {
-            struct places places = networks.too_many ? with_link(plan, vip) : remembered(plan, &networks, vip);
+            struct places places;
 
+            if (networks.too_many) {
+                places = with_link(plan, vip);
+            } else {
+                places = remembered(plan, &networks, vip);
+            }
             plan->scratch->able[slot] = able(plan, vip, places);
             /* Who has asked for even loads means the node that has just come back, too. */
             plan->scratch->awaits |= plan->input->patient && plan->table->rebalance != 0 && places.answered != 0 && (silent(places) & ~places.alone) != 0;

@@ -21,7 +21,10 @@ static enum plan_step unable(const struct plan *plan, int slot, int node)
     if (link == NULL) {
         return vip->settings.bgp ? PLAN_NO_ROUTER : PLAN_NO_LINK;
     }
-    step = link->up ? plan_checked(plan, slot, node) : PLAN_LINK_DOWN;
+    if (!link->up) {
+        return PLAN_LINK_DOWN;
+    }
+    step = plan_checked(plan, slot, node);
     if (step == PLAN_CHOSEN && plan_cannot_serve(plan, slot, node)) {
         return PLAN_NO_SERVICES;
     }
@@ -31,9 +34,13 @@ static enum plan_step unable(const struct plan *plan, int slot, int node)
     if (step != PLAN_CHOSEN) {
         return step;
     }
-    return plan_in(vip->refused, node)   ? (vip_is_attached(vip) ? PLAN_UNATTACHED : PLAN_REFUSED)
-           : plan_in(vip->unreached, node) ? PLAN_UNREACHED
-                                           : plan_heard(plan, slot, node);
+    if (plan_in(vip->refused, node)) {
+        return vip_is_attached(vip) ? PLAN_UNATTACHED : PLAN_REFUSED;
+    }
+    if (plan_in(vip->unreached, node)) {
+        return PLAN_UNREACHED;
+    }
+    return plan_heard(plan, slot, node);
 }
 
 static bool is_elsewhere(const struct plan *plan, int slot, int node)
@@ -41,10 +48,10 @@ static bool is_elsewhere(const struct plan *plan, int slot, int node)
     int unit = plan_leader(plan, slot);
     int target = plan->scratch->target[slot];
 
-    if (plan_size(plan, unit) == 1) {
+    if (plan_size(plan, unit) == 1 || plan->table->vips[slot].owner == target) {
         return false;
     }
-    for (int vip = unit; vip != END && plan->table->vips[slot].owner != target; vip = plan->scratch->next[vip]) {
+    for (int vip = unit; vip != END; vip = plan->scratch->next[vip]) {
         if (plan->table->vips[vip].owner == target && target >= 0) {
             return true;
         }

@@ -89,12 +89,10 @@ uint32_t plan_moves(const struct plan_input *input, struct plan_scratch *scratch
     urgent = MIN(urgent, max);
     others = max - urgent;
     FOR_PLANNED(slot, &plan) {
-        uint32_t *room;
-
         if (!move_of(&plan, slot, &move)) {
             continue;
         }
-        room = ends_outage(&move) ? &urgent : &others;
+        uint32_t *room = ends_outage(&move) ? &urgent : &others;
         if (*room > 0) {
             --*room;
             ret_moves[n++] = move;

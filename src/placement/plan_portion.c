@@ -35,10 +35,23 @@ static int rank(const struct portion *portion, const struct move *move)
     if (owner == SLOT_NONE || portion->table->nodes[owner].status != NODE_ADMITTED) {
         return 0;
     }
-    return move->reason == REASON_HEALTH      ? 1
-           : move->reason == REASON_MANUAL    ? 2
-           : move->reason == REASON_REBALANCE ? 4
-                                              : 3;
+    switch (move->reason) {
+    case REASON_HEALTH:
+        return 1;
+    case REASON_MANUAL:
+        return 2;
+    case REASON_REBALANCE:
+        return 4;
+    case REASON_NEW:
+    case REASON_CRASH:
+    case REASON_DRAIN:
+    case REASON_DISABLED:
+    case REASON_DELETED:
+    case REASON_PREFER:
+    case REASON_RETURN:
+        break;
+    }
+    return 3;
 }
 
 /* With its group; returns how many that are. */
@@ -141,7 +154,8 @@ uint32_t plan_portion(const struct table *table, struct plan_scratch *scratch, s
         }
     }
     while (take_what_belongs(&portion)) {
-        if (++passes == PASSES_MAX) {
+        passes++;
+        if (passes == PASSES_MAX) {
             FOR_FIRST(move, moves, *n) {
                 scratch->aux[move->vip] = NOW;
             }

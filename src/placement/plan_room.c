@@ -109,7 +109,10 @@ static bool clear_node(struct room *room, int unit, int node, int depth)
             return false;
         }
     }
-    if (n <= 0 || plan_in(plan_forbidden(room->plan, unit), node) || !step(room, unit, node)) {
+    if (n <= 0 || plan_in(plan_forbidden(room->plan, unit), node)) {
+        return false;
+    }
+    if (!step(room, unit, node)) {
         return false;
     }
     for (int i = 0; i < n; i++) {

@@ -56,7 +56,10 @@ static uint64_t not_less_preferred(const struct plan *plan, int unit, uint64_t n
 {
     int32_t weight = plan_weight(plan, unit, plan->scratch->target[unit]);
 
-    FOR_BITS(node, weight > 0 || plan->lowering != 0 ? nodes : 0) {
+    if (weight <= 0 && plan->lowering == 0) {
+        return nodes;
+    }
+    FOR_BITS(node, nodes) {
         if (plan_weight(plan, unit, node) < weight) {
             nodes &= ~(1ull << node);
         }
@@ -250,7 +253,10 @@ struct walk
 
 static int arc_cost(const struct spread *spread, int from, int to)
 {
-    return plan_in(spread->to[from][0], to) ? -1 : plan_in(spread->to[from][1], to) ? 0 : 1;
+    if (plan_in(spread->to[from][0], to)) {
+        return -1;
+    }
+    return plan_in(spread->to[from][1], to) ? 0 : 1;
 }
 
 static bool relax(struct walk *walk, int from, int to, int64_t cost)
@@ -306,7 +312,10 @@ static int find_cycle(const struct spread *spread, struct walk *walk)
     for (int i = 0; i < POINTS; i++) {
         walk->before[i] = SLOT_NONE;
     }
-    for (int round = 0; round < POINTS && relax_all(spread, walk); round++) {
+    for (int round = 0; round < POINTS; round++) {
+        if (!relax_all(spread, walk)) {
+            break;
+        }
         int start = on_cycle(walk);
 
         if (start != SLOT_NONE) {

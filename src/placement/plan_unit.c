@@ -22,7 +22,10 @@ static void begin(struct plan *plan)
     for (int slot = 0; slot < plan->table->vips_end; slot++) {
         bool active = is_active(&plan->table->vips[slot]);
 
-        scratch->aux[slot] = active ? PLAN_ACTIVE | (is_unsettled(plan, slot) ? PLAN_FIXED : 0u) : 0u;
+        scratch->aux[slot] = active ? PLAN_ACTIVE : 0u;
+        if (active && is_unsettled(plan, slot)) {
+            scratch->aux[slot] |= PLAN_FIXED;
+        }
         scratch->target[slot] = UNDECIDED;
         scratch->next[slot] = END;
         scratch->barred[slot] = 0;
@@ -310,7 +313,10 @@ void plan_bar(struct plan *plan, int vip)
     const struct vip *at = &plan->table->vips[vip];
     int unit = plan_leader(plan, vip);
 
-    for (int i = 0; i < at->settings.n_apart && plan->scratch->target[vip] >= 0; i++) {
+    if (plan->scratch->target[vip] < 0) {
+        return;
+    }
+    for (int i = 0; i < at->settings.n_apart; i++) {
         int other = plan_leader(plan, at->settings.apart[i]);
 
         if ((plan->scratch->aux[at->settings.apart[i]] & PLAN_ACTIVE) != 0 && other != unit) {

@@ -53,8 +53,10 @@ bool plan_awaits(const struct plan *plan, int unit, int node)
 {
     uint64_t others = plan->open & ~plan->scratch->able[unit] & ~plan_forbidden(plan, unit);
 
-    while (others != 0 && !(is_better(plan, unit, __builtin_ctzll(others), node) && may_pass(plan, unit, __builtin_ctzll(others)))) {
-        others &= others - 1;
+    FOR_BITS(other, others) {
+        if (is_better(plan, unit, other, node) && may_pass(plan, unit, other)) {
+            return true;
+        }
     }
-    return others != 0;
+    return false;
 }
