@@ -26,9 +26,11 @@ static enum history_kind kind_of(enum conflict_kind was, enum conflict_kind kind
 /* L0: the owner, by the very move by which it owned the VIP when it saw the other host. */
 static bool is_void(const struct apply *apply, const struct conflict_item *item)
 {
-    const struct vip *vip = &apply->table->vips[item->vip < VIPS_MAX ? item->vip : 0];
-
-    return item->vip >= VIPS_MAX || !vip->used || vip->owner != apply->command->conflict.node ||
+    if (item->vip >= VIPS_MAX) {
+        return true;
+    }
+    const struct vip *vip = &apply->table->vips[item->vip];
+    return !vip->used || vip->owner != apply->command->conflict.node ||
            vip->moved != item->moved || vip->conflict.kind == item->kind;
 }
 

@@ -28,13 +28,19 @@ static bool list_slots(const struct apply *apply, uint64_t *ret_free_names)
     uint64_t seen[WORDS] = {0};
 
     FOR_FIRST(at, wanted->deletes, wanted->n_deletes) {
-        if (!apply_vip_current(apply, at) || !put_bit(seen, at->vip)) {
+        if (!apply_vip_current(apply, at)) {
+            return stale(apply);
+        }
+        if (!put_bit(seen, at->vip)) {
             return stale(apply);
         }
         put_bit(ret_free_names, at->vip);
     }
     FOR_FIRST(vip, wanted->vips, wanted->n_vips) {
-        if (vip->slot >= VIPS_MAX || !put_bit(seen, vip->slot)) {
+        if (vip->slot >= VIPS_MAX) {
+            return stale(apply);
+        }
+        if (!put_bit(seen, vip->slot)) {
             return stale(apply);
         }
         if ((vip->set & VIP_SET_NAME) != 0) {
@@ -81,13 +87,21 @@ static bool checks_may(const struct apply *apply, uint64_t *ret_coming, uint64_t
         if (!item->gone && (!check_name(apply, "check", item->spec.name) || !apply_check_may(apply, &item->spec))) {
             return false;
         }
-        for (uint32_t k = 0; k < i && is_new; k++) {
-            holder = streq(wanted->checks[k].spec.name, item->spec.name) ? wanted->checks[k].slot : holder;
+        if (is_new) {
+            FOR_FIRST(earlier, wanted->checks, i) {
+                if (streq(earlier->spec.name, item->spec.name)) {
+                    holder = earlier->slot;
+                }
+            }
         }
         if (is_new && holder != SLOT_NONE) {
             return refuse(apply, OUTCOME_CONFLICT, "the name %s is in use by another check", item->spec.name);
         }
-        *(item->gone ? ret_going : ret_coming) |= 1ull << item->slot;
+        if (item->gone) {
+            *ret_going |= 1ull << item->slot;
+        } else {
+            *ret_coming |= 1ull << item->slot;
+        }
     }
     return true;
 }
@@ -111,7 +125,9 @@ static bool nobody_requires(const struct apply *apply)
     for (int i = 0; i < table->vips_end && user == NULL; i++) {
         bool stays = vip_is_there(&table->vips[i]) && !bits_have(settled, i);
 
-        user = stays && (table->vips[i].settings.checks & apply->checks_going) != 0 ? table->vips[i].name : NULL;
+        if (stays && (table->vips[i].settings.checks & apply->checks_going) != 0) {
+            user = table->vips[i].name;
+        }
     }
     for (int i = 0; i < GROUPS_MAX && user == NULL; i++) {
         bool stays = table->groups[i].name[0] != '\0';
@@ -119,12 +135,14 @@ static bool nobody_requires(const struct apply *apply)
         for (uint32_t k = 0; k < wanted->n_groups && stays; k++) {
             stays = !streq(wanted->groups[k].name, table->groups[i].name);
         }
-        user = stays && (table->groups[i].checks & apply->checks_going) != 0 ? table->groups[i].name : NULL;
+        if (stays && (table->groups[i].checks & apply->checks_going) != 0) {
+            user = table->groups[i].name;
+        }
     }
     if (user != NULL) {
-        refuse(apply, OUTCOME_CONFLICT, "a check that is to be deleted is required by %s", user);
+        return refuse(apply, OUTCOME_CONFLICT, "a check that is to be deleted is required by %s", user);
     }
-    return user == NULL;
+    return true;
 }
 
 static bool all_may(const struct apply *apply)
@@ -233,14 +251,33 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
 
         memcpy(was, vip->name, sizeof was);
         bool is_whole = is_new && item->spec.settings.n_apart == 0; /* nothing of it had to wait for others */
-        bool is_changed = !is_whole && apply_vip_change(apply, item);
+        bool is_changed = false;
 
+        if (!is_whole) {
+            is_changed = apply_vip_change(apply, item);
+        }
         if (is_new) {
             apply_note(apply, HISTORY_VIP_ADD, vip->name);
         } else if (is_changed) {
             apply_history_set(apply, REASON_NEW, vip, was, item->set);
         }
     }
+}
+
+/* Creates the document's groups and VIPs, and validates the services and receivers, which may refer to them.
+ * Returns false on an error; the caller must then undo the additions with apply_vip_take_back(). */
+static bool add_tentatively(const struct apply *apply, uint64_t *ret_added)
+{
+    if (!make_groups(apply)) {
+        return false;
+    }
+    if (!add_vips(apply, ret_added)) {
+        return false;
+    }
+    if (!apply_services_may(apply)) {
+        return false;
+    }
+    return apply_receivers_may(apply);
 }
 
 /* `apply` knows the checks that come and go. */
@@ -250,10 +287,13 @@ static void apply_with_checks(const struct apply *apply)
     struct table *table = apply->table;
     uint64_t free_names[WORDS] = {0}, added[WORDS] = {0};
 
-    if (!list_slots(apply, free_names) || !all_may(apply) || !nobody_requires(apply) || !names_are_free(apply, free_names)) {
+    if (!list_slots(apply, free_names)) {
         return;
     }
-    if (!make_groups(apply) || !add_vips(apply, added) || !apply_services_may(apply) || !apply_receivers_may(apply)) {
+    if (!all_may(apply) || !nobody_requires(apply) || !names_are_free(apply, free_names)) {
+        return;
+    }
+    if (!add_tentatively(apply, added)) {
         apply_vip_take_back(apply);
         return;
     }

@@ -64,7 +64,10 @@ void apply_group_set(const struct apply *apply)
 {
     const struct group *wanted = &apply->command->group;
 
-    if (!check_group(apply, wanted) || apply_group_named(apply, wanted->name) == SLOT_NONE) {
+    if (!check_group(apply, wanted)) {
+        return;
+    }
+    if (apply_group_named(apply, wanted->name) == SLOT_NONE) {
         return;
     }
     apply_group_put(apply, wanted);

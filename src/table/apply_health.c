@@ -33,17 +33,17 @@ bool apply_check_may(const struct apply *apply, const struct check_spec *spec)
     struct target target;
     const char *wrong = target_wrong_numbers(spec);
 
-    if (wrong == NULL && (strnlen(spec->target, CHECK_TARGET_SIZE) == CHECK_TARGET_SIZE ||
-                          target_parse(spec->kind, spec->target, &target) != NULL)) {
-        wrong = "it does not say what it looks at";
-    }
-    if (wrong == NULL && apply->table->format < 2 && !is_ascii(spec->target)) {
-        wrong = "letters other than ASCII need format 2: upgrade every node first";
-    }
     if (wrong != NULL) {
-        refuse(apply, OUTCOME_INVALID, "check: %s", wrong);
+        return refuse(apply, OUTCOME_INVALID, "check: %s", wrong);
     }
-    return wrong == NULL;
+    if (strnlen(spec->target, CHECK_TARGET_SIZE) == CHECK_TARGET_SIZE ||
+        target_parse(spec->kind, spec->target, &target) != NULL) {
+        return refuse(apply, OUTCOME_INVALID, "check: it does not say what it looks at");
+    }
+    if (apply->table->format < 2 && !is_ascii(spec->target)) {
+        return refuse(apply, OUTCOME_INVALID, "check: letters other than ASCII need format 2: upgrade every node first");
+    }
+    return true;
 }
 
 static void changed(const struct apply *apply, enum history_kind kind, const char *name)
@@ -82,7 +82,9 @@ void apply_check_set(const struct apply *apply)
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
     }
-    slot = slot == SLOT_NONE ? SLOT_FREE(apply->table->checks) : slot;
+    if (slot == SLOT_NONE) {
+        slot = SLOT_FREE(apply->table->checks);
+    }
     if (slot == SLOT_NONE) {
         refuse(apply, OUTCOME_LIMIT, "no room for check %s: there are 64 already", spec->name);
         return;

@@ -10,14 +10,17 @@
 #define BIT(state) (1u << (state))
 
 /* From (row) to (bits). */
-static const uint8_t NEXT[STEP_STATES_N] = {
+static const uint8_t NEXT[] = {
     [STEP_WAITING] = BIT(STEP_DRAINING) | BIT(STEP_SKIPPED),
     [STEP_DRAINING] = BIT(STEP_DRAINED) | BIT(STEP_FAILED) | BIT(STEP_SKIPPED),
     [STEP_DRAINED] = BIT(STEP_RUNNING) | BIT(STEP_SKIPPED),
     [STEP_RUNNING] = BIT(STEP_RETURNING) | BIT(STEP_FAILED) | BIT(STEP_DRAINED) | BIT(STEP_SKIPPED),
     [STEP_RETURNING] = BIT(STEP_DONE) | BIT(STEP_FAILED) | BIT(STEP_SKIPPED),
+    [STEP_DONE] = 0,
     [STEP_FAILED] = BIT(STEP_DRAINING) | BIT(STEP_DRAINED) | BIT(STEP_RETURNING) | BIT(STEP_SKIPPED),
+    [STEP_SKIPPED] = 0,
 };
+_Static_assert(LENGTH(NEXT) == STEP_STATES_N, "each state of a step has a row");
 
 bool maintenance_may(enum step_state from, enum step_state to)
 {
@@ -116,6 +119,12 @@ static void end_if_last(const struct apply *apply)
     note(apply, HISTORY_MAINTENANCE_END, m->begun_ms);
 }
 
+/* Adds an event to the history, with the time that the step has spent in its current state. */
+static void record_stage_end(const struct apply *apply, enum history_kind kind, const struct maintenance_step *step)
+{
+    apply_history_took(apply, kind, step->node, step->name, step->at_ms[step->state]);
+}
+
 /* The one place where the state of a step changes. */
 static void enter(const struct apply *apply, int at, enum step_state to)
 {
@@ -127,28 +136,50 @@ static void enter(const struct apply *apply, int at, enum step_state to)
     if (!maintenance_may(from, to)) {
         __builtin_trap(); /* the caller has looked */
     }
-    if (to == STEP_DRAINING) {
+    switch (to) {
+    case STEP_WAITING:
+        break; /* No transition leads to this state. */
+    case STEP_DRAINING:
         begin_turn(apply, step);
-    } else if (to == STEP_DONE || (to == STEP_SKIPPED && from != STEP_WAITING && !step->begun)) {
+        break;
+    case STEP_DRAINED:
+        if (from == STEP_DRAINING) {
+            record_stage_end(apply, HISTORY_MAINTENANCE_DRAINED, step);
+        }
+        break;
+    case STEP_RUNNING:
+        step->begun = true;
+        step->ended = false;
+        break;
+    case STEP_RETURNING:
+        if (from == STEP_RUNNING) {
+            record_stage_end(apply, HISTORY_MAINTENANCE_COMMAND, step);
+        }
+        step->ended = true;
+        break;
+    case STEP_DONE:
         set_draining(apply, node, step->was_drained);
-    }
-    if (from == STEP_DRAINING && to == STEP_DRAINED) {
-        apply_history_took(apply, HISTORY_MAINTENANCE_DRAINED, step->node, step->name, step->at_ms[from]);
-    } else if (from == STEP_RUNNING && (to == STEP_RETURNING || to == STEP_FAILED)) {
-        apply_history_took(apply, to == STEP_FAILED ? HISTORY_MAINTENANCE_FAILED : HISTORY_MAINTENANCE_COMMAND, step->node,
-                           step->name, step->at_ms[from]);
-    } else if (to == STEP_DONE || to == STEP_FAILED) {
-        apply_history_took(apply, to == STEP_DONE ? HISTORY_MAINTENANCE_NODE : HISTORY_MAINTENANCE_FAILED, step->node,
-                           step->name, step->at_ms[from]);
+        record_stage_end(apply, HISTORY_MAINTENANCE_NODE, step);
+        break;
+    case STEP_FAILED:
+        record_stage_end(apply, HISTORY_MAINTENANCE_FAILED, step);
+        m->state = MAINTENANCE_STOPPED;
+        break;
+    case STEP_SKIPPED:
+        if (from != STEP_WAITING && !step->begun) {
+            set_draining(apply, node, step->was_drained);
+        }
+        break;
     }
     step->state = to;
     if (to != STEP_DRAINED || from == STEP_DRAINING) { /* a command that is run again did not take longer to drain */
         step->at_ms[to] = apply->command->at_ms;
     }
-    step->begun = step->begun || to == STEP_RUNNING;
-    step->ended = to == STEP_RETURNING || (step->ended && to != STEP_RUNNING);
-    m->at = (int8_t)(to == STEP_DONE || to == STEP_SKIPPED ? (m->at == at ? SLOT_NONE : m->at) : at);
-    m->state = to == STEP_FAILED ? MAINTENANCE_STOPPED : m->state;
+    if (to != STEP_DONE && to != STEP_SKIPPED) {
+        m->at = (int8_t)at;
+    } else if (m->at == at) {
+        m->at = SLOT_NONE;
+    }
     changed(apply);
     if (to == STEP_DONE) {
         end_if_last(apply);
@@ -181,9 +212,11 @@ static bool check_steps(const struct apply *apply, const struct maintenance_comm
             return false;
         }
         const struct node *node = &apply->table->nodes[c->nodes[i]];
-        if (node->removing || has_bit(seen, c->nodes[i])) {
-            return refuse(apply, node->removing ? OUTCOME_CONFLICT : OUTCOME_INVALID, "node %s%s",
-                          node->name, node->removing ? " is being removed" : " is named twice");
+        if (node->removing) {
+            return refuse(apply, OUTCOME_CONFLICT, "node %s is being removed", node->name);
+        }
+        if (has_bit(seen, c->nodes[i])) {
+            return refuse(apply, OUTCOME_INVALID, "node %s is named twice", node->name);
         }
         seen |= 1ull << c->nodes[i];
     }
@@ -299,15 +332,20 @@ static void alive(const struct apply *apply)
 
 static bool is_runner(const struct apply *apply, const struct maintenance_command *c)
 {
-    return of(apply)->runner == c->runner || conflict(apply, "another vipctl runs this maintenance now");
+    if (of(apply)->runner != c->runner) {
+        return conflict(apply, "another vipctl runs this maintenance now");
+    }
+    return true;
 }
 
 static bool is_turn(const struct apply *apply, const struct maintenance_command *c, enum step_state state)
 {
     const struct maintenance *m = of(apply);
 
-    return (m->at == c->step && m->at != SLOT_NONE && m->steps[m->at].state == state) ||
-           conflict(apply, "it is not that node's turn, or not any more");
+    if (m->at != c->step || m->at == SLOT_NONE || m->steps[m->at].state != state) {
+        return conflict(apply, "it is not that node's turn, or not any more");
+    }
+    return true;
 }
 
 static void claim(const struct apply *apply, const struct maintenance_command *c)
@@ -376,7 +414,15 @@ static enum step_state again(const struct maintenance *m, enum maintenance_again
     if (!at->begun) {
         return STEP_DRAINING;
     }
-    return again == AGAIN_DONE || (again == AGAIN_PLAIN && at->ended) ? STEP_RETURNING : STEP_DRAINED;
+    switch (again) {
+    case AGAIN_DONE:
+        return STEP_RETURNING;
+    case AGAIN_PLAIN:
+        return at->ended ? STEP_RETURNING : STEP_DRAINED;
+    case AGAIN_RETRY:
+        break;
+    }
+    return STEP_DRAINED;
 }
 
 static void resume(const struct apply *apply, const struct maintenance_command *c)
@@ -448,7 +494,10 @@ void apply_maintenance(const struct apply *apply)
     case MAINTENANCE_CLAIM:
         return claim(apply, c);
     case MAINTENANCE_BEAT:
-        return is_runner(apply, c) ? alive(apply) : (void)0;
+        if (is_runner(apply, c)) {
+            alive(apply);
+        }
+        return;
     case MAINTENANCE_END:
         return end(apply, c);
     case MAINTENANCE_PAUSE:

@@ -52,7 +52,9 @@ static void found_node(const struct apply *apply, int slot, const struct found_n
     if (from->role == ROLE_VOTER) {
         apply->table->voters |= 1ull << slot;
     }
-    apply->table->next_id = from->id >= apply->table->next_id ? from->id + 1 : apply->table->next_id;
+    if (from->id >= apply->table->next_id) {
+        apply->table->next_id = from->id + 1;
+    }
     apply_role(apply->table, slot);
 }
 

@@ -306,12 +306,18 @@ void apply_forget_node(const struct apply *apply, int node)
             apply_history(apply, HISTORY_MOVE, REASON_DRAIN, node, SLOT_NONE, vip->name);
             apply_new_owner(apply, vip, SLOT_NONE, REASON_DRAIN);
         }
-        vip->prev = vip->prev == node ? SLOT_NONE : vip->prev; /* it is cleared */
-        vip->settings.pinned = vip->settings.pinned == node ? SLOT_NONE : vip->settings.pinned;
+        if (vip->prev == node) {
+            vip->prev = SLOT_NONE; /* The node is cleared, so the new owner need not wait for it. */
+        }
+        if (vip->settings.pinned == node) {
+            vip->settings.pinned = SLOT_NONE;
+        }
         vip->settings.nodes &= ~(1ull << node);
         vip->refused &= ~(1ull << node);
         vip->unreached &= ~(1ull << node);
-        vip->home = vip->home == node + 1 ? 0 : vip->home;
+        if (vip->home == node + 1) {
+            vip->home = 0;
+        }
         vip->settings.n_prefers = forget_prefer(vip->settings.prefers, vip->settings.n_prefers, node);
     }
     for (int group = 0; group < GROUPS_MAX; group++) {
@@ -352,9 +358,11 @@ void apply_node_delete(const struct apply *apply)
 
 const char *table_name_at(const struct table *table, int slot, uint64_t index)
 {
-    const struct node *node = &table->nodes[slot >= 0 && slot < NODES_MAX ? slot : 0];
-
-    if (slot < 0 || slot >= NODES_MAX || node->name[0] == '\0' || (node->used && index < node->added)) {
+    if (slot < 0 || slot >= NODES_MAX) {
+        return NULL;
+    }
+    const struct node *node = &table->nodes[slot];
+    if (node->name[0] == '\0' || (node->used && index < node->added)) {
         return NULL;
     }
     return node->name;

@@ -56,9 +56,19 @@ static bool set_apart(struct table *table, int slot, const struct vip_spec *spec
 static bool set_attributes(const struct apply *apply, struct vip *vip, int slot, const struct vip_spec *spec,
                            uint32_t set)
 {
-    if (!check_vip_attributes(apply, spec, set) || ((set & VIP_SET_APART) != 0 && !check_vip_apart(apply, spec, slot)) ||
-        ((set & VIP_SET_NAME) != 0 && !check_vip_name(apply, vip, slot, spec->name)) || !check_vip_vmac(apply, vip, slot, spec, set) ||
-        !check_vip_zone(apply, &vip->address.addr, &vip->settings, &spec->settings, set)) {
+    if (!check_vip_attributes(apply, spec, set)) {
+        return false;
+    }
+    if ((set & VIP_SET_APART) != 0 && !check_vip_apart(apply, spec, slot)) {
+        return false;
+    }
+    if ((set & VIP_SET_NAME) != 0 && !check_vip_name(apply, vip, slot, spec->name)) {
+        return false;
+    }
+    if (!check_vip_vmac(apply, vip, slot, spec, set)) {
+        return false;
+    }
+    if (!check_vip_zone(apply, &vip->address.addr, &vip->settings, &spec->settings, set)) {
         return false;
     }
     assign(apply, vip, spec, set);
@@ -137,7 +147,10 @@ static bool add(const struct apply *apply, const struct vip_spec *spec)
         return refuse(apply, OUTCOME_LIMIT, "a cluster has at most 16384 VIPs");
     }
     struct vip vip = new_vip(apply, spec);
-    if (!check_vip_address(apply, &spec->address) || !set_attributes(apply, &vip, slot, spec, UINT32_MAX)) {
+    if (!check_vip_address(apply, &spec->address)) {
+        return false;
+    }
+    if (!set_attributes(apply, &vip, slot, spec, UINT32_MAX)) {
         return false;
     }
     insert(apply->table, slot, &vip);
@@ -162,12 +175,11 @@ void apply_vip_add(const struct apply *apply)
     uint32_t n_owners = command->vip_add.planned == apply->table->changed ? command->vip_add.n_owners : 0;
     uint32_t n = 0;
 
-    while (n < command->vip_add.n_vips && add(apply, &command->vip_add.vips[n])) {
-        n++;
-    }
-    if (n < command->vip_add.n_vips) {
-        apply_vip_take_back(apply);
-        return;
+    for (; n < command->vip_add.n_vips; n++) {
+        if (!add(apply, &command->vip_add.vips[n])) {
+            apply_vip_take_back(apply);
+            return;
+        }
     }
     FOR_FIRST(vip, command->vip_add.vips, n) {
         int slot = table_vip_by_addr(apply->table, &vip->address.addr);
@@ -199,7 +211,10 @@ static void pin_group(const struct apply *apply, int slot, int node)
 {
     struct table *table = apply->table;
 
-    for (int i = 0; table->vips[slot].group != SLOT_NONE && i < table->vips_end; i++) {
+    if (table->vips[slot].group == SLOT_NONE) {
+        return;
+    }
+    for (int i = 0; i < table->vips_end; i++) {
         struct vip *vip = &table->vips[i];
         uint64_t failed = vip_fails_at(vip);
         int8_t pinned = vip->settings.pinned;
@@ -307,9 +322,11 @@ bool apply_vip_change(const struct apply *apply, const struct vip_item *item)
 
 static bool is_current(const struct table *table, const struct move *at, bool deleted)
 {
-    const struct vip *vip = &table->vips[at->vip < VIPS_MAX ? at->vip : 0];
-
-    return at->vip < VIPS_MAX && vip->used && vip->deleted == deleted &&
+    if (at->vip >= VIPS_MAX) {
+        return false;
+    }
+    const struct vip *vip = &table->vips[at->vip];
+    return vip->used && vip->deleted == deleted &&
            (vip->moved == at->moved || !RULE(L0));
 }
 

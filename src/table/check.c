@@ -123,25 +123,26 @@ bool check_hooks(const struct apply *apply, const struct hook hooks[HOOK_POINTS_
 
 bool check_dev(const struct apply *apply, const char *dev)
 {
+    static const char MESSAGE[] = "the name of an interface has at most 15 printable ASCII characters, without '/' and blanks";
     size_t len = strnlen(dev, DEV_SIZE);
 
-    for (size_t i = 0; i < len && len < DEV_SIZE; i++) {
+    if (len == DEV_SIZE) {
+        return refuse(apply, OUTCOME_INVALID, "%s", MESSAGE);
+    }
+    for (size_t i = 0; i < len; i++) {
         if (dev[i] <= ' ' || dev[i] > '~' || dev[i] == '/') {
-            len = DEV_SIZE;
+            return refuse(apply, OUTCOME_INVALID, "%s", MESSAGE);
         }
     }
-    if (len < DEV_SIZE) {
-        return true;
-    }
-    return refuse(apply, OUTCOME_INVALID, "the name of an interface has at most 15 printable ASCII characters, without '/' and blanks");
+    return true;
 }
 
 bool check_failback(const struct apply *apply, uint32_t failback)
 {
     if (failback > OWN_FAILBACK_MAX) {
-        refuse(apply, OUTCOME_INVALID, "failback is at most a day");
+        return refuse(apply, OUTCOME_INVALID, "failback is at most a day");
     }
-    return failback <= OWN_FAILBACK_MAX;
+    return true;
 }
 
 bool check_group(const struct apply *apply, const struct group *group)
@@ -153,12 +154,11 @@ bool check_group(const struct apply *apply, const struct group *group)
 bool check_timing(const struct apply *apply, const struct timing *timing)
 {
     char why[192];
-    bool possible = timing_is_possible(timing, why);
 
-    if (!possible) {
-        refuse(apply, OUTCOME_INVALID, "timing: %s", why);
+    if (!timing_is_possible(timing, why)) {
+        return refuse(apply, OUTCOME_INVALID, "timing: %s", why);
     }
-    return possible;
+    return true;
 }
 
 bool check_settings(const struct apply *apply, const struct settings *settings)
@@ -181,13 +181,16 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
         wrong = "hold-down: after is at most 1000, no time more than an hour, and first not above max";
     }
     if (wrong != NULL) {
-        refuse(apply, OUTCOME_INVALID, "%s", wrong);
+        return refuse(apply, OUTCOME_INVALID, "%s", wrong);
     }
     char why[192];
-    if (wrong == NULL && !timing_range_is_possible(&settings->range, why)) {
+    if (!timing_range_is_possible(&settings->range, why)) {
         return refuse(apply, OUTCOME_INVALID, "timing: %s", why);
     }
-    return wrong == NULL && (settings->timing.interval_ms == 0 || check_timing(apply, &settings->timing));
+    if (settings->timing.interval_ms == 0) {
+        return true;
+    }
+    return check_timing(apply, &settings->timing);
 }
 
 bool check_voting(const struct apply *apply, const struct voting *voting)
@@ -200,7 +203,7 @@ bool check_voting(const struct apply *apply, const struct voting *voting)
         wrong = "replace is 1 s to 24 h";
     }
     if (wrong != NULL) {
-        refuse(apply, OUTCOME_INVALID, "voters: %s", wrong);
+        return refuse(apply, OUTCOME_INVALID, "voters: %s", wrong);
     }
-    return wrong == NULL;
+    return true;
 }

@@ -69,8 +69,10 @@ bool check_vip_address(const struct apply *apply, const struct prefix *address)
     if (other == SLOT_NONE) {
         return true;
     }
-    return refuse(apply, OUTCOME_CONFLICT, "%s%s%s",
-                  addr_format(addr, text), table->vips[other].deleted ? " is still being released" : " is the address of VIP ", table->vips[other].deleted ? "" : table->vips[other].name);
+    if (table->vips[other].deleted) {
+        return refuse(apply, OUTCOME_CONFLICT, "%s is still being released", addr_format(addr, text));
+    }
+    return refuse(apply, OUTCOME_CONFLICT, "%s is the address of VIP %s", addr_format(addr, text), table->vips[other].name);
 }
 
 /* Settles the name that `vip` shall have into its `name`. A name that reads as an address must be its own, or
@@ -167,18 +169,57 @@ static bool attribute_may(const struct apply *apply, const struct vip_spec *spec
 {
     const struct vip_settings *settings = &spec->settings;
 
-    return type == ATTRIBUTE_DEV        ? check_dev(apply, settings->dev)
-           : type == ATTRIBUTE_LINKS    ? check_track(apply, spec->texts.track)
-           : type == ATTRIBUTE_ROUTES   ? check_routes(apply, spec->texts.route)
-           : type == ATTRIBUTE_RULES    ? check_rules(apply, spec->texts.rule)
-           : type == ATTRIBUTE_PROGRAM  ? check_attach(apply, settings->attach)
-           : type == ATTRIBUTE_NODES    ? check_nodes(apply, settings->nodes)
-           : type == ATTRIBUTE_PREFERS  ? check_prefers(apply, settings->prefers, settings->n_prefers)
-           : type == ATTRIBUTE_CHECKS   ? check_checks(apply, settings->checks)
-           : type == ATTRIBUTE_HOOKS    ? check_hooks(apply, spec->hooks)
-           : type == ATTRIBUTE_FAILBACK ? check_failback(apply, settings->failback)
-           : type == ATTRIBUTE_PINNED   ? check_pinned(apply, settings->pinned)
-                                        : true; /* check_vip_vmac() knows the address, too */
+    switch (type) {
+    case ATTRIBUTE_DEV:
+        return check_dev(apply, settings->dev);
+    case ATTRIBUTE_LINKS:
+        return check_track(apply, spec->texts.track);
+    case ATTRIBUTE_ROUTES:
+        return check_routes(apply, spec->texts.route);
+    case ATTRIBUTE_RULES:
+        return check_rules(apply, spec->texts.rule);
+    case ATTRIBUTE_PROGRAM:
+        return check_attach(apply, settings->attach);
+    case ATTRIBUTE_NODES:
+        return check_nodes(apply, settings->nodes);
+    case ATTRIBUTE_PREFERS:
+        return check_prefers(apply, settings->prefers, settings->n_prefers);
+    case ATTRIBUTE_CHECKS:
+        return check_checks(apply, settings->checks);
+    case ATTRIBUTE_HOOKS:
+        return check_hooks(apply, spec->hooks);
+    case ATTRIBUTE_FAILBACK:
+        return check_failback(apply, settings->failback);
+    case ATTRIBUTE_PINNED:
+        return check_pinned(apply, settings->pinned);
+    case ATTRIBUTE_BOOL:
+    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_WORD:
+        break; /* Every value is valid. */
+    case ATTRIBUTE_VMAC:
+    case ATTRIBUTE_APART:
+    case ATTRIBUTE_ADDRESS:
+    case ATTRIBUTE_NAME:
+    case ATTRIBUTE_GROUP:
+        break; /* These depend on other VIPs or groups, and are validated separately. */
+    case ATTRIBUTE_NUMBER:
+    case ATTRIBUTE_TIME:
+    case ATTRIBUTE_TARGET:
+    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_TIMING:
+    case ATTRIBUTE_SECTION:
+    case ATTRIBUTE_SERVICE_VIPS:
+    case ATTRIBUTE_SERVICE_WORD:
+    case ATTRIBUTE_SERVICE_TIME:
+    case ATTRIBUTE_SERVICE_NUMBER:
+    case ATTRIBUTE_SERVICE_PROBE:
+    case ATTRIBUTE_SERVICE_LIST:
+    case ATTRIBUTE_SERVICE_BACKENDS:
+    case ATTRIBUTE_RECEIVER:
+    case ATTRIBUTE_RECEIVER_LIST:
+        break; /* No attribute of a VIP has one of these types. */
+    }
+    return true;
 }
 
 bool check_vip_attributes(const struct apply *apply, const struct vip_spec *spec, uint32_t set)
@@ -222,7 +263,10 @@ bool check_vip_zone(const struct apply *apply, const struct addr *addr, const st
     }
     vip_settings_assign(&after, changes, set);
     const char *error = zone_check_settings(addr, &after);
-    return error == NULL || refuse(apply, OUTCOME_INVALID, "%s", error);
+    if (error != NULL) {
+        return refuse(apply, OUTCOME_INVALID, "%s", error);
+    }
+    return true;
 }
 
 /* The name that an item gives, its uniqueness aside; it comes as it will stand in the table. */
@@ -242,18 +286,31 @@ static bool name_may(const struct apply *apply, const struct vip_item *item)
 
 bool check_vip_item(const struct apply *apply, const struct vip_item *item)
 {
-    const struct vip *vip = &apply->table->vips[item->slot < VIPS_MAX ? item->slot : 0];
     uint32_t set = item->set & ~(uint32_t)VIP_SET_APART;
 
-    if (item->slot >= VIPS_MAX || vip->deleted || (vip->used && !addr_equal(&vip->address.addr, &item->spec.address.addr))) {
+    if (item->slot >= VIPS_MAX) {
+        return refuse(apply, OUTCOME_STALE, "VIP %s was deleted or replaced meanwhile", item->spec.name);
+    }
+    const struct vip *vip = &apply->table->vips[item->slot];
+    if (vip->deleted || (vip->used && !addr_equal(&vip->address.addr, &item->spec.address.addr))) {
         return refuse(apply, OUTCOME_STALE, "VIP %s was deleted or replaced meanwhile", item->spec.name);
     }
     if (!vip->used && item->set != attributes_of_format(apply->command->format)) {
         return refuse(apply, OUTCOME_STALE, "VIP %s was deleted meanwhile", item->spec.name);
     }
-    return (vip->used || check_vip_address(apply, &item->spec.address)) && check_vip_attributes(apply, &item->spec, set) &&
-           check_vip_zone(apply, &item->spec.address.addr, &vip->settings, &item->spec.settings, set) &&
-           ((set & VIP_SET_NAME) == 0 || name_may(apply, item));
+    if (!vip->used && !check_vip_address(apply, &item->spec.address)) {
+        return false;
+    }
+    if (!check_vip_attributes(apply, &item->spec, set)) {
+        return false;
+    }
+    if (!check_vip_zone(apply, &item->spec.address.addr, &vip->settings, &item->spec.settings, set)) {
+        return false;
+    }
+    if ((set & VIP_SET_NAME) == 0) {
+        return true;
+    }
+    return name_may(apply, item);
 }
 
 bool check_vip_item_apart(const struct apply *apply, const struct vip_item *item)

@@ -30,7 +30,10 @@ static uint32_t home_of(const struct table *table, const uint16_t *index, int sl
 {
     const struct vip *vip = &table->vips[slot];
 
-    return index == table->by_name ? home_of_name(vip->name) : home_of_addr(&vip->address.addr);
+    if (index == table->by_name) {
+        return home_of_name(vip->name);
+    }
+    return home_of_addr(&vip->address.addr);
 }
 
 static void index_add(struct table *table, uint16_t *index, int slot)
@@ -326,7 +329,10 @@ bool link_carries(const struct link *link, const struct addr *addr)
 
 bool link_address_beside(const struct link *link, const struct addr *addr, struct addr *ret)
 {
-    for (int k = 0; link->up && k < link->n_prefixes; k++) {
+    if (!link->up) {
+        return false;
+    }
+    for (int k = 0; k < link->n_prefixes; k++) {
         const struct prefix *own = &link->prefixes[k];
         if (own->len < addr_bits(addr) && prefix_contains(own, addr) && prefix_is_host(own)) {
             *ret = own->addr;
@@ -378,16 +384,23 @@ static enum fit fit_of(const struct link *link, const struct vip *vip)
             return FITS;
         }
     }
-    return link_carries(link, &address->addr) ? FITS_LOOSELY : vip_is_attached(vip) && (link->out & family) != 0 ? FITS_OUT : FITS_NOT;
+    if (link_carries(link, &address->addr)) {
+        return FITS_LOOSELY;
+    }
+    return vip_is_attached(vip) && (link->out & family) != 0 ? FITS_OUT : FITS_NOT;
 }
 
 static bool hops_equal(const struct link *a, const struct link *b)
 {
-    bool equal = a->n_hops == b->n_hops;
-    for (int i = 0; equal && i < a->n_hops; i++) {
-        equal = addr_equal(&a->hops[i], &b->hops[i]);
+    if (a->n_hops != b->n_hops) {
+        return false;
     }
-    return equal;
+    for (int i = 0; i < a->n_hops; i++) {
+        if (!addr_equal(&a->hops[i], &b->hops[i])) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool links_equal(const struct link *a, unsigned n_a, const struct link *b, unsigned n_b, bool has_third)
@@ -508,7 +521,10 @@ const struct hook *table_hook(const struct table *table, const struct vip *vip, 
     const struct hook *own = &table_vip_hooks(table, (int)(vip - table->vips))[point];
     const struct hook *group = vip->group != SLOT_NONE ? &table->groups[vip->group].hooks[point] : own;
 
-    return own->program[0] != '\0' ? own : group->program[0] != '\0' ? group : NULL;
+    if (own->program[0] != '\0') {
+        return own;
+    }
+    return group->program[0] != '\0' ? group : NULL;
 }
 
 int table_node_find(const struct table *table, const char *name)
@@ -518,7 +534,10 @@ int table_node_find(const struct table *table, const char *name)
     int found = table_node_by_name(table, name);
     bool whole = endpoint_parse(name, &at) == 0, bare = addr_parse(name, &addr) == 0;
 
-    for (int slot = 0; found == SLOT_NONE && (whole || bare) && slot < NODES_MAX; slot++) {
+    if (!whole && !bare) {
+        return found;
+    }
+    for (int slot = 0; found == SLOT_NONE && slot < NODES_MAX; slot++) {
         const struct node *node = &table->nodes[slot];
         bool is_it = node->used && addr_equal(&node->at.addr, whole ? &at.addr : &addr) &&
                      (!whole || node->at.port == at.port);
@@ -526,7 +545,10 @@ int table_node_find(const struct table *table, const char *name)
             found = slot;
         }
     }
-    for (int slot = found + 1; found != SLOT_NONE && bare && slot < NODES_MAX; slot++) {
+    if (found == SLOT_NONE || !bare) {
+        return found;
+    }
+    for (int slot = found + 1; slot < NODES_MAX; slot++) {
         if (table->nodes[slot].used && addr_equal(&table->nodes[slot].at.addr, &addr)) {
             return SLOT_NONE; /* several daemons of one host: the port tells them apart */
         }

@@ -4,15 +4,58 @@
 
 uint32_t format_since(enum command_type type)
 {
-#if VIPD_PRETEND_FORMAT
-    if (type == COMMAND_MARK) {
-        return FORMAT_LAST;
-    }
-#endif
-    if (type >= COMMAND_RESTART) {
+    switch (type) {
+    case COMMAND_FOUND:
+    case COMMAND_FENCE:
+    case COMMAND_CLEAR:
+    case COMMAND_ADMIT:
+    case COMMAND_MOVE:
+    case COMMAND_VIP_ADD:
+    case COMMAND_VIP_SET:
+    case COMMAND_VIP_DELETE:
+    case COMMAND_VIP_PURGE:
+    case COMMAND_NODE_REPORT:
+    case COMMAND_DRAIN:
+    case COMMAND_LEAVE:
+    case COMMAND_SETTINGS:
+    case COMMAND_GROUP_SET:
+    case COMMAND_CONFLICT:
+    case COMMAND_APPLY:
+    case COMMAND_NODE_ADD:
+    case COMMAND_NODE_SET:
+    case COMMAND_NODE_REMOVE:
+    case COMMAND_NODE_DELETE:
+    case COMMAND_VOTERS:
+    case COMMAND_VOTING:
+    case COMMAND_CHECK_SET:
+    case COMMAND_CHECK_DELETE:
+    case COMMAND_HEALTH:
+    case COMMAND_MAINTENANCE:
+    case COMMAND_FORMAT:
+        return 1;
+    case COMMAND_REBALANCE:
+    case COMMAND_SERVICE_SET:
+    case COMMAND_SERVICE_DELETE:
+    case COMMAND_SERVICE_DRAIN:
+    case COMMAND_REACHED:
+    case COMMAND_TIMING_DONE:
+    case COMMAND_NOTIFY_SET:
+    case COMMAND_NOTIFY_DELETE:
+    case COMMAND_NOTIFY_TEST:
+    case COMMAND_DELIVERY:
+    case COMMAND_TUNE:
+        return 2;
+    case COMMAND_OUTAGE:
+        return 3;
+    case COMMAND_RESTART:
         return 6;
+#if VIPD_PRETEND_FORMAT
+    case COMMAND_MARK:
+        return FORMAT_LAST;
+#endif
     }
-    return type >= COMMAND_OUTAGE ? 3 : type >= COMMAND_REBALANCE ? 2 : 1; /* in the order in which they came */
+    /* The number is no command. It counts like the nearest one; the decoder and table_apply() reject it. */
+    return type > COMMAND_LAST ? format_since(COMMAND_LAST) : 1;
 }
 
 uint32_t format_common(const struct table *table, int *ret_node)
