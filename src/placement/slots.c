@@ -1,87 +1,99 @@
+/* This file assigns hash slots to backends. placement/slots.h explains the scheme and its tickets. */
+
 #include "placement/slots.h"
 
 #include <assert.h>
 
-#define BITS 14
-#define LOTS_N (1u << BITS)
-#define FRACTION 24 /* bits behind the point of a logarithm */
-_Static_assert(LOTS_N >= SLOTS_N && BITS <= 16, "a lot of its own for each slot");
+#define TICKET_BITS 14
+#define TICKETS_N (1u << TICKET_BITS)
+#define LOG_FRACTION_BITS 24 /* the number of fractional bits in a fixed-point logarithm */
+_Static_assert(TICKETS_N >= SLOTS_N && TICKET_BITS <= 16, "each slot can have a ticket of its own");
 
-/* The same for every service, dealt when they are needed. */
-static uint16_t lots[SLOTS_BACKENDS_MAX][SLOTS_N];
-static uint32_t minus_log2[LOTS_N]; /* of (lot + 1/2) / LOTS_N */
-static bool dealt;
+/* These tables are the same for every service, and are computed on first use. */
+static uint16_t tickets[SLOTS_BACKENDS_MAX][SLOTS_N];
+static uint32_t minus_log2[TICKETS_N]; /* the value of -log2((ticket + 1/2) / TICKETS_N) for each ticket */
+static bool tables_are_ready;
 
-/* ---------------------------------------------------------------- lots */
-
-/* If only the places that have lots were used. */
-struct deal
+/* The working state while tickets are assigned to one backend position after another. */
+struct ticket_builder
 {
-    uint16_t owner[SLOTS_N], best[SLOTS_N]; /* of each slot: the place, and its lot */
-    uint16_t order[SLOTS_N], spare[SLOTS_N];
-    uint16_t ends[LOTS_N];
+    uint16_t winner[SLOTS_N];        /* for each slot, the position with the highest ticket so far */
+    uint16_t best_ticket[SLOTS_N];   /* for each slot, the highest ticket so far */
+    uint16_t order[SLOTS_N];         /* all slots, in the order in which they get the next tickets */
+    uint16_t unsorted[SLOTS_N];      /* a copy of `order` during a sort */
+    uint16_t bucket_ends[TICKETS_N]; /* for each sort key, the end of its range in `order` */
 };
 
-/* Slots with equal keys keep their order. */
-static void sort(struct deal *deal, const uint16_t keys[SLOTS_N])
+/* Sorts builder->order by keys[slot], using a counting sort. Slots with equal keys keep their order. */
+static void sort_slots_by_key(struct ticket_builder *builder, const uint16_t keys[SLOTS_N])
 {
     uint16_t sum = 0;
-    memcpy(deal->spare, deal->order, sizeof deal->spare);
-    memset(deal->ends, 0, sizeof deal->ends);
+
+    memcpy(builder->unsorted, builder->order, sizeof builder->unsorted);
+    memset(builder->bucket_ends, 0, sizeof builder->bucket_ends);
     FOR_FIRST(key, keys, SLOTS_N) {
-        deal->ends[*key]++;
+        builder->bucket_ends[*key]++;
     }
-    FOR_FIRST(end, deal->ends, LOTS_N) {
-        *end = sum = (uint16_t)(sum + *end);
+    FOR_FIRST(end, builder->bucket_ends, TICKETS_N) {
+        sum = (uint16_t)(sum + *end);
+        *end = sum;
     }
-    for (unsigned i = SLOTS_N; i-- > 0;) {
-        uint16_t slot = deal->spare[i];
-        deal->order[--deal->ends[keys[slot]]] = slot;
+    for (int i = SLOTS_N - 1; i >= 0; i--) {
+        uint16_t slot = builder->unsorted[i];
+        uint16_t *end = &builder->bucket_ends[keys[slot]];
+
+        (*end)--;
+        builder->order[*end] = slot;
     }
 }
 
-static unsigned reverse(unsigned x)
+static unsigned reverse_ticket_bits(unsigned x)
 {
     unsigned reversed = 0;
-    for (int i = 0; i < BITS; i++) {
+    for (int i = 0; i < TICKET_BITS; i++) {
         reversed = reversed << 1 | (x >> i & 1);
     }
     return reversed;
 }
 
-/* The i-th of a sequence whose every part has large and small lots in equal shares (van der Corput's), another one for each place: a bit of the
- * argument changes only those above it (Laine and Karras, Stratified Sampling for Stochastic Transparency, 2011). */
-static uint16_t lot_of(uint32_t i, uint32_t place)
+/* Returns the i-th ticket of a backend position. The tickets form a van der Corput sequence, in which
+ * every stretch has high and low values in equal shares. Each position scrambles the sequence differently,
+ * with a hash in which a bit of `i` affects only higher bits (Laine and Karras, Stratified Sampling for
+ * Stochastic Transparency, 2011). */
+static uint16_t generate_ticket(uint32_t i, uint32_t place)
 {
     i += place * 0x9e3779b9u;
     i ^= i * 0x6c50b47cu;
     i ^= i * 0xb82f1e52u;
     i ^= i * 0xc7afe638u;
     i ^= i * 0x8d22f6e6u;
-    return (uint16_t)reverse(i % LOTS_N);
+    return (uint16_t)reverse_ticket_bits(i % TICKETS_N);
 }
 
-/* In the order of the lots that it has to beat, owner by owner: so a place takes the same share from each of the others. */
-static void deal_to(struct deal *deal, unsigned place)
+/* Gives a backend position its ticket for every slot. The slots are visited by their current winner, and then
+ * by the ticket to beat, so that the new position takes the same share from each earlier position. */
+static void assign_tickets(struct ticket_builder *builder, unsigned place)
 {
-    sort(deal, deal->best);
-    sort(deal, deal->owner);
+    sort_slots_by_key(builder, builder->best_ticket);
+    sort_slots_by_key(builder, builder->winner);
     for (unsigned i = 0; i < SLOTS_N; i++) {
-        unsigned slot = deal->order[i];
-        uint16_t lot = lot_of(i, place);
-        lots[place][slot] = lot;
-        if (place == 0 || lot > deal->best[slot]) {
-            deal->owner[slot] = (uint16_t)place;
-            deal->best[slot] = lot;
+        unsigned slot = builder->order[i];
+        uint16_t ticket = generate_ticket(i, place);
+
+        tickets[place][slot] = ticket;
+        if (place == 0 || ticket > builder->best_ticket[slot]) {
+            builder->winner[slot] = (uint16_t)place;
+            builder->best_ticket[slot] = ticket;
         }
     }
 }
 
-/* Bit by bit: squaring the argument doubles its logarithm. */
-static uint32_t log2_of(uint64_t x) /* 1..2, with 31 bits behind the point */
+/* Returns log2(x) with LOG_FRACTION_BITS fractional bits. `x` is between 1 and 2, with 31 fractional bits.
+ * The result is computed bit by bit, because squaring a number doubles its logarithm. */
+static uint32_t compute_log2(uint64_t x)
 {
     uint32_t result = 0;
-    for (int i = 0; i < FRACTION; i++) {
+    for (int i = 0; i < LOG_FRACTION_BITS; i++) {
         x = x * x >> 31;
         result <<= 1;
         if (x >> 32) {
@@ -92,35 +104,41 @@ static uint32_t log2_of(uint64_t x) /* 1..2, with 31 bits behind the point */
     return result;
 }
 
-static void deal_all(void)
+static void build_ticket_tables(void)
 {
-    dealt = true;
-    struct deal deal = {.owner = {0}};
+    struct ticket_builder builder = {.winner = {0}};
+
+    tables_are_ready = true;
     for (unsigned i = 0; i < SLOTS_N; i++) {
-        deal.order[i] = (uint16_t)i;
+        builder.order[i] = (uint16_t)i;
     }
-    for (unsigned lot = 0; lot < LOTS_N; lot++) {
-        uint32_t twice = 2 * lot + 1; /* of 2^(BITS + 1) */
-        unsigned zeros = (unsigned)__builtin_clz(twice);
-        minus_log2[lot] = ((zeros + BITS + 1 - 31) << FRACTION) - log2_of((uint64_t)twice << zeros);
+    for (unsigned ticket = 0; ticket < TICKETS_N; ticket++) {
+        /* The fraction (ticket + 1/2) / TICKETS_N equals numerator / 2^(TICKET_BITS + 1). */
+        uint32_t numerator = 2 * ticket + 1;
+        unsigned leading_zeros = (unsigned)__builtin_clz(numerator);
+        uint32_t whole_part = leading_zeros + TICKET_BITS + 1 - 31;
+
+        minus_log2[ticket] =
+            (whole_part << LOG_FRACTION_BITS) - compute_log2((uint64_t)numerator << leading_zeros);
     }
     for (unsigned place = 0; place < SLOTS_BACKENDS_MAX; place++) {
-        deal_to(&deal, place);
+        assign_tickets(&builder, place);
     }
 }
 
-/* ---------------------------------------------------------------- who has a slot */
-
-/* A backend's score in a slot is -log2(u) / weight, with u its place's lot as a fraction of 1: the lowest one has the slot, which gives each backend a
- * share proportional to its weight. */
-static unsigned choose(const struct slots_backend *backends, unsigned n, unsigned slot)
+/* Returns the index of the backend that wins a slot. A backend's score is -log2(u) / weight, where u is
+ * its ticket as a fraction of 1. The lowest score wins, which makes each backend's share proportional to
+ * its weight. */
+static unsigned choose_backend(const struct slots_backend *backends, unsigned n, unsigned slot)
 {
     unsigned best = 0;
-    uint64_t best_log2 = minus_log2[lots[backends[0].place][slot]];
+    uint64_t best_log2 = minus_log2[tickets[backends[0].place][slot]];
     for (unsigned i = 1; i < n; i++) {
-        uint64_t log2 = minus_log2[lots[backends[i].place][slot]];
-        uint64_t mine = log2 * backends[best].weight, other = best_log2 * backends[i].weight;
-        if (mine < other || (mine == other && backends[i].place < backends[best].place)) {
+        uint64_t log2 = minus_log2[tickets[backends[i].place][slot]];
+        /* The two scores are cross-multiplied, to avoid a division. */
+        uint64_t score = log2 * backends[best].weight;
+        uint64_t best_score = best_log2 * backends[i].weight;
+        if (score < best_score || (score == best_score && backends[i].place < backends[best].place)) {
             best = i;
             best_log2 = log2;
         }
@@ -128,34 +146,33 @@ static unsigned choose(const struct slots_backend *backends, unsigned n, unsigne
     return best;
 }
 
-static void begin(const struct slots_backend *backends, unsigned n)
+/* Asserts that the pool of backends is valid, and builds the ticket tables on first use. */
+static void prepare_slot_lookup(const struct slots_backend *backends, unsigned n)
 {
     assert(n > 0 && n <= SLOTS_BACKENDS_MAX);
     FOR_FIRST(backend, backends, n) {
         assert(backend->place < SLOTS_BACKENDS_MAX);
     }
-    if (!dealt) {
-        deal_all();
+    if (!tables_are_ready) {
+        build_ticket_tables();
     }
 }
 
 void slots_fill(const struct slots_backend *backends, unsigned n, uint8_t ret[SLOTS_N])
 {
-    begin(backends, n);
+    prepare_slot_lookup(backends, n);
     for (unsigned slot = 0; slot < SLOTS_N; slot++) {
-        ret[slot] = (uint8_t)choose(backends, n, slot);
+        ret[slot] = (uint8_t)choose_backend(backends, n, slot);
     }
 }
 
 unsigned slots_find(const struct slots_backend *backends, unsigned n, unsigned slot)
 {
-    begin(backends, n);
-    return choose(backends, n, slot);
+    prepare_slot_lookup(backends, n);
+    return choose_backend(backends, n, slot);
 }
 
-/* ---------------------------------------------------------------- numbers */
-
-static uint64_t word(const uint8_t *bytes)
+static uint64_t load_little_endian_64(const uint8_t *bytes)
 {
     uint64_t value = 0;
     for (int i = 7; i >= 0; i--) {
@@ -166,12 +183,13 @@ static uint64_t word(const uint8_t *bytes)
 
 uint64_t slots_backend_id(const struct endpoint *at, uint64_t seed)
 {
-    uint64_t hash = slot_mix(seed + word(at->addr.bytes));
-    hash = slot_mix(hash + word(at->addr.bytes + 8));
+    uint64_t hash = slot_mix(seed + load_little_endian_64(at->addr.bytes));
+    hash = slot_mix(hash + load_little_endian_64(at->addr.bytes + 8));
     return slot_mix(hash + at->port);
 }
 
 unsigned slot_of(const struct addr *client, uint16_t port, uint64_t seed)
 {
-    return slot_hash(word(client->bytes), word(client->bytes + 8), port, seed);
+    return slot_hash(load_little_endian_64(client->bytes), load_little_endian_64(client->bytes + 8), port,
+                     seed);
 }

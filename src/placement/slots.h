@@ -1,35 +1,43 @@
 #ifndef VIPD_PLACEMENT_SLOTS_H
 #define VIPD_PLACEMENT_SLOTS_H
 
-/* Which backend a client of a service is sent to. A client belongs to a slot, and each slot to a backend: every node finds the same without
- * communication. If a backend is removed, only its own clients move; if one is added, only as many clients as are its share. Integers only.
+/* This module chooses the backend for a client of a service, by weighted rendezvous hashing.
  *
- * Each place in a pool has a fixed number for each slot, and of the present backends, the one with the highest number has the slot. The numbers are
- * not random, but distributed so that the shares are even. */
+ * A client hashes to a slot, and each slot is assigned to a backend. Every node computes the same assignment
+ * without communication, using only integers. If a backend is removed, only its own clients move. If one is
+ * added, only its share of the clients moves.
+ *
+ * Each backend has a position in its pool (`place`), and each position has a fixed ticket number for each
+ * slot. The backend with the highest ticket, adjusted by its weight, gets the slot. The tickets are not
+ * random: they are distributed so that the shares are even. */
 
 #include "base/addr.h"
-#include "placement/slot_hash.h" /* SLOTS_N */
+#include "placement/slot_hash.h"
 
 #define SLOTS_BACKENDS_MAX 32
 
 struct slots_backend
 {
     struct endpoint at;
-    uint16_t weight; /* its share beside others', 1.. */
-    uint8_t place;   /* below SLOTS_BACKENDS_MAX, its own as long as it is in the pool */
+    uint16_t weight; /* the backend's relative share of the clients, at least 1 */
+    /* The backend's position in the pool is unique, below SLOTS_BACKENDS_MAX, and never changes. */
+    uint8_t place;
 };
 
-/* The client's slot, below SLOTS_N; port 0 where the service looks at the address alone (`sticky: client`). */
+/* Returns the hash slot of a client, which is below SLOTS_N. Pass port 0 for a service that hashes only the
+ * address (`sticky: client`). */
 unsigned slot_of(const struct addr *client, uint16_t port, uint64_t seed);
 
-/* The backend of each slot, as its index in `backends`: those that take new flows, of one address family, 1..SLOTS_BACKENDS_MAX. Their order
- * does not matter. Not for two threads at a time, like slots_find(). */
+/* Assigns every slot to a backend, and stores that backend's index within `backends` in ret[slot].
+ *
+ * `backends` lists, in any order, the 1 to SLOTS_BACKENDS_MAX backends of one address family that accept new
+ * flows. Only one thread at a time may call slots_fill() or slots_find(). */
 void slots_fill(const struct slots_backend *backends, unsigned n, uint8_t ret[SLOTS_N]);
 
-/* Of one slot. */
+/* Returns the index within `backends` of the backend that slots_fill() would assign to one slot. */
 unsigned slots_find(const struct slots_backend *backends, unsigned n, unsigned slot);
 
-/* A backend's number, the same on every node and as long as the service lives. */
+/* Returns an id for a backend. The id is the same on every node, and for the whole life of the service. */
 uint64_t slots_backend_id(const struct endpoint *at, uint64_t seed);
 
 #endif
