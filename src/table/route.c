@@ -1,238 +1,308 @@
+/* This file parses routes in the syntax of ip-route(8), and iterates over lists of routes and rules. */
+
 #include "table/route.h"
 
 #include "table/route_words.h"
 
-#define KINDS "unicast blackhole unreachable prohibit throw"
-#define METRICS "mtu advmss window hoplimit initcwnd initrwnd quickack"
 #define METRIC_MAX 65535
+#define HOP_WEIGHT_MAX 256
 
-/* The families of gateways tell that of "default", which stands before them. */
-static bool see_family(struct vip_route *route, uint8_t family)
+static const char *const KIND_KEYWORDS[] = {
+    [VIP_ROUTE_UNICAST] = "unicast",
+    [VIP_ROUTE_BLACKHOLE] = "blackhole",
+    [VIP_ROUTE_UNREACHABLE] = "unreachable",
+    [VIP_ROUTE_PROHIBIT] = "prohibit",
+    [VIP_ROUTE_THROW] = "throw",
+};
+_Static_assert(LENGTH(KIND_KEYWORDS) == VIP_ROUTE_KINDS_N, "each kind of route has a keyword");
+
+static const char *const METRIC_KEYWORDS[] = {
+    [VIP_ROUTE_MTU] = "mtu",           [VIP_ROUTE_ADVMSS] = "advmss",     [VIP_ROUTE_WINDOW] = "window",
+    [VIP_ROUTE_HOPLIMIT] = "hoplimit", [VIP_ROUTE_INITCWND] = "initcwnd", [VIP_ROUTE_INITRWND] = "initrwnd",
+    [VIP_ROUTE_QUICKACK] = "quickack",
+};
+_Static_assert(LENGTH(METRIC_KEYWORDS) == VIP_ROUTE_METRICS_N, "each metric has a keyword");
+
+/* The numbers of the scopes are those of the kernel's RT_SCOPE_* constants. */
+static const struct route_named_number SCOPES[] = {
+    {"global", 0}, {"universe", 0}, {"site", 200}, {"link", 253}, {"host", 254}, {"nowhere", 255},
+};
+
+/* Parses the next word as a gateway or source address, which must have the route's IP version. The
+ * destination "default" has no version of its own, so it takes that of the first such address. */
+static bool parse_route_address(struct route_words *words, struct vip_route *route, struct addr *ret)
 {
-    if (route->to.addr.family == 0) {
-        route->to.addr.family = family;
+    if (!route_parse_next_address(words, route->to.addr.family, ret)) {
+        return false;
     }
-    return route->to.addr.family == family;
-}
-
-static bool read_via(struct route_words *words, struct vip_route *route, struct vip_hop *hop)
-{
-    struct route_words before = *words;
-
-    (void)route_words_next(words);
-    if (route_word_among(words, "inet inet6") < 0) { /* `ip route` takes them there */
-        *words = before;
-    }
-    return route_take_addr(words, route->to.addr.family, &hop->via) && see_family(route, hop->via.family);
-}
-
-/* What may stand in a hop, at the current word: 1 read, 0 something else, -1 wrong. */
-static int read_hop_word(struct route_words *words, struct vip_route *route, struct vip_hop *hop)
-{
-    uint32_t weight;
-
-    if (route_word_among(words, "via gw") >= 0) {
-        return read_via(words, route, hop) ? 1 : -1;
-    }
-    if (route_word_is(words, "dev") || route_word_is(words, "oif")) {
-        return route_take_dev(words, hop->dev) ? 1 : -1;
-    }
-    if (route_word_is(words, "onlink")) {
-        hop->onlink = true;
-        return 1;
-    }
-    if (route_word_is(words, "weight") && route->n_hops > 0) {
-        if (!route_take_number(words, 1, 256, "a weight from 1 to 256", &weight)) {
-            return -1;
-        }
-        hop->weight = (uint16_t)weight;
-        return 1;
-    }
-    return 0;
-}
-
-static bool read_metric(struct route_words *words, uint32_t *ret)
-{
-    struct route_words next = *words;
-
-    if (route_words_next(&next) && route_word_is(&next, "lock")) {
-        return route_refuse(&next, "a number: nothing is locked");
-    }
-    return route_take_number(words, 1, METRIC_MAX, "a number from 1 to 65535", ret);
-}
-
-/* What belongs to the route as a whole, at the current word. */
-static bool read_option(struct route_words *words, struct vip_route *route)
-{
-    int metric = route_word_among(words, METRICS);
-
-    if (metric >= 0) {
-        return read_metric(words, &route->metrics[metric]);
-    }
-    if (route_word_is(words, "table") || route_word_is(words, "vrf")) {
-        if (route->table != 0 || route->vrf[0] != '\0') {
-            return route_refuse(words, "one table, or one VRF");
-        }
-        return route_word_is(words, "vrf") ? route_take_dev(words, route->vrf) : route_take_table(words, &route->table);
-    }
-    if (route_word_among(words, "metric priority preference") >= 0) {
-        return route_take_number(words, 1, UINT32_MAX, "a number from 1 on", &route->priority);
-    }
-    if (route_word_is(words, "src")) {
-        return route_take_addr(words, route->to.addr.family, &route->source) && see_family(route, route->source.family);
-    }
-    if (route_word_is(words, "scope")) {
-        return route_take_named(words, "global universe site link host nowhere", (const uint8_t[]){0, 0, 200, 253, 254, 255}, &route->scope) ||
-               route_take_byte(words, 0, "global, site, link or host", &route->scope);
-    }
-    if (route_word_among(words, "tos dsfield") >= 0) {
-        return route_take_byte(words, 0, "a number up to 255", &route->tos);
-    }
-    return route_refuse(words, "one of via, dev, src, table, vrf, metric, scope, onlink, mtu or nexthop");
-}
-
-static bool read_options(struct route_words *words, struct vip_route *route)
-{
-    struct vip_hop only, *hop = &only;
-    int rv;
-
-    memset(&only, 0, sizeof only);
-    only.weight = 1;
-    for (; words->word[0] != '\0'; (void)route_words_next(words)) {
-        if (route_word_is(words, "nexthop")) {
-            if (route->n_hops == VIP_HOPS_MAX) {
-                return route_refuse(words, "at most 8 of them");
-            }
-            hop = &route->hops[route->n_hops++];
-            hop->weight = 1;
-            continue;
-        }
-        rv = read_hop_word(words, route, hop);
-        if (rv < 0 || (rv == 0 && !read_option(words, route))) {
-            return false;
-        }
-    }
-    bool has_only = only.via.family != 0 || only.dev[0] != '\0';
-    if (has_only && route->n_hops > 0) {
-        return route_refuse(words, "via and dev behind each nexthop, or no nexthop");
-    }
-    if (has_only) {
-        memcpy(&route->hops[route->n_hops++], &only, sizeof only);
-    }
+    route->to.addr.family = ret->family;
     return true;
 }
 
-/* The current word is the first one. */
-static bool read_route(struct route_words *words, struct vip_route *route)
+static bool parse_gateway(struct route_words *words, struct vip_route *route, struct vip_hop *hop)
 {
-    int kind = route_word_among(words, KINDS);
+    struct route_words lookahead = *words;
+
+    /* As in `ip route`, an address family may come between "via" and the address. */
+    route_words_advance(&lookahead);
+    if (route_word_equals(&lookahead, "inet") || route_word_equals(&lookahead, "inet6")) {
+        *words = lookahead;
+    }
+    return parse_route_address(words, route, &hop->via);
+}
+
+static bool parse_hop_weight(struct route_words *words, struct vip_hop *hop)
+{
+    uint32_t weight = 0;
+
+    if (!route_parse_next_number(words, 1, HOP_WEIGHT_MAX, "a weight from 1 to 256", &weight)) {
+        return false;
+    }
+    hop->weight = (uint16_t)weight;
+    return true;
+}
+
+static bool parse_metric_value(struct route_words *words, uint32_t *ret)
+{
+    struct route_words lookahead = *words;
+
+    route_words_advance(&lookahead);
+    if (route_word_equals(&lookahead, "lock")) {
+        return route_set_error(&lookahead, "a number: nothing is locked");
+    }
+    return route_parse_next_number(words, 1, METRIC_MAX, "a number from 1 to 65535", ret);
+}
+
+static bool parse_table_or_vrf(struct route_words *words, struct vip_route *route)
+{
+    if (route->table != 0 || route->vrf[0] != '\0') {
+        return route_set_error(words, "one table, or one VRF");
+    }
+    if (route_word_equals(words, "vrf")) {
+        return route_parse_next_interface(words, route->vrf);
+    }
+    return route_parse_next_table(words, &route->table);
+}
+
+static bool parse_route_scope(struct route_words *words, struct vip_route *route)
+{
+    if (route_accept_named_number(words, SCOPES, LENGTH(SCOPES), &route->scope)) {
+        return true;
+    }
+    return route_parse_next_byte(words, 0, "global, site, link or host", &route->scope);
+}
+
+/* Parses the option at the current word and its argument. Options of a next hop are stored in `hop`. */
+static bool parse_route_option(struct route_words *words, struct vip_route *route, struct vip_hop *hop)
+{
+    if (route_word_equals(words, "via") || route_word_equals(words, "gw")) {
+        return parse_gateway(words, route, hop);
+    }
+    if (route_word_equals(words, "dev") || route_word_equals(words, "oif")) {
+        return route_parse_next_interface(words, hop->dev);
+    }
+    if (route_word_equals(words, "onlink")) {
+        hop->onlink = true;
+        return true;
+    }
+    if (route_word_equals(words, "weight") && route->n_hops > 0) {
+        return parse_hop_weight(words, hop);
+    }
+
+    int metric = route_word_find(words, METRIC_KEYWORDS, LENGTH(METRIC_KEYWORDS));
+    if (metric >= 0) {
+        return parse_metric_value(words, &route->metrics[metric]);
+    }
+    if (route_word_equals(words, "table") || route_word_equals(words, "vrf")) {
+        return parse_table_or_vrf(words, route);
+    }
+    if (route_word_equals(words, "metric") || route_word_equals(words, "priority") ||
+        route_word_equals(words, "preference")) {
+        return route_parse_next_number(words, 1, UINT32_MAX, "a number from 1 on", &route->priority);
+    }
+    if (route_word_equals(words, "src")) {
+        return parse_route_address(words, route, &route->source);
+    }
+    if (route_word_equals(words, "scope")) {
+        return parse_route_scope(words, route);
+    }
+    if (route_word_equals(words, "tos") || route_word_equals(words, "dsfield")) {
+        return route_parse_next_byte(words, 0, "a number up to 255", &route->tos);
+    }
+    return route_set_error(words, "one of via, dev, src, table, vrf, metric, scope, onlink, mtu or nexthop");
+}
+
+/* Parses everything after a route's destination. The route has either one next hop that is given by plain
+ * "via" and "dev", or several that each begin with "nexthop". */
+static bool parse_route_options(struct route_words *words, struct vip_route *route)
+{
+    struct vip_hop plain_hop;
+    struct vip_hop *hop = &plain_hop;
+
+    memset(&plain_hop, 0, sizeof plain_hop);
+    plain_hop.weight = 1;
+    for (; !route_words_at_end(words); route_words_advance(words)) {
+        if (route_word_equals(words, "nexthop")) {
+            if (route->n_hops == VIP_HOPS_MAX) {
+                return route_set_error(words, "at most 8 of them");
+            }
+            hop = &route->hops[route->n_hops];
+            hop->weight = 1;
+            route->n_hops++;
+            continue;
+        }
+        if (!parse_route_option(words, route, hop)) {
+            return false;
+        }
+    }
+    if (plain_hop.via.family == 0 && plain_hop.dev[0] == '\0') {
+        return true;
+    }
+    if (route->n_hops > 0) {
+        return route_set_error(words, "via and dev behind each nexthop, or no nexthop");
+    }
+    memcpy(&route->hops[0], &plain_hop, sizeof plain_hop);
+    route->n_hops = 1;
+    return true;
+}
+
+/* Parses a whole route, starting at the current word. Returns false after recording an error. */
+static bool parse_route(struct route_words *words, struct vip_route *route)
+{
+    int kind = route_word_find(words, KIND_KEYWORDS, LENGTH(KIND_KEYWORDS));
 
     memset(route, 0, sizeof *route);
     route->scope = VIP_SCOPE_UNSAID;
     if (kind >= 0) {
         route->kind = (uint32_t)kind;
-        (void)route_words_next(words);
+        route_words_advance(words);
     }
-    if (route_word_is(words, "src")) { /* keepalived has it there, too */
-        if (!route_take_addr(words, 0, &route->source)) {
+    /* For compatibility with keepalived, the source address may come before the destination. */
+    if (route_word_equals(words, "src")) {
+        if (!route_parse_next_address(words, 0, &route->source)) {
             return false;
         }
-        (void)route_words_next(words);
+        route_words_advance(words);
     }
-    if (route_word_is(words, "to")) {
-        (void)route_words_next(words);
+    if (route_word_equals(words, "to")) {
+        route_words_advance(words);
     }
-    if (!route_read_prefix(words, route->source.family, &route->to)) {
+    if (!route_parse_prefix(words, route->source.family, &route->to)) {
         return false;
     }
-    (void)route_words_next(words);
-    if (!read_options(words, route)) {
+    route_words_advance(words);
+    if (!parse_route_options(words, route)) {
         return false;
     }
     if (route->kind == VIP_ROUTE_UNICAST && route->n_hops == 0) {
-        return route_refuse(words, "via GATEWAY, or dev INTERFACE");
+        return route_set_error(words, "via GATEWAY, or dev INTERFACE");
     }
     if (route->kind != VIP_ROUTE_UNICAST && route->n_hops > 0) {
-        return route_refuse(words, "no gateway and no interface of a route that leads nowhere");
+        return route_set_error(words, "no gateway and no interface of a route that leads nowhere");
     }
     return true;
 }
 
-static bool next(const char **at, struct route_words *words, struct route_error *error)
+/* Starts to tokenize the first item of a list. Returns false if the list is empty, or after recording an
+ * error if the item is blank. */
+static bool begin_list_item(const char *list, struct route_error *error, struct route_words *ret)
 {
-    *words = route_words_begin(*at);
-    words->error = error;
-    return **at != '\0' && (words->word[0] != '\0' || route_refuse(words, "a word"));
+    *ret = route_words_begin(list);
+    ret->error = error;
+    if (list[0] == '\0') {
+        return false;
+    }
+    if (route_words_at_end(ret)) {
+        return route_set_error(ret, "a word");
+    }
+    return true;
 }
 
-static void go_behind(const char **at, const struct route_words *words)
+/* Returns the rest of the list, after the tokenizer's item and its comma. */
+static const char *skip_list_item(const struct route_words *words)
 {
-    *at = words->end + (*words->end == ',');
+    return *words->end == ',' ? words->end + 1 : words->end;
 }
 
-bool vip_route_next(const char **at, struct vip_route *ret, struct route_error *error)
+bool vip_route_next(const char **cursor, struct vip_route *ret, struct route_error *error)
 {
     struct route_words words;
 
-    if (!next(at, &words, error) || !read_route(&words, ret)) {
+    if (!begin_list_item(*cursor, error, &words)) {
         return false;
     }
-    go_behind(at, &words);
+    if (!parse_route(&words, ret)) {
+        return false;
+    }
+    *cursor = skip_list_item(&words);
     return true;
 }
 
-bool vip_rule_next(const char **at, struct vip_rule *ret, struct route_error *error)
+bool vip_rule_next(const char **cursor, struct vip_rule *ret, struct route_error *error)
 {
     struct route_words words;
 
-    if (!next(at, &words, error) || !route_read_rule(&words, ret)) {
+    if (!begin_list_item(*cursor, error, &words)) {
         return false;
     }
-    go_behind(at, &words);
+    if (!route_parse_rule(&words, ret)) {
+        return false;
+    }
+    *cursor = skip_list_item(&words);
     return true;
 }
 
-/* Whether nothing is left of the list. */
-static bool is_end(const char *list, const char *at)
+/* Returns whether the cursor has reached the end of the list, and the list has no trailing comma. */
+static bool is_list_fully_parsed(const char *list, const char *cursor)
 {
-    return *at == '\0' && (at == list || at[-1] != ',');
+    return *cursor == '\0' && (cursor == list || cursor[-1] != ',');
 }
 
 bool vip_routes_are(const char *routes, uint8_t family)
 {
-    const char *at = routes;
+    const char *cursor = routes;
     struct vip_route route;
 
-    while (vip_route_next(&at, &route, NULL)) {
-        uint8_t own = route.to.addr.family;
+    while (vip_route_next(&cursor, &route, NULL)) {
+        uint8_t route_family = route.to.addr.family;
 
-        if (family != 0 && own != 0 && own != family) {
+        if (family != 0 && route_family != 0 && route_family != family) {
             return false;
         }
-        family = own != 0 ? own : family;
+        if (route_family != 0) {
+            family = route_family;
+        }
     }
-    return is_end(routes, at);
+    return is_list_fully_parsed(routes, cursor);
 }
 
 bool vip_rules_are(const char *rules, uint8_t family)
 {
-    const char *at = rules;
+    const char *cursor = rules;
     struct vip_rule rule;
 
-    while (vip_rule_next(&at, &rule, NULL)) {
+    while (vip_rule_next(&cursor, &rule, NULL)) {
         if (family != 0 && rule.family != 0 && rule.family != family) {
             return false;
         }
-        family = rule.family != 0 ? rule.family : family;
+        if (rule.family != 0) {
+            family = rule.family;
+        }
     }
-    return is_end(rules, at);
+    return is_list_fully_parsed(rules, cursor);
 }
 
 bool vip_path_is(bool is_rule, const char *text, struct route_error *error)
 {
-    const char *at = text;
+    const char *cursor = text;
     struct vip_route route;
     struct vip_rule rule;
 
-    return text[strcspn(text, ",")] == '\0' && (is_rule ? vip_rule_next(&at, &rule, error) : vip_route_next(&at, &route, error));
+    if (strchr(text, ',') != NULL) {
+        return false;
+    }
+    if (is_rule) {
+        return vip_rule_next(&cursor, &rule, error);
+    }
+    return vip_route_next(&cursor, &route, error);
 }

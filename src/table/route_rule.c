@@ -1,151 +1,254 @@
-/* One rule of policy routing, as ip-rule(8) and keepalived.conf(5) have it. */
+/* This file parses one policy routing rule, in the syntax of ip-rule(8) and keepalived.conf(5). */
 
 #include "table/route_words.h"
 
-static bool read_side(struct route_words *words, struct vip_rule *rule, struct prefix *ret)
+#define PREFIX_LEN_MAX 128
+
+static const struct route_named_number IP_PROTOCOLS[] = {
+    {"tcp", 6}, {"udp", 17}, {"icmp", 1}, {"icmpv6", 58}, {"sctp", 132},
+    {"TCP", 6}, {"UDP", 17}, {"ICMP", 1}, {"ICMPV6", 58}, {"SCTP", 132},
+};
+
+/* Parses the prefix after "from" or "to", and sets the rule's IP version from it. */
+static bool parse_prefix_selector(struct route_words *words, struct vip_rule *rule, struct prefix *ret)
 {
-    (void)route_words_next(words);
-    if (!route_read_prefix(words, rule->family, ret)) {
+    route_words_advance(words);
+    if (!route_parse_prefix(words, rule->family, ret)) {
         return false;
     }
     if (ret->len == 0) {
-        memset(ret, 0, sizeof *ret); /* all of them: as if it was not said */
+        memset(ret, 0, sizeof *ret); /* A prefix that matches every address is the same as no selector. */
     } else {
         rule->family = ret->addr.family;
     }
     return true;
 }
 
-/* A number that is a part of a word. */
-static bool read_part(const char *begin, const char *end, uint32_t min, uint32_t max, uint32_t *ret)
+/* Parses the characters from `begin` to before `end` as a number. Returns false without recording an error.
+ */
+static bool parse_number_in_word(const char *begin, const char *end, uint32_t min, uint32_t max,
+                                 uint32_t *ret)
 {
-    struct route_words part = { .at = begin, .end = end };
+    struct route_words part = {.at = begin, .end = end};
 
-    return route_take_number(&part, min, max, "", ret);
+    return route_parse_next_number(&part, min, max, "", ret);
 }
 
-/* "0x10" or "0x10/0xff" */
-static bool read_mark(struct route_words *words, struct vip_rule *rule)
+/* Parses the next word as a firewall mark with an optional mask, such as "0x10" or "0x10/0xff". */
+static bool parse_fwmark(struct route_words *words, struct vip_rule *rule)
 {
-    (void)route_words_next(words);
-    const char *end = words->word + strlen(words->word), *slash = strchr(words->word, '/');
+    static const char EXPECTED[] = "a mark like 0x10 or 0x10/0xff";
+
+    route_words_advance(words);
+    const char *end = words->word + strlen(words->word);
+    const char *mark_end = words->word + strcspn(words->word, "/");
 
     rule->mask = UINT32_MAX;
-    return (read_part(words->word, slash != NULL ? slash : end, 0, UINT32_MAX, &rule->mark) &&
-            (slash == NULL || read_part(slash + 1, end, 1, UINT32_MAX, &rule->mask))) ||
-           route_refuse(words, "a mark like 0x10 or 0x10/0xff");
+    if (!parse_number_in_word(words->word, mark_end, 0, UINT32_MAX, &rule->mark)) {
+        return route_set_error(words, EXPECTED);
+    }
+    if (mark_end == end) {
+        return true;
+    }
+    if (!parse_number_in_word(mark_end + 1, end, 1, UINT32_MAX, &rule->mask)) {
+        return route_set_error(words, EXPECTED);
+    }
+    return true;
 }
 
-/* "80" or "8000-8999" */
-static bool read_range(struct route_words *words, uint32_t min, uint32_t max, uint32_t *ret_first, uint32_t *ret_last)
+/* Parses the next word as a number or a range, such as "80" or "8000-8999". Returns false without recording
+ * an error. */
+static bool parse_number_range(struct route_words *words, uint32_t min, uint32_t max, uint32_t *ret_first,
+                               uint32_t *ret_last)
 {
-    (void)route_words_next(words);
-    const char *end = words->word + strlen(words->word), *dash = strchr(words->word, '-');
-    bool good = read_part(words->word, dash != NULL ? dash : end, min, max, ret_first);
+    route_words_advance(words);
+    const char *end = words->word + strlen(words->word);
+    const char *first_end = words->word + strcspn(words->word, "-");
 
+    if (!parse_number_in_word(words->word, first_end, min, max, ret_first)) {
+        return false;
+    }
     *ret_last = *ret_first;
-    return good && (dash == NULL || read_part(dash + 1, end, *ret_first, max, ret_last));
-}
-
-static bool read_ports(struct route_words *words, struct vip_ports *ret)
-{
-    uint32_t first = 0, last = 0;
-    bool good = read_range(words, 1, 65535, &first, &last);
-
-    *ret = (struct vip_ports){ (uint16_t)first, (uint16_t)last };
-    return good || route_refuse(words, "a port like 80, or several like 8000-8999");
-}
-
-static bool read_uids(struct route_words *words, struct vip_rule *rule)
-{
-    rule->has_uids = read_range(words, 0, UINT32_MAX - 1, &rule->uid_first, &rule->uid_last);
-    return rule->has_uids || route_refuse(words, "numbers of users, like 1000-1999");
-}
-
-static bool read_word(struct route_words *words, struct vip_rule *rule)
-{
-    int act = route_word_among(words, "blackhole unreachable prohibit");
-    uint32_t number = 0;
-
-    if (act >= 0) {
-        rule->act = VIP_RULE_BLACKHOLE + (uint32_t)act;
+    if (first_end == end) {
         return true;
     }
-    if (route_word_is(words, "goto")) {
-        rule->act = VIP_RULE_GOTO;
-        return route_take_number(words, 1, UINT32_MAX, "the priority of the rule to go on with", &rule->target);
+    return parse_number_in_word(first_end + 1, end, *ret_first, max, ret_last);
+}
+
+static bool parse_port_range(struct route_words *words, struct vip_ports *ret)
+{
+    uint32_t first = 0;
+    uint32_t last = 0;
+
+    if (!parse_number_range(words, 1, UINT16_MAX, &first, &last)) {
+        return route_set_error(words, "a port like 80, or several like 8000-8999");
     }
-    if (route_word_is(words, "uidrange")) {
-        return read_uids(words, rule);
+    *ret = (struct vip_ports){(uint16_t)first, (uint16_t)last};
+    return true;
+}
+
+static bool parse_uid_range(struct route_words *words, struct vip_rule *rule)
+{
+    if (!parse_number_range(words, 0, UINT32_MAX - 1, &rule->uid_first, &rule->uid_last)) {
+        return route_set_error(words, "numbers of users, like 1000-1999");
     }
-    if (route_word_is(words, "l3mdev")) {
+    rule->has_uids = 1;
+    return true;
+}
+
+static bool parse_ip_protocol(struct route_words *words, struct vip_rule *rule)
+{
+    if (route_accept_named_number(words, IP_PROTOCOLS, LENGTH(IP_PROTOCOLS), &rule->protocol)) {
+        return true;
+    }
+    return route_parse_next_byte(words, 1, "tcp, udp or the number of a protocol", &rule->protocol);
+}
+
+static bool parse_suppressed_prefix_length(struct route_words *words, struct vip_rule *rule)
+{
+    uint32_t len = 0;
+
+    if (!route_parse_next_number(words, 0, PREFIX_LEN_MAX, "the length of a prefix", &len)) {
+        return false;
+    }
+    rule->suppress = (int32_t)len;
+    return true;
+}
+
+/* Stores the current word in the rule if it is a keyword without an argument. Returns whether it is one. */
+static bool accept_rule_flag(const struct route_words *words, struct vip_rule *rule)
+{
+    if (route_word_equals(words, "blackhole")) {
+        rule->act = VIP_RULE_BLACKHOLE;
+    } else if (route_word_equals(words, "unreachable")) {
+        rule->act = VIP_RULE_UNREACHABLE;
+    } else if (route_word_equals(words, "prohibit")) {
+        rule->act = VIP_RULE_PROHIBIT;
+    } else if (route_word_equals(words, "l3mdev")) {
         rule->l3mdev = 1;
-        return true;
-    }
-    if (route_word_is(words, "not")) {
+    } else if (route_word_equals(words, "not")) {
         rule->inverted = 1;
-        return true;
+    } else {
+        return false;
     }
-    if (route_word_is(words, "from") || route_word_is(words, "to")) {
-        return read_side(words, rule, route_word_is(words, "from") ? &rule->from : &rule->to);
-    }
-    if (route_word_among(words, "table lookup") >= 0) {
-        return route_take_table(words, &rule->table);
-    }
-    if (route_word_among(words, "priority preference pref order") >= 0) {
-        return route_take_number(words, 1, UINT32_MAX, "a number from 1 on", &rule->priority);
-    }
-    if (route_word_among(words, "iif dev") >= 0) {
-        return route_take_dev(words, rule->iif);
-    }
-    if (route_word_is(words, "oif")) {
-        return route_take_dev(words, rule->oif);
-    }
-    if (route_word_is(words, "fwmark")) {
-        return read_mark(words, rule);
-    }
-    if (route_word_among(words, "tos dsfield") >= 0) {
-        return route_take_byte(words, 0, "a number up to 255", &rule->tos);
-    }
-    if (route_word_among(words, "ipproto ip_proto") >= 0) {
-        return route_take_named(words, "tcp udp icmp icmpv6 sctp TCP UDP ICMP ICMPV6 SCTP", (const uint8_t[]){6, 17, 1, 58, 132, 6, 17, 1, 58, 132}, &rule->protocol) ||
-               route_take_byte(words, 1, "tcp, udp or the number of a protocol", &rule->protocol);
-    }
-    if (route_word_is(words, "sport") || route_word_is(words, "dport")) {
-        return read_ports(words, route_word_is(words, "sport") ? &rule->sport : &rule->dport);
-    }
-    if (route_word_among(words, "suppress_prefixlength suppress_prefixlen sup_pl") >= 0) {
-        bool good = route_take_number(words, 0, 128, "the length of a prefix", &number);
-        rule->suppress = good ? (int32_t)number : -1;
-        return good;
-    }
-    return route_refuse(words, "one of from, to, table, priority, fwmark, iif, oif, ipproto, sport, dport, uidrange, l3mdev, not, goto, blackhole, unreachable or prohibit");
+    return true;
 }
 
-bool route_read_rule(struct route_words *words, struct vip_rule *ret)
+/* Parses the keyword at the current word, and its argument. Returns false after recording an error. */
+static bool parse_rule_option(struct route_words *words, struct vip_rule *rule)
+{
+    static const char *const PRIORITY[] = {"priority", "preference", "pref", "order"};
+    static const char *const SUPPRESS[] = {"suppress_prefixlength", "suppress_prefixlen", "sup_pl"};
+
+    if (accept_rule_flag(words, rule)) {
+        return true;
+    }
+    if (route_word_equals(words, "goto")) {
+        rule->act = VIP_RULE_GOTO;
+        return route_parse_next_number(words, 1, UINT32_MAX, "the priority of the rule to go on with",
+                                       &rule->target);
+    }
+    if (route_word_equals(words, "uidrange")) {
+        return parse_uid_range(words, rule);
+    }
+    if (route_word_equals(words, "from")) {
+        return parse_prefix_selector(words, rule, &rule->from);
+    }
+    if (route_word_equals(words, "to")) {
+        return parse_prefix_selector(words, rule, &rule->to);
+    }
+    if (route_word_equals(words, "table") || route_word_equals(words, "lookup")) {
+        return route_parse_next_table(words, &rule->table);
+    }
+    if (route_word_find(words, PRIORITY, LENGTH(PRIORITY)) >= 0) {
+        return route_parse_next_number(words, 1, UINT32_MAX, "a number from 1 on", &rule->priority);
+    }
+    if (route_word_equals(words, "iif") || route_word_equals(words, "dev")) {
+        return route_parse_next_interface(words, rule->iif);
+    }
+    if (route_word_equals(words, "oif")) {
+        return route_parse_next_interface(words, rule->oif);
+    }
+    if (route_word_equals(words, "fwmark")) {
+        return parse_fwmark(words, rule);
+    }
+    if (route_word_equals(words, "tos") || route_word_equals(words, "dsfield")) {
+        return route_parse_next_byte(words, 0, "a number up to 255", &rule->tos);
+    }
+    if (route_word_equals(words, "ipproto") || route_word_equals(words, "ip_proto")) {
+        return parse_ip_protocol(words, rule);
+    }
+    if (route_word_equals(words, "sport")) {
+        return parse_port_range(words, &rule->sport);
+    }
+    if (route_word_equals(words, "dport")) {
+        return parse_port_range(words, &rule->dport);
+    }
+    if (route_word_find(words, SUPPRESS, LENGTH(SUPPRESS)) >= 0) {
+        return parse_suppressed_prefix_length(words, rule);
+    }
+    return route_set_error(words, "one of from, to, table, priority, fwmark, iif, oif, ipproto, sport, "
+                                  "dport, uidrange, l3mdev, not, goto, blackhole, unreachable or prohibit");
+}
+
+/* Returns whether a rule has a selector that limits it to some packets. */
+static bool has_packet_selector(const struct vip_rule *rule)
+{
+    return rule->has_uids != 0 || rule->from.len != 0 || rule->to.len != 0 || rule->iif[0] != '\0' ||
+           rule->oif[0] != '\0' || rule->mask != 0 || rule->protocol != 0 || rule->sport.first != 0 ||
+           rule->dport.first != 0 || rule->tos != 0;
+}
+
+/* Validates the combination of a rule's action and options. Returns NULL if it is valid, or else a
+ * description of what was expected. */
+static const char *validate_rule_action(const struct vip_rule *rule)
+{
+    static const char TABLE_OR_ACTION[] = "a table, or blackhole, unreachable or prohibit";
+    uint32_t priority = rule->priority != 0 ? rule->priority : VIP_RULE_PRIORITY;
+
+    if (rule->l3mdev != 0 && (rule->act != VIP_RULE_LOOKUP || rule->table != 0)) {
+        return "l3mdev without a table: the VRF has its own";
+    }
+    switch ((enum vip_rule_act)rule->act) {
+    case VIP_RULE_LOOKUP:
+        if (rule->table == 0 && rule->l3mdev == 0) {
+            return "table NUMBER";
+        }
+        break;
+    case VIP_RULE_GOTO:
+        if (rule->target <= priority) {
+            return "goto a rule behind this one, whose priority is 32000 where it names none";
+        }
+        if (rule->table != 0) {
+            return TABLE_OR_ACTION;
+        }
+        break;
+    case VIP_RULE_BLACKHOLE:
+    case VIP_RULE_UNREACHABLE:
+    case VIP_RULE_PROHIBIT:
+        if (rule->table != 0) {
+            return TABLE_OR_ACTION;
+        }
+        if (!has_packet_selector(rule)) {
+            return "which packets it is for, like from 10.0.0.50: without any the host would reach nobody";
+        }
+        break;
+    }
+    return NULL;
+}
+
+bool route_parse_rule(struct route_words *words, struct vip_rule *ret)
 {
     memset(ret, 0, sizeof *ret);
     ret->suppress = -1;
-    for (; words->word[0] != '\0'; (void)route_words_next(words)) {
-        if (!read_word(words, ret)) {
+    for (; !route_words_at_end(words); route_words_advance(words)) {
+        if (!parse_rule_option(words, ret)) {
             return false;
         }
     }
-    if (ret->l3mdev != 0 && (ret->act != VIP_RULE_LOOKUP || ret->table != 0)) {
-        return route_refuse(words, "l3mdev without a table: the VRF has its own");
-    }
-    if (ret->act == VIP_RULE_GOTO && ret->target <= (ret->priority != 0 ? ret->priority : VIP_RULE_PRIORITY)) {
-        return route_refuse(words, "goto a rule behind this one, whose priority is 32000 where it names none");
-    }
-    if (ret->act == VIP_RULE_LOOKUP && ret->table == 0 && ret->l3mdev == 0) {
-        return route_refuse(words, "table NUMBER");
-    }
-    if (ret->act != VIP_RULE_LOOKUP && ret->table != 0) {
-        return route_refuse(words, "a table, or blackhole, unreachable or prohibit");
-    }
-    if (ret->act != VIP_RULE_LOOKUP && ret->act != VIP_RULE_GOTO && ret->has_uids == 0 && ret->from.len == 0 && ret->to.len == 0 && ret->iif[0] == '\0' && ret->oif[0] == '\0' && ret->mask == 0 && ret->protocol == 0 &&
-        ret->sport.first == 0 && ret->dport.first == 0 && ret->tos == 0) {
-        return route_refuse(words, "which packets it is for, like from 10.0.0.50: without any the host would reach nobody");
+    const char *expected = validate_rule_action(ret);
+    if (expected != NULL) {
+        return route_set_error(words, expected);
     }
     return true;
 }

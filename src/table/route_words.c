@@ -1,16 +1,23 @@
+/* This file splits a route or rule into words, and parses the arguments that routes and rules have in
+ * common. */
+
 #include "table/route_words.h"
 
 #define BLANKS " \t"
+#define NUMBER_DIGITS_MAX 10 /* the length of UINT32_MAX in decimal */
+
+/* These numbers are the kernel's RT_TABLE_DEFAULT and RT_TABLE_MAIN. */
+static const struct route_named_number TABLES[] = {{"default", 253}, {"main", 254}};
 
 struct route_words route_words_begin(const char *item)
 {
     struct route_words words = {.at = item, .end = item + strcspn(item, ",")};
 
-    (void)route_words_next(&words);
+    route_words_advance(&words);
     return words;
 }
 
-bool route_words_next(struct route_words *words)
+void route_words_advance(struct route_words *words)
 {
     size_t n = 0;
 
@@ -23,30 +30,29 @@ bool route_words_next(struct route_words *words)
             words->word[n++] = *words->at;
         }
     }
-    return n > 0;
 }
 
-bool route_word_is(const struct route_words *words, const char *word)
+bool route_words_at_end(const struct route_words *words)
 {
-    return streq(words->word, word);
+    return words->word[0] == '\0';
 }
 
-int route_word_among(const struct route_words *words, const char *list)
+bool route_word_equals(const struct route_words *words, const char *keyword)
 {
-    size_t len = strlen(words->word);
+    return streq(words->word, keyword);
+}
 
-    for (int i = 0; *list != '\0'; i++) {
-        size_t n = strcspn(list, " ");
-
-        if (len > 0 && n == len && memcmp(list, words->word, n) == 0) {
-            return i;
+int route_word_find(const struct route_words *words, const char *const keywords[], size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (route_word_equals(words, keywords[i])) {
+            return (int)i;
         }
-        list += n + (list[n] == ' ');
     }
     return -1;
 }
 
-bool route_refuse(struct route_words *words, const char *expected)
+bool route_set_error(struct route_words *words, const char *expected)
 {
     if (words->error != NULL) {
         size_t n = strnlen(words->word, sizeof words->error->word - 1);
@@ -57,92 +63,116 @@ bool route_refuse(struct route_words *words, const char *expected)
     return false;
 }
 
-bool route_take_number(struct route_words *words, uint32_t min, uint32_t max, const char *expected, uint32_t *ret)
+bool route_parse_next_number(struct route_words *words, uint32_t min, uint32_t max, const char *expected,
+                             uint32_t *ret)
 {
-    (void)route_words_next(words);
+    route_words_advance(words);
     bool is_hex = strncmp(words->word, "0x", 2) == 0;
-    const char *digits = words->word + (is_hex ? 2 : 0);
-    char *end;
-    unsigned long long value = strtoull(digits, &end, is_hex ? 16 : 10);
+    const char *digits = is_hex ? words->word + 2 : words->word;
+    char *end = NULL;
 
-    if (strspn(digits, "0123456789abcdefABCDEF") == 0 || *end != '\0' || strlen(digits) > 10 || value < min || value > max) {
-        return route_refuse(words, expected);
+    /* This test rejects an empty word, and a sign that strtoull() would accept. */
+    if (strspn(digits, "0123456789abcdefABCDEF") == 0) {
+        return route_set_error(words, expected);
+    }
+    if (strlen(digits) > NUMBER_DIGITS_MAX) {
+        return route_set_error(words, expected);
+    }
+    unsigned long long value = strtoull(digits, &end, is_hex ? 16 : 10);
+    if (*end != '\0') {
+        return route_set_error(words, expected);
+    }
+    if (value < min || value > max) {
+        return route_set_error(words, expected);
     }
     *ret = (uint32_t)value;
     return true;
 }
 
-bool route_take_named(struct route_words *words, const char *names, const uint8_t numbers[], uint8_t *ret)
+bool route_accept_named_number(struct route_words *words, const struct route_named_number names[], size_t n,
+                               uint8_t *ret)
 {
-    struct route_words next = *words;
+    struct route_words lookahead = *words;
 
-    (void)route_words_next(&next);
-    int named = route_word_among(&next, names);
-
-    if (named >= 0) {
-        *words = next;
-        *ret = numbers[named];
+    route_words_advance(&lookahead);
+    FOR_FIRST(named, names, n) {
+        if (route_word_equals(&lookahead, named->name)) {
+            *words = lookahead;
+            *ret = named->number;
+            return true;
+        }
     }
-    return named >= 0;
+    return false;
 }
 
-bool route_take_byte(struct route_words *words, uint8_t min, const char *expected, uint8_t *ret)
+bool route_parse_next_byte(struct route_words *words, uint8_t min, const char *expected, uint8_t *ret)
 {
     uint32_t number = 0;
-    bool good = route_take_number(words, min, UINT8_MAX, expected, &number);
 
-    *ret = (uint8_t)number;
-    return good;
-}
-
-bool route_take_table(struct route_words *words, uint32_t *ret)
-{
-    uint8_t named = 0;
-    bool is_named = route_take_named(words, "default main", (const uint8_t[]){253, 254}, &named);
-
-    *ret = named;
-    return is_named || route_take_number(words, 1, UINT32_MAX, "the number of a table (names are in /etc/iproute2/rt_tables), or main", ret);
-}
-
-bool route_take_dev(struct route_words *words, char ret[DEV_SIZE])
-{
-    (void)route_words_next(words);
-    size_t n = strlen(words->word);
-    if (n == 0 || n >= DEV_SIZE || strchr(words->word, '/') != NULL) {
-        return route_refuse(words, "the name of an interface");
+    if (!route_parse_next_number(words, min, UINT8_MAX, expected, &number)) {
+        return false;
     }
-    text_fill(ret, DEV_SIZE, words->word, n);
+    *ret = (uint8_t)number;
     return true;
 }
 
-bool route_take_addr(struct route_words *words, uint8_t family, struct addr *ret)
+bool route_parse_next_table(struct route_words *words, uint32_t *ret)
+{
+    uint8_t named = 0;
+
+    if (route_accept_named_number(words, TABLES, LENGTH(TABLES), &named)) {
+        *ret = named;
+        return true;
+    }
+    return route_parse_next_number(
+        words, 1, UINT32_MAX, "the number of a table (names are in /etc/iproute2/rt_tables), or main", ret);
+}
+
+bool route_parse_next_interface(struct route_words *words, char ret[DEV_SIZE])
+{
+    static const char EXPECTED[] = "the name of an interface";
+
+    route_words_advance(words);
+    if (route_words_at_end(words) || strchr(words->word, '/') != NULL) {
+        return route_set_error(words, EXPECTED);
+    }
+    if (!text_fill(ret, DEV_SIZE, words->word, strlen(words->word))) {
+        return route_set_error(words, EXPECTED);
+    }
+    return true;
+}
+
+bool route_parse_next_address(struct route_words *words, uint8_t family, struct addr *ret)
 {
     struct addr addr;
 
-    (void)route_words_next(words);
+    route_words_advance(words);
     if (addr_parse(words->word, &addr) != 0) {
-        return route_refuse(words, "an address");
+        return route_set_error(words, "an address");
     }
     if (family != 0 && addr.family != family) {
-        return route_refuse(words, family == 4 ? "an IPv4 address, as the others" : "an IPv6 address, as the others");
+        return route_set_error(words, family == 4 ? "an IPv4 address, as the others"
+                                                  : "an IPv6 address, as the others");
     }
     *ret = addr;
     return true;
 }
 
-bool route_read_prefix(struct route_words *words, uint8_t family, struct prefix *ret)
+bool route_parse_prefix(struct route_words *words, uint8_t family, struct prefix *ret)
 {
+    static const char *const MATCH_ALL[] = {"default", "all", "any"};
     struct prefix prefix;
 
-    if (route_word_among(words, "default all any") >= 0) {
+    if (route_word_find(words, MATCH_ALL, LENGTH(MATCH_ALL)) >= 0) {
         *ret = (struct prefix){.addr.family = family};
         return true;
     }
     if (prefix_parse(words->word, &prefix, NULL) != 0) {
-        return route_refuse(words, "a network, like 192.0.2.0/24, or default");
+        return route_set_error(words, "a network, like 192.0.2.0/24, or default");
     }
     if (family != 0 && prefix.addr.family != family) {
-        return route_refuse(words, family == 4 ? "an IPv4 network, as the others" : "an IPv6 network, as the others");
+        return route_set_error(words, family == 4 ? "an IPv4 network, as the others"
+                                                  : "an IPv6 network, as the others");
     }
     *ret = prefix_network(prefix);
     return true;
