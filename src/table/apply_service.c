@@ -1,5 +1,7 @@
-/* Services come, change and go; their backends are drained. What a backend was before it is kept by its address and port: a change of the
- * others, or of its weight, neither ends its draining nor makes it a new one. */
+/* This file applies the commands that add, change and delete services, and that drain their backends.
+ *
+ * A backend is identified by its address and port. It keeps its draining state and its age when its weight
+ * or the other backends change. */
 
 #include "table/apply.h"
 #include "table/detail.h"
@@ -8,17 +10,20 @@
 #include "table/service_text.h"
 #include "table/upgrade.h"
 
-/* The VIPs of a service; false: one is not there. */
-static bool vips_of(const struct apply *apply, const struct service *service, struct service_vip ret[SERVICE_VIPS_MAX])
+#define POSITION_UNASSIGNED BACKENDS_MAX
+
+/* Looks up the name and address of each VIP of a service. Returns false, and sets the outcome, if one of the
+ * VIPs does not exist. */
+static bool look_up_service_vips(const struct apply *apply, const struct service *service,
+                                 struct service_vip ret[SERVICE_VIPS_MAX])
 {
-    const struct table *table = apply->table;
-
     for (int i = 0; i < service->n_vips && i < SERVICE_VIPS_MAX; i++) {
-        const struct vip *vip = service->vips[i] < VIPS_MAX ? &table->vips[service->vips[i]] : NULL;
+        uint16_t slot = service->vips[i];
 
-        if (vip == NULL || !vip_is_there(vip)) {
+        if (slot >= VIPS_MAX || !vip_is_there(&apply->table->vips[slot])) {
             return refuse(apply, OUTCOME_NOT_FOUND, "no such VIP for service %s", service->name);
         }
+        const struct vip *vip = &apply->table->vips[slot];
         ret[i] = (struct service_vip){.name = vip->name, .addr = vip->address.addr};
     }
     return true;
@@ -28,12 +33,19 @@ bool apply_service_may(const struct apply *apply, const struct service *service)
 {
     struct service_vip vips[SERVICE_VIPS_MAX];
 
-    return check_name(apply, "service", service->name) && vips_of(apply, service, vips) &&
-           service_sound(service, vips, apply->outcome);
+    if (!check_name(apply, "service", service->name)) {
+        return false;
+    }
+    if (!look_up_service_vips(apply, service, vips)) {
+        return false;
+    }
+    return service_sound(service, vips, apply->outcome);
 }
 
-/* A service in front of another one: that one's own backends are what it wants. */
-static bool leads_to(const struct apply *apply, const struct service *from, const struct service *to)
+/* Returns false, and sets the outcome, if a backend of service `from` is a VIP and port of service `to`.
+ * The user should list the backends of `to` instead. */
+static bool validate_no_service_chain(const struct apply *apply, const struct service *from,
+                                      const struct service *to)
 {
     for (int i = 0; i < to->n_vips; i++) {
         const struct vip *vip = &apply->table->vips[to->vips[i]];
@@ -41,26 +53,34 @@ static bool leads_to(const struct apply *apply, const struct service *from, cons
         char text[ENDPOINT_TEXT_MAX];
 
         if (backend != NULL) {
-            refuse(apply, OUTCOME_CONFLICT, "backend %s of service %s is VIP %s, where service %s has that port: expected the servers themselves",
+            refuse(apply, OUTCOME_CONFLICT,
+                   "backend %s of service %s is VIP %s, where service %s has that port: expected the servers "
+                   "themselves",
                    service_endpoint_text(&backend->at, text), from->name, vip->name, to->name);
-            return true;
+            return false;
         }
     }
-    return false;
+    return true;
 }
 
-static bool may_be_beside(const struct apply *apply, const struct service *service, const struct service *other)
+/* Returns false, and sets the outcome, if two services use the same port or one forwards to the other. */
+static bool validate_service_pair(const struct apply *apply, const struct service *service,
+                                  const struct service *other)
 {
     int vip = 0;
     uint16_t port = service_clash(service, other, &vip);
 
     if (port != 0) {
         service_say_clash(apply->outcome, other, port, apply->table->vips[service->vips[vip]].name);
+        return false;
     }
-    return port == 0 && !leads_to(apply, service, other) && !leads_to(apply, other, service);
+    if (!validate_no_service_chain(apply, service, other)) {
+        return false;
+    }
+    return validate_no_service_chain(apply, other, service);
 }
 
-static int free_slot(const struct table *table)
+static int find_free_service_slot(const struct table *table)
 {
     int slot = 0;
 
@@ -70,131 +90,155 @@ static int free_slot(const struct table *table)
     return slot < SERVICES_MAX ? slot : SLOT_NONE;
 }
 
-static bool say_full(const struct apply *apply, const char *name)
+static bool reject_too_many_services(const struct apply *apply, const char *name)
 {
     return refuse(apply, OUTCOME_LIMIT, "no room for service %s: there are 256 already", name);
 }
 
-/* ------------------------------------------------------------------ changes */
-
-static void changed(const struct apply *apply, enum history_kind kind, const char *name)
+static void record_service_change(const struct apply *apply, enum history_kind kind, const char *name)
 {
     apply->table->services_index = apply->index;
     apply_note(apply, kind, name);
 }
 
+/* Returns the backend with this endpoint among the first `n` backends of a service, or NULL. */
 static const struct backend *find_backend(const struct service *service, int n, const struct endpoint *at)
 {
-    int i = 0;
-
-    while (i < n && service_compare_endpoints(&service->backends[i].at, at) != 0) {
-        i++;
-    }
-    return i < n ? &service->backends[i] : NULL;
-}
-
-/* A backend keeps its place. A new one gets that which it had before it was taken out, or else the first that is free: so it has the clients of the
- * backend that it replaces. */
-static void give_places(const struct service *was, struct service *service)
-{
-    uint32_t taken[2] = {0, 0};
-
-    FOR_FIRST(backend, service->backends, service->n_backends) {
-        const struct backend *before = find_backend(was, was->n_backends, &backend->at);
-
-        backend->place = before != NULL ? before->place : BACKENDS_MAX;
-        taken[backend->at.addr.family == 6] |= before != NULL ? 1u << before->place : 0;
-    }
-    FOR_FIRST(backend, service->backends, service->n_backends) {
-        uint32_t *others = &taken[backend->at.addr.family == 6];
-
-        if (backend->place == BACKENDS_MAX) {
-            const struct backend *before = find_backend(was, service_n_known(was), &backend->at);
-
-            backend->place = before != NULL && (*others >> before->place & 1) == 0 ? before->place : (uint8_t)__builtin_ctz(~*others);
-            *others |= 1u << backend->place;
+    FOR_FIRST(backend, service->backends, n) {
+        if (service_compare_endpoints(&backend->at, at) == 0) {
+            return backend;
         }
     }
+    return NULL;
 }
 
-/* What the table knows of a backend by itself. */
-static void keep_backends(const struct apply *apply, const struct service *was, struct service *service)
+/* Gives each backend its position for hashing. An existing backend keeps its position. A new one gets the
+ * position that it had before it was removed, if that is free, or else the first free position. A backend
+ * that replaces another therefore inherits its clients. */
+static void assign_backend_positions(const struct service *old, struct service *service)
+{
+    uint32_t used_ipv4 = 0;
+    uint32_t used_ipv6 = 0;
+
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        uint32_t *used = backend->at.addr.family == 6 ? &used_ipv6 : &used_ipv4;
+        const struct backend *before = find_backend(old, old->n_backends, &backend->at);
+
+        if (before == NULL) {
+            backend->place = POSITION_UNASSIGNED;
+            continue;
+        }
+        backend->place = before->place;
+        *used |= 1u << before->place;
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend->place != POSITION_UNASSIGNED) {
+            continue;
+        }
+        uint32_t *used = backend->at.addr.family == 6 ? &used_ipv6 : &used_ipv4;
+        const struct backend *before = find_backend(old, service_n_known(old), &backend->at);
+
+        if (before != NULL && !has_bit(*used, before->place)) {
+            backend->place = before->place;
+        } else {
+            backend->place = (uint8_t)__builtin_ctz(~*used);
+        }
+        *used |= 1u << backend->place;
+    }
+}
+
+/* Sets the fields of each backend that users do not configure, from the old version of the service if it
+ * had the backend. */
+static void inherit_backend_state(const struct apply *apply, const struct service *old,
+                                  struct service *service)
 {
     FOR_FIRST(backend, service->backends, service->n_backends) {
         backend->draining = false;
         backend->added = apply->index;
-        const struct backend *before = find_backend(was, was->n_backends, &backend->at);
+        const struct backend *before = find_backend(old, old->n_backends, &backend->at);
         if (before != NULL) {
             backend->draining = before->draining;
             backend->added = before->added;
         }
     }
-    give_places(was, service);
+    assign_backend_positions(old, service);
 }
 
-/* Those that are taken out now, and then those from before: the last ones make room. */
-static void keep_leaving(const struct service *was, struct service *service)
+/* Appends the removed backends after the configured ones, so that their flows can continue. Backends
+ * removed by this change come first, so the ones removed longest ago are dropped if the array is full. */
+static void append_removed_backends(const struct service *old, struct service *service)
 {
     int n = service->n_backends;
 
     memset(&service->backends[n], 0, (size_t)(BACKENDS_MAX - n) * sizeof service->backends[0]);
-    for (int i = 0; i < service_n_known(was) && n < BACKENDS_MAX; i++) {
-        if (find_backend(service, service->n_backends, &was->backends[i].at) == NULL) {
-            service->backends[n] = was->backends[i];
+    for (int i = 0; i < service_n_known(old) && n < BACKENDS_MAX; i++) {
+        if (find_backend(service, service->n_backends, &old->backends[i].at) == NULL) {
+            service->backends[n] = old->backends[i];
             service->backends[n].weight = 0;
-            service->backends[n++].draining = true;
+            service->backends[n].draining = true;
+            n++;
         }
     }
 }
 
-/* Notes what is another than before, by the keys of a document, as far as there is room. */
-static void note_changed(const struct apply *apply, const struct service *was, const struct service *now)
+/* Adds the document keys of the changed attributes to the newest history entry, as many as fit. */
+static void record_changed_keys(const struct apply *apply, const struct service *old,
+                                const struct service *updated)
 {
     const char *keys[SERVICE_ATTRIBUTES_N + 1];
     char text[NAME_SIZE] = "";
     size_t used = 0;
     int n = 0;
 
-    if (!streq(was->name, now->name)) {
+    if (!streq(old->name, updated->name)) {
         keys[n++] = "name";
     }
     for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        bool is_kind = SERVICE_ATTRIBUTES[i].type == ATTRIBUTE_SERVICE_PROBE; /* of the check: three attributes are one value */
-
-        if (!service_same(was, now, i) && (!is_kind || i == SERVICE_HTTP)) {
-            keys[n++] = is_kind ? "check" : SERVICE_ATTRIBUTES[i].name;
+        if (service_same(old, updated, i)) {
+            continue;
+        }
+        /* The attributes that select the kind of health check change together, and are listed once. */
+        if (SERVICE_ATTRIBUTES[i].type != ATTRIBUTE_SERVICE_PROBE) {
+            keys[n++] = SERVICE_ATTRIBUTES[i].name;
+        } else if (i == SERVICE_HTTP) {
+            keys[n++] = "check";
         }
     }
-    for (int i = 0; i < n && used + strlen(keys[i]) + 2 < sizeof text; i++) {
+    for (int i = 0; i < n; i++) {
+        if (used + strlen(keys[i]) + 2 >= sizeof text) {
+            break;
+        }
         used += (size_t)snprintf(text + used, sizeof text - used, "%s%s", i > 0 ? "," : "", keys[i]);
     }
     apply_history_of(apply, text);
 }
 
-/* Makes the service in a free slot, or another one of that in the slot; nothing, where it is so already. */
-static void put(const struct apply *apply, int slot, const struct service *wanted)
+/* Creates a service in a free slot, or reconfigures the service in `slot`. Does nothing if the
+ * configuration is unchanged. */
+static void store_service(const struct apply *apply, int slot, const struct service *wanted)
 {
     struct table *table = apply->table;
-    struct service *at = &table->services[slot], service = *wanted, was = *at;
-    bool is_new = slot >= table->services_end || at->name[0] == '\0';
+    struct service service = *wanted;
+    const struct service old = table->services[slot];
+    bool is_new = slot >= table->services_end || old.name[0] == '\0';
 
-    if (!is_new && streq(at->name, wanted->name) && service_equal(at, wanted)) {
+    if (!is_new && streq(old.name, wanted->name) && service_equal(&old, wanted)) {
         return;
     }
-    service.created = is_new ? apply->index : at->created;
-    service.seed = is_new ? apply->index : at->seed;
+    service.created = is_new ? apply->index : old.created;
+    service.seed = is_new ? apply->index : old.seed;
     service.changed = apply->index;
-    keep_backends(apply, at, &service);
-    keep_leaving(at, &service);
-    table->services_end = slot >= table->services_end ? slot + 1 : table->services_end;
-    *at = service;
-    changed(apply, is_new ? HISTORY_SERVICE_ADD : HISTORY_SERVICE_SET, at->name);
+    inherit_backend_state(apply, &old, &service);
+    append_removed_backends(&old, &service);
+    table->services_end = MAX(table->services_end, slot + 1);
+    table->services[slot] = service;
+    record_service_change(apply, is_new ? HISTORY_SERVICE_ADD : HISTORY_SERVICE_SET, service.name);
     if (!is_new) {
-        note_changed(apply, &was, wanted);
+        record_changed_keys(apply, &old, wanted);
     }
 }
 
-static void drop(const struct apply *apply, int slot)
+static void delete_service(const struct apply *apply, int slot)
 {
     struct table *table = apply->table;
     char name[NAME_SIZE];
@@ -204,17 +248,17 @@ static void drop(const struct apply *apply, int slot)
     while (table->services_end > 0 && table->services[table->services_end - 1].name[0] == '\0') {
         table->services_end--;
     }
-    changed(apply, HISTORY_SERVICE_DELETE, name);
+    record_service_change(apply, HISTORY_SERVICE_DELETE, name);
 }
 
-/* The slot of the service that the command is about; SLOT_NONE: there is none, or, with the outcome set, another one than was decided
- * on (L0). */
-static int find(const struct apply *apply, const char *name, uint64_t decided_on)
+/* Returns the slot of the service `name`, or SLOT_NONE. Sets the outcome to OUTCOME_STALE unless the
+ * service was last changed at the log index that the command expects (rule L0 in docs/safety.md). */
+static int find_command_service(const struct apply *apply, const char *name, uint64_t expected_index)
 {
-    int slot = name[0] == '\0' ? SLOT_NONE : table_service_by_name(apply->table, name);
-    uint64_t now = slot == SLOT_NONE ? 0 : apply->table->services[slot].changed;
+    int slot = table_service_by_name(apply->table, name);
+    uint64_t changed_index = slot == SLOT_NONE ? 0 : apply->table->services[slot].changed;
 
-    if (RULE(L0) && now != decided_on) {
+    if (RULE(L0) && changed_index != expected_index) {
         refuse(apply, OUTCOME_STALE, "service %s was changed meanwhile", name);
     }
     return slot;
@@ -223,27 +267,37 @@ static int find(const struct apply *apply, const char *name, uint64_t decided_on
 void apply_service_set(const struct apply *apply)
 {
     const struct service *wanted = &apply->command->service.spec;
-    int slot = find(apply, apply->command->service.name, apply->command->service.changed), holder;
+    int slot = find_command_service(apply, apply->command->service.name, apply->command->service.changed);
 
-    if (apply->outcome->code != OUTCOME_DONE || !apply_service_may(apply, wanted)) {
+    if (apply->outcome->code != OUTCOME_DONE) {
         return;
     }
-    holder = table_service_by_name(apply->table, wanted->name);
-    if (holder != SLOT_NONE && holder != slot) {
+    if (!apply_service_may(apply, wanted)) {
+        return;
+    }
+    int slot_with_name = table_service_by_name(apply->table, wanted->name);
+    if (slot_with_name != SLOT_NONE && slot_with_name != slot) {
         refuse(apply, OUTCOME_CONFLICT, "there is a service %s already", wanted->name);
         return;
     }
     for (int i = 0; i < apply->table->services_end; i++) {
-        if (i != slot && apply->table->services[i].name[0] != '\0' && !may_be_beside(apply, wanted, &apply->table->services[i])) {
+        const struct service *other = &apply->table->services[i];
+
+        if (i == slot || other->name[0] == '\0') {
+            continue;
+        }
+        if (!validate_service_pair(apply, wanted, other)) {
             return;
         }
     }
-    slot = slot == SLOT_NONE ? free_slot(apply->table) : slot;
     if (slot == SLOT_NONE) {
-        (void)say_full(apply, wanted->name);
+        slot = find_free_service_slot(apply->table);
+    }
+    if (slot == SLOT_NONE) {
+        reject_too_many_services(apply, wanted->name);
         return;
     }
-    put(apply, slot, wanted);
+    store_service(apply, slot, wanted);
     if (apply->table->services_index == apply->index) {
         apply_revised(apply);
     }
@@ -251,7 +305,7 @@ void apply_service_set(const struct apply *apply)
 
 void apply_service_delete(const struct apply *apply)
 {
-    int slot = find(apply, apply->command->service.name, apply->command->service.changed);
+    int slot = find_command_service(apply, apply->command->service.name, apply->command->service.changed);
 
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
@@ -260,8 +314,21 @@ void apply_service_delete(const struct apply *apply)
         refuse(apply, OUTCOME_NOT_FOUND, "there is no service %s", apply->command->service.name);
         return;
     }
-    drop(apply, slot);
+    delete_service(apply, slot);
     apply_revised(apply);
+}
+
+/* Returns the last configured backend of a service that has this endpoint, or NULL. */
+static struct backend *find_backend_to_drain(struct service *service, const struct endpoint *endpoint)
+{
+    struct backend *found = NULL;
+
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (endpoint_equal(&backend->at, endpoint)) {
+            found = backend;
+        }
+    }
+    return found;
 }
 
 void apply_service_drain(const struct apply *apply)
@@ -271,12 +338,8 @@ void apply_service_drain(const struct apply *apply)
     struct service *service = slot == SLOT_NONE ? NULL : &apply->table->services[slot];
     struct backend *backend = NULL;
 
-    for (int i = 0; service != NULL && i < service->n_backends; i++) {
-        const struct endpoint *at = &apply->command->service_drain.at;
-
-        if (endpoint_equal(&service->backends[i].at, at)) {
-            backend = &service->backends[i];
-        }
+    if (service != NULL) {
+        backend = find_backend_to_drain(service, &apply->command->service_drain.at);
     }
     if (backend == NULL) {
         refuse(apply, OUTCOME_STALE, "the backend is no more in service %s", name);
@@ -287,7 +350,7 @@ void apply_service_drain(const struct apply *apply)
     }
     backend->draining = apply->command->service_drain.on;
     service->changed = apply->index;
-    changed(apply, backend->draining ? HISTORY_SERVICE_DRAIN : HISTORY_SERVICE_UNDRAIN, name);
+    record_service_change(apply, backend->draining ? HISTORY_SERVICE_DRAIN : HISTORY_SERVICE_UNDRAIN, name);
     apply_history_of(apply, SERVICE_ENDPOINT_TEXT(&backend->at));
     apply_changed(apply);
 }
@@ -297,72 +360,85 @@ bool apply_vip_unserved(const struct apply *apply, int vip)
     const struct service *service = table_service_of_vip(apply->table, vip);
 
     if (service != NULL) {
-        refuse(apply, OUTCOME_CONFLICT, "VIP %s is used by service %s", apply->table->vips[vip].name, service->name);
+        return refuse(apply, OUTCOME_CONFLICT, "VIP %s is used by service %s", apply->table->vips[vip].name,
+                      service->name);
     }
-    return service == NULL;
+    return true;
 }
 
-/* ------------------------------------------------------------------ of a document */
-
-static const struct service_item *item_of(const struct apply_command *wanted, const char *name)
+/* Returns whether a service of the table stays as it is, because the document does not change or delete it.
+ */
+static bool is_service_unaffected(const struct apply_command *wanted, const struct service *service)
 {
-    FOR_FIRST(service, wanted->services, wanted->n_services) {
-        if (streq(service->spec.name, name)) {
-            return service;
+    if (service->name[0] == '\0') {
+        return false;
+    }
+    FOR_FIRST(item, wanted->services, wanted->n_services) {
+        if (streq(item->spec.name, service->name)) {
+            return false;
         }
     }
-    return NULL;
+    return true;
 }
 
-static bool is_deleted(const struct apply_command *wanted, uint16_t vip)
+static bool document_deletes_vip(const struct apply_command *wanted, uint16_t vip)
 {
-    FOR_FIRST(delete, wanted->deletes, wanted->n_deletes) {
-        if (delete->vip == vip) {
+    FOR_FIRST(deletion, wanted->deletes, wanted->n_deletes) {
+        if (deletion->vip == vip) {
             return true;
         }
     }
     return false;
 }
 
-/* That no VIP of the service goes in this entry. */
-static bool keeps_vips(const struct apply *apply, const struct service *service)
+/* Returns false, and sets the outcome, if the document deletes a VIP that the service uses. */
+static bool validate_vips_not_deleted(const struct apply *apply, const struct service *service)
 {
     FOR_FIRST(vip, service->vips, service->n_vips) {
-        if (is_deleted(&apply->command->apply, *vip)) {
-            return refuse(apply, OUTCOME_CONFLICT, "VIP %s is used by service %s", apply->table->vips[*vip].name, service->name);
+        if (document_deletes_vip(&apply->command->apply, *vip)) {
+            return refuse(apply, OUTCOME_CONFLICT, "VIP %s is used by service %s",
+                          apply->table->vips[*vip].name, service->name);
         }
     }
     return true;
 }
 
-static bool item_may(const struct apply *apply, uint32_t i)
+/* Validates the i-th service of a document: by itself, against the document's earlier services, and
+ * against the table's unaffected services. Returns false after setting the outcome. */
+static bool validate_document_service(const struct apply *apply, uint32_t i)
 {
     const struct apply_command *wanted = &apply->command->apply;
     const struct service *service = &wanted->services[i].spec;
     int slot = table_service_by_name(apply->table, service->name);
+    bool is_in_order = i == 0 || strcmp(wanted->services[i - 1].spec.name, service->name) < 0;
 
-    if ((i > 0 && strcmp(wanted->services[i - 1].spec.name, service->name) >= 0) || (wanted->services[i].gone && slot == SLOT_NONE)) {
+    if (!is_in_order || (wanted->services[i].gone && slot == SLOT_NONE)) {
         return refuse(apply, OUTCOME_STALE, "the services were changed meanwhile");
     }
     if (wanted->services[i].gone) {
         return true;
     }
-    if (!apply_service_may(apply, service) || !keeps_vips(apply, service)) {
+    if (!apply_service_may(apply, service)) {
+        return false;
+    }
+    if (!validate_vips_not_deleted(apply, service)) {
         return false;
     }
     for (uint32_t k = 0; k < i; k++) {
-        if (!wanted->services[k].gone && !may_be_beside(apply, service, &wanted->services[k].spec)) {
+        if (!wanted->services[k].gone && !validate_service_pair(apply, service, &wanted->services[k].spec)) {
             return false;
         }
     }
     FOR_FIRST(other, apply->table->services, apply->table->services_end) {
-        if (other->name[0] != '\0' && item_of(wanted, other->name) == NULL && !may_be_beside(apply, service, other)) {
+        if (is_service_unaffected(wanted, other) && !validate_service_pair(apply, service, other)) {
             return false;
         }
     }
     return true;
 }
 
+/* Validates the services that a cluster document adds, changes or deletes. The document's new VIPs must
+ * already be in the table. Returns false after setting the outcome. */
 bool apply_services_may(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
@@ -372,36 +448,46 @@ bool apply_services_may(const struct apply *apply)
         return refuse(apply, OUTCOME_INVALID, "the cluster uses an older format, without services");
     }
     for (uint32_t i = 0; i < wanted->n_services; i++) {
-        if (!item_may(apply, i)) {
+        if (!validate_document_service(apply, i)) {
             return false;
         }
-        n += !wanted->services[i].gone;
+        if (!wanted->services[i].gone) {
+            n++;
+        }
     }
     FOR_FIRST(service, apply->table->services, apply->table->services_end) {
-        if (service->name[0] != '\0' && item_of(wanted, service->name) == NULL) {
+        if (is_service_unaffected(wanted, service)) {
             n++;
-            if (!keeps_vips(apply, service)) {
+            if (!validate_vips_not_deleted(apply, service)) {
                 return false;
             }
         }
     }
-    return n <= SERVICES_MAX || say_full(apply, wanted->services[0].spec.name);
+    if (n > SERVICES_MAX) {
+        return reject_too_many_services(apply, wanted->services[0].spec.name);
+    }
+    return true;
 }
 
+/* Stores the validated services of a cluster document. Deletions come first, to free slots for new
+ * services. */
 void apply_services_put(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
 
     FOR_FIRST(service, wanted->services, wanted->n_services) {
         if (service->gone) {
-            drop(apply, table_service_by_name(apply->table, service->spec.name));
+            delete_service(apply, table_service_by_name(apply->table, service->spec.name));
         }
     }
-    for (uint32_t i = 0; i < wanted->n_services; i++) {
-        int slot = table_service_by_name(apply->table, wanted->services[i].spec.name);
-
-        if (!wanted->services[i].gone) {
-            put(apply, slot != SLOT_NONE ? slot : free_slot(apply->table), &wanted->services[i].spec);
+    FOR_FIRST(item, wanted->services, wanted->n_services) {
+        if (item->gone) {
+            continue;
         }
+        int slot = table_service_by_name(apply->table, item->spec.name);
+        if (slot == SLOT_NONE) {
+            slot = find_free_service_slot(apply->table);
+        }
+        store_service(apply, slot, &item->spec);
     }
 }

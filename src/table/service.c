@@ -1,4 +1,6 @@
-/* Services found in the table; which backends of one are used, from what the table says and what the node's own checks say. */
+/* This file looks up services in the table, and selects the backends that get new flows or keep their
+ * existing ones. The selection combines the service's configuration with the results of this node's health
+ * checks. */
 
 #include "table/service.h"
 
@@ -7,7 +9,10 @@
 
 int table_service_by_name(const struct table *table, const char *name)
 {
-    for (int i = 0; i < table->services_end && name[0] != '\0'; i++) {
+    if (name[0] == '\0') {
+        return SLOT_NONE; /* An empty name would match a free slot. */
+    }
+    for (int i = 0; i < table->services_end; i++) {
         if (streq(table->services[i].name, name)) {
             return i;
         }
@@ -39,49 +44,68 @@ int service_n_known(const struct service *service)
 
 uint32_t service_of_family(const struct service *service, unsigned family)
 {
-    uint32_t of = 0;
+    uint32_t backends = 0;
 
     for (int i = 0; i < service->n_backends; i++) {
-        of |= (uint32_t)((service->backends[i].at.addr.family == 6) == (family == 6)) << i;
+        bool is_ipv6 = service->backends[i].at.addr.family == 6;
+
+        if (is_ipv6 == (family == 6)) {
+            backends |= 1u << i;
+        }
     }
-    return of;
+    return backends;
 }
 
-/* Those that are not draining. */
-static uint32_t willing(const struct service *service)
+/* Returns the bitmap of the configured backends that are not draining. */
+static uint32_t get_undrained_backends(const struct service *service)
 {
-    uint32_t all = 0;
+    uint32_t backends = 0;
 
     for (int i = 0; i < service->n_backends; i++) {
-        all |= (uint32_t)!service->backends[i].draining << i;
+        if (!service->backends[i].draining) {
+            backends |= 1u << i;
+        }
     }
-    return all;
+    return backends;
 }
 
 bool service_all_failed(const struct service *service, const struct service_health *health, unsigned family)
 {
-    uint32_t of = willing(service) & service_of_family(service, family);
+    uint32_t candidates = get_undrained_backends(service) & service_of_family(service, family);
 
-    return of != 0 && (of & ~health->failing) == 0;
+    return candidates != 0 && (candidates & ~health->failing) == 0;
 }
 
-uint32_t service_used(const struct service *service, const struct service_health *health, bool *ret_all_failed)
+/* Returns whether backend `i` passes its check. A backend that was created together with a fresh service is
+ * assumed to be healthy until its first result. */
+static bool is_backend_healthy(const struct service *service, const struct service_health *health, int i)
 {
-    uint32_t good = 0, used = 0;
+    if (has_bit(health->passing, i)) {
+        return true;
+    }
+    if (has_bit(health->failing, i)) {
+        return false;
+    }
+    return health->fresh && service->backends[i].added == service->created;
+}
+
+uint32_t service_used(const struct service *service, const struct service_health *health,
+                      bool *ret_all_failed)
+{
+    static const unsigned FAMILIES[] = {4, 6};
+    uint32_t undrained = get_undrained_backends(service);
+    uint32_t healthy = 0;
+    uint32_t used = 0;
 
     for (int i = 0; i < service->n_backends; i++) {
-        const struct backend *backend = &service->backends[i];
-        uint32_t bit = 1u << i;
-
-        if (!backend->draining && ((health->passing & bit) != 0 ||
-                                      ((health->failing & bit) == 0 && health->fresh && backend->added == service->created))) {
-            good |= bit;
+        if (is_backend_healthy(service, health, i)) {
+            healthy |= 1u << i;
         }
     }
-    for (unsigned family = 4; family <= 6; family += 2) {
-        uint32_t of = service_of_family(service, family);
+    FOR_ALL(family, FAMILIES) {
+        uint32_t candidates = undrained & service_of_family(service, *family);
 
-        used |= (good & of) != 0 ? good & of : willing(service) & of;
+        used |= (candidates & healthy) != 0 ? candidates & healthy : candidates;
     }
     if (ret_all_failed != NULL) {
         *ret_all_failed = service_all_failed(service, health, 4) || service_all_failed(service, health, 6);
@@ -89,22 +113,38 @@ uint32_t service_used(const struct service *service, const struct service_health
     return used;
 }
 
+static bool backend_keeps_flows(const struct service *service, const struct service_health *health, int i)
+{
+    if (service->keep) {
+        return true;
+    }
+    uint32_t undrained = get_undrained_backends(service);
+    uint32_t same_family = service_of_family(service, service->backends[i].at.addr.family);
+
+    /* A UDP client may never pause, so its flow leaves a draining backend if another backend can take it. */
+    if (service->protocol == SERVICE_UDP && !has_bit(undrained, i) && (undrained & same_family) != 0) {
+        return false;
+    }
+    bool all_fail = (same_family & ~health->failing) == 0;
+    return !has_bit(health->failing, i) || all_fail;
+}
+
 uint32_t service_kept(const struct service *service, const struct service_health *health)
 {
-    uint32_t kept = 0, others = willing(service);
+    int n_known = service_n_known(service);
+    uint32_t kept = 0;
 
-    for (int i = 0; i < service_n_known(service); i++) {
-        uint32_t of = service_of_family(service, service->backends[i].at.addr.family);
-        bool leaves = service->protocol == SERVICE_UDP && (others & of) != 0 && !has_bit(others, i); /* a sender may never pause */
-        bool keeps = service->keep || (!leaves && (!has_bit(health->failing, i) || (of & ~health->failing) == 0));
-
-        kept |= (uint32_t)keeps << i;
+    for (int i = 0; i < n_known; i++) {
+        if (backend_keeps_flows(service, health, i)) {
+            kept |= 1u << i;
+        }
     }
     return kept;
 }
 
-/* NULL: it is not there, or not just once. */
-static const struct backend *find_server(const struct service *service, const struct addr *addr)
+/* Returns the service's backend with this address, or NULL if there is none or more than one. */
+static const struct backend *find_only_backend_with_address(const struct service *service,
+                                                            const struct addr *addr)
 {
     const struct backend *found = NULL;
 
@@ -119,33 +159,40 @@ static const struct backend *find_server(const struct service *service, const st
     return found;
 }
 
-static bool has_same_servers(const struct service *one, const struct service *other)
+/* Returns whether two services have the same backend addresses, and neither has an address twice. */
+static bool have_same_backend_addresses(const struct service *a, const struct service *b)
 {
-    bool same = one->n_backends == other->n_backends;
-
-    for (int i = 0; same && i < one->n_backends; i++) {
-        same = find_server(one, &one->backends[i].at.addr) != NULL && find_server(other, &one->backends[i].at.addr) != NULL;
+    if (a->n_backends != b->n_backends) {
+        return false;
     }
-    return same;
+    FOR_FIRST(backend, a->backends, a->n_backends) {
+        if (find_only_backend_with_address(a, &backend->at.addr) == NULL ||
+            find_only_backend_with_address(b, &backend->at.addr) == NULL) {
+            return false;
+        }
+    }
+    return true;
 }
 
 const struct service *service_chooser(const struct table *table, const struct service *service)
 {
-    const struct service *chooser = service;
+    const struct service *oldest = service;
 
-    for (int i = 0; service->sticky && i < table->services_end; i++) {
-        const struct service *other = &table->services[i];
-
-        if (other->name[0] != '\0' && other->sticky && other->created < chooser->created && has_same_servers(service, other)) {
-            chooser = other;
+    if (!service->sticky) {
+        return service;
+    }
+    FOR_FIRST(other, table->services, table->services_end) {
+        if (other->name[0] != '\0' && other->sticky && other->created < oldest->created &&
+            have_same_backend_addresses(service, other)) {
+            oldest = other;
         }
     }
-    return chooser;
+    return oldest;
 }
 
 uint8_t service_place(const struct service *chooser, const struct backend *backend)
 {
-    const struct backend *same = find_server(chooser, &backend->at.addr);
+    const struct backend *same = find_only_backend_with_address(chooser, &backend->at.addr);
 
     return same != NULL ? same->place : backend->place;
 }

@@ -1,10 +1,13 @@
 #ifndef VIPD_TABLE_SERVICE_H
 #define VIPD_TABLE_SERVICE_H
 
-/* Services: the traffic to some ports of some VIPs is distributed over backends. The table has what users ask for; how a backend is
- * doing each node finds out for itself (struct service_health), and nothing of that is replicated. */
+/* A service balances the traffic to some ports of some VIPs over a pool of backends.
+ *
+ * The replicated table stores only the configuration of a service. Each node checks the backends itself, and
+ * the results (struct service_health) are not replicated. */
 
 #include "base/addr.h"
+#include "table/enum_count.h"
 #include "table/limits.h"
 
 enum service_protocol
@@ -13,79 +16,99 @@ enum service_protocol
     SERVICE_UDP,
 };
 #define SERVICE_PROTOCOLS_N 2
+ASSERT_ENUM_COUNT(service_protocol, SERVICE_PROTOCOLS_N);
 
 enum service_mode
 {
-    SERVICE_NAT = 0, /* backends see the VIP as the client */
-    SERVICE_DIRECT,  /* backends have the VIP, too, and answer clients themselves; same link, same port */
+    /* In NAT mode, the backends see the VIP as the client's address. */
+    SERVICE_NAT = 0,
+    /* In direct mode (direct server return), the backends also have the VIP and reply to clients themselves.
+     * They must be on the same link and use the service's port. */
+    SERVICE_DIRECT,
 };
 
-/* What a backend's health check does. */
+/* The kind of a backend's health check. The values are stored, so a new kind must be added at the end. */
 enum service_check_kind
 {
-    SERVICE_CHECK_PORT = 0, /* the service's own port: TCP accepts a connection; UDP does not refuse a datagram, and the host answers an echo */
-    SERVICE_CHECK_TCP,      /* a connection is accepted */
-    SERVICE_CHECK_HTTP,     /* the answer's status is 2xx or 3xx */
-    SERVICE_CHECK_EXEC,     /* a program in the node's directory of checks ends with 0 */
+    /* The default check probes the service's own port. A TCP backend must accept a connection. A UDP backend
+     * must not reject a datagram, and its host must answer an ICMP echo. */
+    SERVICE_CHECK_PORT = 0,
+    SERVICE_CHECK_TCP,  /* The backend must accept a TCP connection. */
+    SERVICE_CHECK_HTTP, /* The backend's HTTP response must have a status of 2xx or 3xx. */
+    SERVICE_CHECK_EXEC, /* A program in the node's checks directory must exit with status 0. */
 };
 #define SERVICE_CHECK_KINDS_N 4
+ASSERT_ENUM_COUNT(service_check_kind, SERVICE_CHECK_KINDS_N);
 
 struct service_check
 {
     enum service_check_kind kind;
-    char target[SERVICE_TARGET_SIZE]; /* http: the path; exec: the program; else empty */
-    uint16_t port;                    /* that is asked; 0 = the one that the backend serves */
-    uint32_t every_ms, timeout_ms;    /* as of other health checks (table/target.h) */
-    uint8_t fall, rise;
+    char target[SERVICE_TARGET_SIZE]; /* the HTTP path or the program's name; empty for other kinds */
+    uint16_t port;                    /* the port to check, or 0 for the port that the backend serves */
+    uint32_t every_ms, timeout_ms;    /* the interval and timeout, with the limits of table/target.h */
+    uint8_t fall, rise;               /* the consecutive failures or passes that change a backend's state */
 };
 
-struct backend
-{
-    struct endpoint at; /* port 0: the one that the client asked for; in direct mode it is that one always */
-    uint16_t weight;    /* 1..BACKEND_WEIGHT_MAX */
-    bool draining;      /* its flows stay, new ones go elsewhere */
-    uint8_t place;      /* among those of its address family, below BACKENDS_MAX, as long as it is in the service: placement/slots.h */
-    uint64_t added;     /* index of the entry that added it */
-};
 #define BACKEND_WEIGHT_DEFAULT 100
 #define BACKEND_WEIGHT_MAX 1000
 
-/* The whole of a service. VIPs, ports, allowed prefixes and backends are in ascending order, each of them once. */
+struct backend
+{
+    /* Port 0 stands for the port that the client connected to. Direct mode always uses the client's port. */
+    struct endpoint at;
+    uint16_t weight; /* the backend's relative share of the clients, from 1 to BACKEND_WEIGHT_MAX */
+    bool draining;   /* A draining backend keeps its flows, but gets no new ones. */
+    /* The backend's position for hashing (placement/slots.h) is below BACKENDS_MAX and unique within its
+     * address family. It stays the same while the backend is in the service. */
+    uint8_t place;
+    uint64_t added; /* the index of the log entry that added the backend */
+};
+
+/* The configuration of a service. Its VIPs, ports, allowed prefixes and backends are each sorted in ascending
+ * order, without duplicates. A service has at least one VIP, one port and one backend. */
 struct service
 {
-    char name[NAME_SIZE]; /* empty = slot free */
+    char name[NAME_SIZE]; /* An empty name marks a free slot. */
     enum service_protocol protocol;
     enum service_mode mode;
-    bool sticky;        /* the client's address alone chooses the backend, and not its port, too */
-    bool keep;          /* connections of a failed backend are left alone, and UDP clients of one that is drained */
-    uint8_t n_vips;     /* at least one */
-    uint8_t n_ports;    /* at least one */
-    uint8_t n_allow;    /* 0: every client */
-    uint8_t n_backends; /* at least one */
-    uint16_t vips[SERVICE_VIPS_MAX]; /* slots of the table's VIPs */
+    bool sticky; /* The backend is chosen by the client's address only, not by its port. */
+    bool keep;   /* Flows stay with a backend that has failed, and UDP flows with one that is draining. */
+    uint8_t n_vips;
+    uint8_t n_ports;
+    uint8_t n_allow;
+    uint8_t n_backends;
+    uint16_t vips[SERVICE_VIPS_MAX]; /* the slots of the service's VIPs in the table */
     uint16_t ports[SERVICE_PORTS_MAX];
-    struct prefix allow[SERVICE_ALLOW_MAX]; /* clients that may; others' packets are dropped */
+    /* Packets from clients outside these prefixes are dropped. An empty list allows every client. */
+    struct prefix allow[SERVICE_ALLOW_MAX];
     struct service_check check;
-    struct backend backends[BACKENDS_MAX]; /* those of the VIP's address family are used for it; each VIP has some */
-    uint64_t seed;    /* of the choice of backends; it stays as long as the service */
-    uint64_t created; /* index of the entry that made it */
-    uint64_t changed; /* ... and that changed it last */
+    /* Each VIP uses the backends of its own address family, of which there must be at least one. */
+    struct backend backends[BACKENDS_MAX];
+    uint64_t seed;    /* the seed of the hash that chooses backends; it never changes */
+    uint64_t created; /* the index of the log entry that created the service */
+    uint64_t changed; /* the index of the log entry that last changed the service */
 };
 
-/* What one node's checks say of the backends, by their places in the service: bit i is backends[i]. Those in neither set are not
- * known yet. */
+/* The results of one node's health checks for the backends of a service. */
 struct service_health
 {
+    /* Bit i stands for backends[i]. A backend that is in neither bitmap has no result yet. */
     uint32_t passing, failing;
-    bool fresh; /* this node saw the service come: backends that came with it are used before they have been checked */
+    /* This node was running when the service was created. It therefore uses the service's original backends
+     * before their first check. */
+    bool fresh;
 };
 
-/* The backends that new flows go to: those that pass. If none does, all that are not draining, which *ret_all_failed (may be NULL)
- * says; 0: all are draining. */
-uint32_t service_used(const struct service *service, const struct service_health *health, bool *ret_all_failed);
+/* Returns the bitmap of the backends that get new flows, which is 0 if all are draining.
+ *
+ * These are the healthy backends. If an address family has none, all of its backends that are not draining
+ * are used. Unless `ret_all_failed` is NULL, it is set to whether all backends of a family fail. */
+uint32_t service_used(const struct service *service, const struct service_health *health,
+                      bool *ret_all_failed);
 
-/* The backends whose flows stay with them; the flows of others move (UDP) or are reset (TCP). Those that are drained or taken out keep connections of TCP,
- * which end some day. */
+/* Returns the bitmap of the backends that keep their existing flows. The flows of other backends are moved
+ * (UDP) or reset (TCP). A drained or removed backend keeps its TCP connections, since those end eventually.
+ */
 uint32_t service_kept(const struct service *service, const struct service_health *health);
 
 #endif

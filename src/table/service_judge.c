@@ -1,177 +1,317 @@
+/* This file validates services, and finds conflicts between them. Each function named validate_*() returns
+ * true if its subject is valid, and otherwise sets the error in `outcome` and returns false. */
+
 #include "table/service_judge.h"
 
 #include "table/detail.h"
 #include "table/service_text.h"
 #include "table/target.h"
 
-static bool say(struct outcome *outcome, const char *before, const char *name, const char *after)
+static bool validate_list_lengths(const struct service *service, struct outcome *outcome)
 {
-    return detail_say(outcome, OUTCOME_INVALID, "%s%s%s", before, name, after);
+    if (service->n_vips < 1) {
+        return detail_say(outcome, OUTCOME_INVALID, "a service needs a VIP");
+    }
+    if (service->n_ports < 1) {
+        return detail_say(outcome, OUTCOME_INVALID, "a service needs a port");
+    }
+    if (service->n_backends < 1) {
+        return detail_say(outcome, OUTCOME_INVALID, "a service needs a backend");
+    }
+    if (service->n_vips > SERVICE_VIPS_MAX || service->n_ports > SERVICE_PORTS_MAX ||
+        service->n_backends > BACKENDS_MAX || service->n_allow > SERVICE_ALLOW_MAX) {
+        return detail_say(outcome, OUTCOME_LIMIT,
+                          "a service has at most 16 VIPs, 16 ports, 32 backends and 16 allowed networks");
+    }
+    return true;
 }
 
-static bool say_backend(struct outcome *outcome, const struct backend *backend, const char *what, const char *name, const char *after)
+/* Validates that the VIPs and ports of a service are in strictly ascending order, and that no port is 0. */
+static bool validate_list_order(const struct service *service, struct outcome *outcome)
 {
-    return detail_say(outcome, OUTCOME_INVALID, "backend %s%s%s%s", SERVICE_ENDPOINT_TEXT(&backend->at), what, name, after);
-}
+    uint16_t previous_port = 0;
 
-/* Lists as service_read() makes them. */
-static bool lists_sound(const struct service *service, struct outcome *outcome)
-{
-    if (service->n_vips < 1 || service->n_ports < 1 || service->n_backends < 1) {
-        return say(outcome, "a service needs ", service->n_vips < 1 ? "a VIP" : service->n_ports < 1 ? "a port" : "a backend", "");
-    }
-    if (service->n_vips > SERVICE_VIPS_MAX || service->n_ports > SERVICE_PORTS_MAX || service->n_backends > BACKENDS_MAX ||
-        service->n_allow > SERVICE_ALLOW_MAX) {
-        return detail_say(outcome, OUTCOME_LIMIT, "a service has at most 16 VIPs, 16 ports, 32 backends and 16 allowed networks");
-    }
     for (int i = 1; i < service->n_vips; i++) {
         if (service->vips[i - 1] >= service->vips[i]) {
-            return say(outcome, "a VIP is given twice", "", "");
+            return detail_say(outcome, OUTCOME_INVALID, "a VIP is given twice");
         }
     }
-    for (int i = 0; i < service->n_ports; i++) {
-        if (service->ports[i] == 0 || (i > 0 && service->ports[i - 1] >= service->ports[i])) {
-            return say(outcome, "a port is 0, or given twice", "", "");
+    FOR_FIRST(port, service->ports, service->n_ports) {
+        if (*port <= previous_port) {
+            return detail_say(outcome, OUTCOME_INVALID, "a port is 0, or given twice");
         }
+        previous_port = *port;
     }
     return true;
 }
 
-static bool check_sound(const struct service_check *check, struct outcome *outcome)
+static bool is_check_target_valid(const struct service_check *check)
 {
-    size_t len = strnlen(check->target, sizeof check->target);
-
-    if (len == sizeof check->target || (check->kind == SERVICE_CHECK_HTTP && check->target[0] != '/') ||
-        (check->kind == SERVICE_CHECK_EXEC && !target_is_program(check->target))) {
-        return say(outcome, "the health check does not say what it asks for", "", "");
+    if (strnlen(check->target, sizeof check->target) == sizeof check->target) {
+        return false;
     }
-    if (check->every_ms < (check->kind == SERVICE_CHECK_EXEC ? target_least_ms(CHECK_EXEC) : target_least_ms(CHECK_TCP)) ||
-        check->every_ms > TARGET_EVERY_MAX_MS) {
-        return say(outcome, "health check: every is ", check->kind == SERVICE_CHECK_EXEC ? "1s to 1h for exec" : "100ms to 1h", "");
+    switch (check->kind) {
+    case SERVICE_CHECK_HTTP:
+        return check->target[0] == '/';
+    case SERVICE_CHECK_EXEC:
+        return target_is_program(check->target);
+    case SERVICE_CHECK_PORT:
+    case SERVICE_CHECK_TCP:
+        break;
+    }
+    return true;
+}
+
+static bool validate_check_interval(const struct service_check *check, struct outcome *outcome)
+{
+    uint32_t min_ms = target_least_ms(CHECK_TCP);
+    const char *range = "100ms to 1h";
+
+    switch (check->kind) {
+    case SERVICE_CHECK_EXEC:
+        min_ms = target_least_ms(CHECK_EXEC);
+        range = "1s to 1h for exec";
+        break;
+    case SERVICE_CHECK_PORT:
+    case SERVICE_CHECK_TCP:
+    case SERVICE_CHECK_HTTP:
+        break;
+    }
+    if (check->every_ms < min_ms || check->every_ms > TARGET_EVERY_MAX_MS) {
+        return detail_say(outcome, OUTCOME_INVALID, "health check: every is %s", range);
+    }
+    return true;
+}
+
+static bool validate_backend_check(const struct service_check *check, struct outcome *outcome)
+{
+    if (!is_check_target_valid(check)) {
+        return detail_say(outcome, OUTCOME_INVALID, "the health check does not say what it asks for");
+    }
+    if (!validate_check_interval(check, outcome)) {
+        return false;
     }
     if (check->timeout_ms < TARGET_TIMEOUT_MIN_MS) {
-        return say(outcome, "health check: a run may take 10ms at least", "", "");
+        return detail_say(outcome, OUTCOME_INVALID, "health check: a run may take 10ms at least");
     }
     if (check->timeout_ms > check->every_ms) {
-        return say(outcome, "health check: the time of one run (timeout) is longer than that from one run to the next (every)", "", "");
+        return detail_say(outcome, OUTCOME_INVALID,
+                          "health check: the time of one run (timeout) is longer than that from one run to "
+                          "the next (every)");
     }
-    if (check->fall < 1 || check->fall > TARGET_COUNT_MAX || check->rise < 1 || check->rise > TARGET_COUNT_MAX) {
-        return say(outcome, "health check: fall and rise are 1 to 100", "", "");
+    if (check->fall < 1 || check->fall > TARGET_COUNT_MAX || check->rise < 1 ||
+        check->rise > TARGET_COUNT_MAX) {
+        return detail_say(outcome, OUTCOME_INVALID, "health check: fall and rise are 1 to 100");
     }
     return true;
 }
 
-static bool backend_sound(const struct service *service, int i, const struct service_vip *vips, struct outcome *outcome)
+static bool has_vip_of_family(const struct service *service, const struct service_vip *vips, uint8_t family)
 {
-    const struct backend *backend = &service->backends[i];
-    bool has_family = false;
+    FOR_FIRST(vip, vips, service->n_vips) {
+        if (vip->addr.family == family) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_backend_of_family(const struct service *service, uint8_t family)
+{
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend->at.addr.family == family) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether an earlier backend of the service has the same address and port as backend `index`. */
+static bool is_duplicate_backend(const struct service *service, int index)
+{
+    const struct backend *backend = &service->backends[index];
+
+    FOR_FIRST(earlier, service->backends, index) {
+        if (addr_equal(&earlier->at.addr, &backend->at.addr) &&
+            service_port_of(service, earlier) == service_port_of(service, backend)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Sets an error about a backend, whose endpoint is followed by `problem`. Always returns false. */
+static bool reject_backend(struct outcome *outcome, const struct backend *backend, const char *problem)
+{
+    return detail_say(outcome, OUTCOME_INVALID, "backend %s %s", SERVICE_ENDPOINT_TEXT(&backend->at),
+                      problem);
+}
+
+static bool validate_backend(const struct service *service, int index, const struct service_vip *vips,
+                             struct outcome *outcome)
+{
+    const struct backend *backend = &service->backends[index];
 
     if (!addr_is_unicast(&backend->at.addr)) {
-        return say_backend(outcome, backend, " is not the address of a host: expected one that every node reaches", "", "");
+        return reject_backend(outcome, backend,
+                              "is not the address of a host: expected one that every node reaches");
     }
     if (backend->weight < 1 || backend->weight > BACKEND_WEIGHT_MAX) {
-        return say_backend(outcome, backend, " has a weight that is not 1 to 1000; vipctl service drain takes it out of use", "", "");
+        return reject_backend(outcome, backend,
+                              "has a weight that is not 1 to 1000; vipctl service drain takes it out of use");
     }
-    for (int k = 0; k < i; k++) {
-        if (addr_equal(&service->backends[k].at.addr, &backend->at.addr) &&
-            service_port_of(service, &service->backends[k]) == service_port_of(service, backend)) {
-            return say_backend(outcome, backend, " is given twice", "", "");
-        }
+    if (is_duplicate_backend(service, index)) {
+        return reject_backend(outcome, backend, "is given twice");
     }
     FOR_FIRST(vip, vips, service->n_vips) {
         if (addr_equal(&vip->addr, &backend->at.addr)) {
-            return say_backend(outcome, backend, " is the VIP ", vip->name, " itself: expected the address of a server");
+            return detail_say(outcome, OUTCOME_INVALID,
+                              "backend %s is the VIP %s itself: expected the address of a server",
+                              SERVICE_ENDPOINT_TEXT(&backend->at), vip->name);
         }
-        has_family |= vip->addr.family == backend->at.addr.family;
     }
-    if (!has_family) {
-        return say_backend(outcome, backend, backend->at.addr.family == 6 ? " has an IPv6 address, and VIP " : " has an IPv4 address, and VIP ",
-            vips[0].name, backend->at.addr.family == 6 ? " an IPv4 one: they are not translated" : " an IPv6 one: they are not translated");
+    if (!has_vip_of_family(service, vips, backend->at.addr.family)) {
+        bool is_ipv6 = backend->at.addr.family == 6;
+
+        return detail_say(outcome, OUTCOME_INVALID,
+                          "backend %s has an %s address, and VIP %s an %s one: they are not translated",
+                          SERVICE_ENDPOINT_TEXT(&backend->at), is_ipv6 ? "IPv6" : "IPv4", vips[0].name,
+                          is_ipv6 ? "IPv4" : "IPv6");
     }
-    if (service->mode == SERVICE_DIRECT && backend->at.port != 0 && (service->n_ports > 1 || backend->at.port != service->ports[0])) {
-        return say_backend(outcome, backend, " has a port of its own, which mode direct cannot give it", "", "");
+    bool needs_port_translation =
+        backend->at.port != 0 && (service->n_ports > 1 || backend->at.port != service->ports[0]);
+    if (service->mode == SERVICE_DIRECT && needs_port_translation) {
+        return reject_backend(outcome, backend, "has a port of its own, which mode direct cannot give it");
     }
     return true;
 }
 
-/* Not a service that drops everybody's packets. */
-static bool allows_some(const struct service *service, const struct service_vip *vips, struct outcome *outcome)
+/* Rejects a list of allowed networks that would make the service drop the packets of every client. */
+static bool validate_allowed_networks(const struct service *service, const struct service_vip *vips,
+                                      struct outcome *outcome)
 {
-    for (int i = 0; i < service->n_allow; i++) {
-        FOR_FIRST(vip, vips, service->n_vips) {
-            if (service->allow[i].addr.family == vip->addr.family) {
-                return true;
-            }
+    if (service->n_allow == 0) {
+        return true;
+    }
+    FOR_FIRST(network, service->allow, service->n_allow) {
+        if (has_vip_of_family(service, vips, network->addr.family)) {
+            return true;
         }
     }
-    return service->n_allow == 0 || say(outcome, "no client of VIP ", vips[0].name, " is allowed: the networks are of another address family");
+    return detail_say(outcome, OUTCOME_INVALID,
+                      "no client of VIP %s is allowed: the networks are of another address family",
+                      vips[0].name);
+}
+
+static bool validate_service_vip(const struct service *service, const struct service_vip *vip,
+                                 struct outcome *outcome)
+{
+    if (addr_zone(&vip->addr) != 0) {
+        return detail_say(outcome, OUTCOME_INVALID,
+                          "VIP %s is link-local, so its packets cannot be forwarded to backends", vip->name);
+    }
+    if (!has_backend_of_family(service, vip->addr.family)) {
+        return detail_say(outcome, OUTCOME_INVALID,
+                          "VIP %s has an %s address, and no backend has one: they are not translated",
+                          vip->name, vip->addr.family == 6 ? "IPv6" : "IPv4");
+    }
+    return true;
 }
 
 bool service_sound(const struct service *service, const struct service_vip *vips, struct outcome *outcome)
 {
-    if (!lists_sound(service, outcome) || !check_sound(&service->check, outcome) || !allows_some(service, vips, outcome)) {
+    if (!validate_list_lengths(service, outcome)) {
+        return false;
+    }
+    if (!validate_list_order(service, outcome)) {
+        return false;
+    }
+    if (!validate_backend_check(&service->check, outcome)) {
+        return false;
+    }
+    if (!validate_allowed_networks(service, vips, outcome)) {
         return false;
     }
     for (int i = 0; i < service->n_backends; i++) {
-        if (!backend_sound(service, i, vips, outcome)) {
+        if (!validate_backend(service, i, vips, outcome)) {
             return false;
         }
     }
     FOR_FIRST(vip, vips, service->n_vips) {
-        bool has_backend = false;
-
-        if (addr_zone(&vip->addr) != 0) {
-            return say(outcome, "VIP ", vip->name, " is link-local, so its packets cannot be forwarded to backends");
-        }
-        FOR_FIRST(backend, service->backends, service->n_backends) {
-            has_backend |= backend->at.addr.family == vip->addr.family;
-        }
-        if (!has_backend) {
-            return say(outcome, "VIP ", vip->name,
-                vip->addr.family == 6 ? " has an IPv6 address, and no backend has one: they are not translated"
-                                         : " has an IPv4 address, and no backend has one: they are not translated");
+        if (!validate_service_vip(service, vip, outcome)) {
+            return false;
         }
     }
     return true;
 }
 
-uint16_t service_clash(const struct service *a, const struct service *b, int *ret_vip)
+static bool service_has_port(const struct service *service, uint16_t wanted)
 {
-    for (int i = 0; i < a->n_vips && a->protocol == b->protocol; i++) {
-        FOR_FIRST(vip, b->vips, b->n_vips) {
-            for (int n = 0; a->vips[i] == *vip && n < a->n_ports; n++) {
-                FOR_FIRST(port, b->ports, b->n_ports) {
-                    if (a->ports[n] == *port) {
-                        *ret_vip = i;
-                        return a->ports[n];
-                    }
-                }
-            }
+    FOR_FIRST(port, service->ports, service->n_ports) {
+        if (*port == wanted) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool service_has_vip(const struct service *service, uint16_t vip_slot)
+{
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        if (*vip == vip_slot) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the first port of service `a` that service `b` also has, or 0 if there is none. */
+static uint16_t find_common_port(const struct service *a, const struct service *b)
+{
+    FOR_FIRST(port, a->ports, a->n_ports) {
+        if (service_has_port(b, *port)) {
+            return *port;
         }
     }
     return 0;
 }
 
-static bool has_port(const struct service *service, uint16_t port)
+uint16_t service_clash(const struct service *a, const struct service *b, int *ret_vip)
 {
-    bool has = false;
-
-    for (int i = 0; i < service->n_ports; i++) {
-        has |= service->ports[i] == port;
+    if (a->protocol != b->protocol) {
+        return 0;
     }
-    return has;
+    for (int i = 0; i < a->n_vips; i++) {
+        if (!service_has_vip(b, a->vips[i])) {
+            continue;
+        }
+        uint16_t port = find_common_port(a, b);
+        if (port != 0) {
+            *ret_vip = i;
+        }
+        return port;
+    }
+    return 0;
 }
 
-const struct backend *service_leads_to(const struct service *a, const struct service *b, const struct addr *vip)
+/* Returns whether service `a` sends traffic to `backend` on a port that service `b` has. */
+static bool forwards_to_service_port(const struct service *a, const struct backend *backend,
+                                     const struct service *b)
 {
-    for (int i = 0; i < a->n_backends && a->protocol == b->protocol; i++) {
-        const struct backend *backend = &a->backends[i];
-        bool asked = backend->at.port != 0 && has_port(b, backend->at.port);
+    if (backend->at.port != 0) {
+        return service_has_port(b, backend->at.port);
+    }
+    return find_common_port(a, b) != 0;
+}
 
-        for (int k = 0; k < a->n_ports && backend->at.port == 0; k++) {
-            asked |= has_port(b, a->ports[k]);
-        }
-        if (asked && addr_equal(&backend->at.addr, vip)) {
+const struct backend *service_leads_to(const struct service *a, const struct service *b,
+                                       const struct addr *vip)
+{
+    if (a->protocol != b->protocol) {
+        return NULL;
+    }
+    FOR_FIRST(backend, a->backends, a->n_backends) {
+        if (addr_equal(&backend->at.addr, vip) && forwards_to_service_port(a, backend, b)) {
             return backend;
         }
     }
@@ -180,6 +320,8 @@ const struct backend *service_leads_to(const struct service *a, const struct ser
 
 void service_say_clash(struct outcome *outcome, const struct service *other, uint16_t port, const char *vip)
 {
-    detail_say(outcome, OUTCOME_CONFLICT, "port %ju%s%s is used by service %s",
-               (uintmax_t)port, other->protocol == SERVICE_UDP ? "/udp of VIP " : "/tcp of VIP ", vip, other->name);
+    const char *protocol = other->protocol == SERVICE_UDP ? "udp" : "tcp";
+
+    detail_say(outcome, OUTCOME_CONFLICT, "port %u/%s of VIP %s is used by service %s", port, protocol, vip,
+               other->name);
 }

@@ -1,28 +1,32 @@
 #ifndef VIPD_TABLE_SERVICE_JUDGE_H
 #define VIPD_TABLE_SERVICE_JUDGE_H
 
-/* Whether a service may be: by itself and its VIPs, and beside others. Both the table and a document ask. */
+/* This module validates a service, both by itself and against other services. It is used for commands as
+ * well as for documents. */
 
 #include "table/table.h"
 
-/* A VIP that a service is for. */
+/* The name and address of one of a service's VIPs. */
 struct service_vip
 {
     const char *name;
     struct addr addr;
 };
 
-/* Whether the service can be as it is. vips: those of service->vips, in their order. False: the outcome says why. */
+/* Validates a service. `vips` describes the VIPs of service->vips, in the same order. Returns false, and
+ * sets the error in `outcome`, if the service is invalid. */
 bool service_sound(const struct service *service, const struct service_vip *vips, struct outcome *outcome);
 
-/* The port that both want of one VIP, which is *ret_vip, by its place in a->vips; 0: none. */
+/* Returns a port that both services use with the same VIP and protocol, or 0 if there is none. On a
+ * conflict, sets *ret_vip to the index of that VIP in a->vips. */
 uint16_t service_clash(const struct service *a, const struct service *b, int *ret_vip);
 
-/* The backend of a that is a port of b, one of whose VIPs has that address; NULL: there is none. Packets would go on to where b is served from,
- * and, if b leads back, round and round. */
-const struct backend *service_leads_to(const struct service *a, const struct service *b, const struct addr *vip);
+/* Returns a backend of service `a` that is really a port of service `b` on the address `vip`, or NULL if
+ * there is none. Such a backend would chain the services, and packets would loop if `b` led back to `a`. */
+const struct backend *service_leads_to(const struct service *a, const struct service *b,
+                                       const struct addr *vip);
 
-/* "port 443/tcp of VIP web is used by service shop" */
+/* Sets `outcome` to a conflict, with a message such as "port 443/tcp of VIP web is used by service shop". */
 void service_say_clash(struct outcome *outcome, const struct service *other, uint16_t port, const char *vip);
 
 #endif

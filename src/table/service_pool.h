@@ -1,27 +1,34 @@
 #ifndef VIPD_TABLE_SERVICE_POOL_H
 #define VIPD_TABLE_SERVICE_POOL_H
 
-/* Parts of a service's backends. Clients of one address family have no use for backends of the other one: which are used, which keep their
- * flows and whether all have failed is found for each family by itself. */
+/* These functions select subsets of a service's backends. Clients can use only backends of their own
+ * address family, so each family is evaluated separately. */
 
 #include "table/service.h"
 
-/* Behind its n_backends a service has those that were taken out of it, as far as there is room: draining, of weight 0. Their flows go on until
- * they end, on whatever node; they get nothing new, and users do not see them as backends. How many there are with them. */
+/* Returns the number of entries in service->backends, including removed backends.
+ *
+ * Removed backends follow the n_backends configured ones, as far as the array has space. They are draining
+ * and have weight 0. Their flows continue on any node until they end, but they get no new flows, and users
+ * do not see them. */
 int service_n_known(const struct service *service);
 
-/* The backends of one address family, by their places. */
+/* Returns the bitmap of the backends that have the IP version `family`. Bit i stands for backends[i]. */
 uint32_t service_of_family(const struct service *service, unsigned family);
 
-/* Whether that family has backends that are not draining, and all of them fail. */
+/* Returns whether the address family has backends that are not draining, and all of those fail their
+ * checks. */
 bool service_all_failed(const struct service *service, const struct service_health *health, unsigned family);
 
 struct table;
 
-/* Services that look at the client's address alone send it to the same server if they have the same ones, whatever the ports: they choose as the oldest of
- * them does, by its seed and places. That one, or the service itself. */
+/* Returns the service whose seed and backend positions `service` uses for hashing.
+ *
+ * Sticky services with the same backend addresses send a client to the same server, whatever their ports.
+ * They all hash like the oldest of them. For any other service, the result is `service` itself. */
 const struct service *service_chooser(const struct table *table, const struct service *service);
-/* Of a backend of a service that chooses like this one. */
+
+/* Returns the position for hashing of a backend, given the result of service_chooser() for its service. */
 uint8_t service_place(const struct service *chooser, const struct backend *backend);
 
 #endif

@@ -1,3 +1,7 @@
+/* This file has the table of a service's attributes, and parses their values. Each static function named
+ * add_*(), set_*() or store_*() returns NULL on success, or an error in the form that service_read()
+ * returns. */
+
 #include "table/service_text.h"
 
 #include <strings.h>
@@ -5,10 +9,21 @@
 #include "base/duration.h"
 #include "table/target.h"
 
+#define DECIMAL_DIGITS "0123456789"
+#define NUMBER_DIGITS_MAX 9 /* Every number with this many digits fits into 32 bits. */
+#define LIST_ITEM_SIZE 80
+#define UDP_SUFFIX "/udp"
+#define UDP_SUFFIX_LEN (sizeof UDP_SUFFIX - 1)
+
+/* If the last group of an IPv6 address is below LIKELY_PORT_MIN, it is more likely a host number or a part of
+ * an IPv4 address than a port. */
+#define LIKELY_PORT_MIN 256
+
 #define FIELD(member) offsetof(struct service, member), sizeof(((struct service *)0)->member)
 
 #define LIST(n) .n_offset = offsetof(struct service, n)
 
+/* clang-format off */
 const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_VIPS] = {"vips", .type = ATTRIBUTE_SERVICE_VIPS, LIST(n_vips), .expected = "a list of VIPs, like [web]"},
     [SERVICE_PORTS] = {"ports", .type = ATTRIBUTE_SERVICE_LIST, LIST(n_ports), .expected = "ports, like 443, 53/udp, 25,587 or 8000-8003"},
@@ -35,12 +50,16 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_RISE] = {"rise", 0, ATTRIBUTE_SERVICE_NUMBER, FIELD(check.rise), .min = 1, .max = TARGET_COUNT_MAX, .standard = 2,
                       .expected = "a number from 1 to 100"},
 };
+/* clang-format on */
 
 int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b)
 {
     int order = addr_compare(&a->addr, &b->addr);
 
-    return order != 0 ? order : (int)a->port - (int)b->port;
+    if (order != 0) {
+        return order;
+    }
+    return (int)a->port - (int)b->port;
 }
 
 void service_default(struct service *service)
@@ -51,315 +70,507 @@ void service_default(struct service *service)
     }
 }
 
-/* "123" with `unit` behind it; false: something else, or too large for 32 bits. */
-static bool number(const char *text, const char *unit, uint64_t *ret)
+/* Parses the decimal number at the start of `text`. Returns the rest of the string, or NULL if there is no
+ * number or it has too many digits. */
+static const char *parse_leading_number(const char *text, uint64_t *ret)
 {
-    size_t digits = strspn(text, "0123456789");
-    if (digits == 0 || digits > 9 || !streq(text + digits, unit)) {
-        return false;
+    size_t n_digits = strspn(text, DECIMAL_DIGITS);
+
+    if (n_digits == 0) {
+        return NULL;
+    }
+    if (n_digits > NUMBER_DIGITS_MAX) {
+        return NULL;
     }
     *ret = strtoul(text, NULL, 10);
-    return true;
+    return text + n_digits;
 }
 
-static bool time_of(const char *text, uint64_t *ret_ms)
+/* Parses a string that consists only of a decimal number. Returns whether it is valid. */
+static bool parse_decimal_number(const char *text, uint64_t *ret)
 {
-    bool seconds = number(text, "", ret_ms);
+    const char *rest = parse_leading_number(text, ret);
 
-    *ret_ms *= seconds ? 1000 : 1;
-    return seconds || duration_read(text, ret_ms);
+    return rest != NULL && *rest == '\0';
 }
 
-/* ------------------------------------------------------------------ lists */
-
-/* Room for an item of `size` bytes before those[at] of n. */
-static void *open_gap(void *those, unsigned at, unsigned n, size_t size)
+/* Parses a duration, which is in seconds if it has no unit. Returns whether it is valid. */
+static bool parse_duration_ms(const char *text, uint64_t *ret_ms)
 {
-    char *gap = (char *)those + at * size;
+    uint64_t seconds = 0;
 
-    memmove(gap + size, gap, (n - at) * size);
-    memset(gap, 0, size);
-    return gap;
-}
-
-static const char *add_port(struct service *service, uint64_t port)
-{
-    unsigned at = 0;
-
-    while (at < service->n_ports && service->ports[at] < port) {
-        at++;
+    if (parse_decimal_number(text, &seconds)) {
+        *ret_ms = seconds * 1000;
+        return true;
     }
-    if (at < service->n_ports && service->ports[at] == port) {
+    return duration_read(text, ret_ms);
+}
+
+static const char *add_port(struct service *service, uint16_t port)
+{
+    unsigned index = 0;
+
+    while (index < service->n_ports && service->ports[index] < port) {
+        index++;
+    }
+    if (index < service->n_ports && service->ports[index] == port) {
         return "is given twice";
     }
     if (service->n_ports == SERVICE_PORTS_MAX) {
         return "is one too many: a service has at most 16 ports";
     }
-    *(uint16_t *)open_gap(service->ports, at, service->n_ports, sizeof service->ports[0]) = (uint16_t)port;
+    uint16_t *entry = &service->ports[index];
+    memmove(entry + 1, entry, (service->n_ports - index) * sizeof *entry);
+    *entry = port;
     service->n_ports++;
     return NULL;
 }
 
-/* "443", "53/udp", "8000-8003". */
-static const char *add_ports(struct service *service, const char *text)
+struct service_port_range
 {
-    const char *behind = text + strspn(text, "0123456789"), *protocol = behind;
-    uint64_t first = 0, last = 0;
-    bool good = number(text, behind, &first);
+    uint16_t first, last;
+    enum service_protocol protocol;
+};
 
-    if (*behind == '-') {
-        protocol = behind + 1 + strspn(behind + 1, "0123456789");
-        good = good && number(behind + 1, protocol, &last);
-    } else {
-        last = first;
+/* Parses a port or range with an optional protocol, such as "443", "53/udp" or "8000-8003". Returns whether
+ * it is valid. */
+static bool parse_service_port_range(const char *text, struct service_port_range *ret)
+{
+    uint64_t first = 0;
+    const char *rest = parse_leading_number(text, &first);
+
+    if (rest == NULL) {
+        return false;
     }
-    bool udp = strcasecmp(protocol, "/udp") == 0;
-    if (!good || first < 1 || last < first || last > 65535 || (!udp && *protocol != '\0' && strcasecmp(protocol, "/tcp") != 0)) {
+    uint64_t last = first;
+    if (*rest == '-') {
+        rest = parse_leading_number(rest + 1, &last);
+        if (rest == NULL) {
+            return false;
+        }
+    }
+    if (first < 1) {
+        return false;
+    }
+    if (last < first) {
+        return false;
+    }
+    if (last > UINT16_MAX) {
+        return false;
+    }
+    bool is_udp = strcasecmp(rest, UDP_SUFFIX) == 0;
+    bool is_tcp = *rest == '\0' || strcasecmp(rest, "/tcp") == 0;
+    if (!is_udp && !is_tcp) {
+        return false;
+    }
+    ret->first = (uint16_t)first;
+    ret->last = (uint16_t)last;
+    ret->protocol = is_udp ? SERVICE_UDP : SERVICE_TCP;
+    return true;
+}
+
+static const char *add_port_range(struct service *service, const char *text)
+{
+    struct service_port_range range;
+
+    if (!parse_service_port_range(text, &range)) {
         return "is no port: expected 1 to 65535, or a range like 8000-8003, with /udp behind it for UDP";
     }
-    if (service->n_ports > 0 && service->protocol != (udp ? SERVICE_UDP : SERVICE_TCP)) {
+    if (service->n_ports > 0 && service->protocol != range.protocol) {
         return "is of another protocol than the port before it: make a service of each";
     }
-    service->protocol = udp ? SERVICE_UDP : SERVICE_TCP;
-    const char *wrong = NULL;
-    for (; wrong == NULL && first <= last; first++) {
-        wrong = add_port(service, first);
+    service->protocol = range.protocol;
+    for (unsigned port = range.first; port <= range.last; port++) {
+        const char *err = add_port(service, (uint16_t)port);
+
+        if (err != NULL) {
+            return err;
+        }
     }
-    return wrong;
+    return NULL;
 }
 
 bool service_endpoint(const char *text, struct endpoint *ret)
 {
     char host[ADDR_TEXT_MAX + 2];
     size_t len = strlen(text);
-    struct endpoint at = {0};
+    struct endpoint endpoint = {0};
 
-    if (endpoint_parse(text, &at) == 0) {
-        *ret = at;
+    if (endpoint_parse(text, &endpoint) == 0) {
+        *ret = endpoint;
         return true;
     }
-    bool bracket = len >= 2 && text[0] == '[' && text[len - 1] == ']';
-
-    if (!text_fill(host, sizeof host, text + bracket, len - 2u * bracket) || addr_parse(host, &at.addr) != 0) {
+    if (len >= 2 && text[0] == '[' && text[len - 1] == ']') {
+        text++;
+        len -= 2;
+    }
+    if (!text_fill(host, sizeof host, text, len)) {
         return false;
     }
-    *ret = at;
+    if (addr_parse(host, &endpoint.addr) != 0) {
+        return false;
+    }
+    *ret = endpoint;
     return true;
 }
 
 const char *service_endpoint_text(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX])
 {
-    return at->port != 0 ? endpoint_format(at, ret) : addr_format(&at->addr, ret);
+    if (at->port == 0) {
+        return addr_format(&at->addr, ret);
+    }
+    return endpoint_format(at, ret);
 }
 
-/* "10.0.0.11:8443", and "10.0.0.11:8443=50" with a weight. */
+static bool parse_backend_weight(const char *text, uint64_t *ret)
+{
+    if (!parse_decimal_number(text, ret)) {
+        return false;
+    }
+    return *ret >= 1 && *ret <= BACKEND_WEIGHT_MAX;
+}
+
+/* Adds a backend with an optional weight, such as "10.0.0.11:8443" or "10.0.0.11:8443=50". */
 static const char *add_backend(struct service *service, const char *text)
 {
     char host[ENDPOINT_TEXT_MAX + 1];
     size_t len = strcspn(text, "=");
     struct endpoint at;
     uint64_t weight = BACKEND_WEIGHT_DEFAULT;
-    unsigned place = 0;
+    unsigned index = 0;
 
     if (!text_fill(host, sizeof host, text, len)) {
         return "is no backend: expected ADDRESS or ADDRESS:PORT";
     }
     if (!service_endpoint(host, &at)) {
-        return "is no backend: expected ADDRESS or ADDRESS:PORT, like 10.0.0.11:8443 or [2001:db8::11]:8443; names are not looked up";
+        return "is no backend: expected ADDRESS or ADDRESS:PORT, like 10.0.0.11:8443 or [2001:db8::11]:8443; "
+               "names are not looked up";
     }
-    if (text[len] == '=' && (!number(text + len + 1, "", &weight) || weight < 1 || weight > BACKEND_WEIGHT_MAX)) {
+    if (text[len] == '=' && !parse_backend_weight(text + len + 1, &weight)) {
         return "has no weight from 1 to 1000; vipctl service drain takes it out of use";
     }
-    while (place < service->n_backends && service_compare_endpoints(&service->backends[place].at, &at) < 0) {
-        place++;
+    while (index < service->n_backends && service_compare_endpoints(&service->backends[index].at, &at) < 0) {
+        index++;
     }
-    if (place < service->n_backends && service_compare_endpoints(&service->backends[place].at, &at) == 0) {
+    if (index < service->n_backends && service_compare_endpoints(&service->backends[index].at, &at) == 0) {
         return "is given twice";
     }
     if (service->n_backends == BACKENDS_MAX) {
         return "is one too many: a service has at most 32 backends";
     }
-    struct backend *backend = open_gap(service->backends, place, service->n_backends, sizeof *backend);
+    struct backend *backend = &service->backends[index];
+    memmove(backend + 1, backend, (service->n_backends - index) * sizeof *backend);
+    memset(backend, 0, sizeof *backend);
     backend->at = at;
     backend->weight = (uint16_t)weight;
     service->n_backends++;
     return NULL;
 }
 
-static const char *add_allowed(struct service *service, const char *text)
+static int compare_networks(const struct prefix *a, const struct prefix *b)
+{
+    int order = addr_compare(&a->addr, &b->addr);
+
+    if (order != 0) {
+        return order;
+    }
+    return (int)a->len - (int)b->len;
+}
+
+static const char *add_allowed_network(struct service *service, const char *text)
 {
     struct prefix prefix;
-    unsigned at = 0;
-    int order = 1;
+    unsigned index = 0;
 
     if (prefix_parse(text, &prefix, NULL) != 0) {
         return "is no network: expected ADDRESS/LENGTH, like 10.0.0.0/8";
     }
     prefix = prefix_network(prefix);
-    for (; at < service->n_allow; at++) {
-        order = addr_compare(&service->allow[at].addr, &prefix.addr);
-        order = order != 0 ? order : (int)service->allow[at].len - (int)prefix.len;
-        if (order >= 0) {
-            break;
-        }
+    while (index < service->n_allow && compare_networks(&service->allow[index], &prefix) < 0) {
+        index++;
     }
-    if (at < service->n_allow && order == 0) {
+    if (index < service->n_allow && compare_networks(&service->allow[index], &prefix) == 0) {
         return "is given twice";
     }
     if (service->n_allow == SERVICE_ALLOW_MAX) {
         return "is one too many: a service allows at most 16 networks";
     }
-    *(struct prefix *)open_gap(service->allow, at, service->n_allow, sizeof prefix) = prefix;
+    struct prefix *entry = &service->allow[index];
+    memmove(entry + 1, entry, (service->n_allow - index) * sizeof *entry);
+    *entry = prefix;
     service->n_allow++;
     return NULL;
 }
 
-static const char *add_item(struct service *service, int attribute, const char *text)
-{
-    return attribute == SERVICE_PORTS ? add_ports(service, text)
-           : attribute == SERVICE_TO  ? add_backend(service, text)
-                                      : add_allowed(service, text);
-}
-
 void service_empty(struct service *service, int attribute)
 {
-    if (attribute == SERVICE_PORTS) {
+    switch ((enum service_attribute_index)attribute) {
+    case SERVICE_PORTS:
         memset(service->ports, 0, sizeof service->ports);
         service->n_ports = 0;
-    } else if (attribute == SERVICE_TO) {
+        break;
+    case SERVICE_TO:
         memset(service->backends, 0, sizeof service->backends);
         service->n_backends = 0;
-    } else if (attribute == SERVICE_ALLOW) {
+        break;
+    case SERVICE_ALLOW:
         memset(service->allow, 0, sizeof service->allow);
         service->n_allow = 0;
+        break;
+    case SERVICE_VIPS:
+    case SERVICE_MODE:
+    case SERVICE_STICKY:
+    case SERVICE_ON_FAIL:
+    case SERVICE_CHECK:
+    case SERVICE_HTTP:
+    case SERVICE_CONNECT:
+    case SERVICE_EXEC:
+    case SERVICE_ASKED_PORT:
+    case SERVICE_EVERY:
+    case SERVICE_TIMEOUT:
+    case SERVICE_FALL:
+    case SERVICE_RISE:
+    case SERVICE_ATTRIBUTES_N:
+        break;
     }
 }
 
-#define ITEM_SIZE 80
-
-static const char *read_list(struct service *service, int attribute, const char *text, const char **ret_wrong)
+static bool ends_with_udp_suffix(const char *text)
 {
-    char item[ITEM_SIZE];
+    size_t len = strlen(text);
 
-    /* "25,587/udp": what stands behind the last one is said of all */
-    bool udp = attribute == SERVICE_PORTS && strlen(text) > 4 && strcasecmp(text + strlen(text) - 4, "/udp") == 0;
-    if (attribute == SERVICE_ALLOW && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0) && service->n_allow == 0) {
-        return NULL; /* no network is every client */
-    }
+    return len > UDP_SUFFIX_LEN && strcasecmp(text + len - UDP_SUFFIX_LEN, UDP_SUFFIX) == 0;
+}
+
+/* Splits a list at its commas, and calls add_item() for each item. On an error, *ret_invalid_item points to
+ * the item that caused it. */
+static const char *add_list_items(struct service *service, int attribute,
+                                  const char *(*add_item)(struct service *, const char *), const char *text,
+                                  const char **ret_invalid_item)
+{
+    char item[LIST_ITEM_SIZE];
+    /* In a list like "25,587/udp", the protocol of the last port applies to all ports. */
+    bool all_are_udp = attribute == SERVICE_PORTS && ends_with_udp_suffix(text);
+
     for (;;) {
-        text += strspn(text, " "); /* "10.0.0.11, 10.0.0.12" */
+        text += strspn(text, " ");
         size_t len = strcspn(text, ",");
 
-        *ret_wrong = text;
-        if (!text_fill(item, sizeof item - 4, text, len)) {
+        *ret_invalid_item = text;
+        if (!text_fill(item, sizeof item - UDP_SUFFIX_LEN, text, len)) {
             return SERVICE_ATTRIBUTES[attribute].expected;
         }
-        if (udp && strchr(item, '/') == NULL) {
-            memcpy(item + len, "/udp", 5);
+        if (all_are_udp && strchr(item, '/') == NULL) {
+            memcpy(item + len, UDP_SUFFIX, sizeof UDP_SUFFIX);
         }
-        const char *wrong = add_item(service, attribute, item);
-        if (wrong != NULL || text[len] == '\0') {
-            return wrong;
+        const char *err = add_item(service, item);
+        if (err != NULL) {
+            return err;
+        }
+        if (text[len] == '\0') {
+            return NULL;
         }
         text += len + 1;
     }
 }
 
-/* ------------------------------------------------------------------ one text */
-
-static const char *read_check(struct service *service, int attribute, const char *text)
+static const char *add_allowed_networks(struct service *service, const char *text,
+                                        const char **ret_invalid_item)
 {
-    struct service_check *check = &service->check;
-    size_t len = strlen(text);
+    /* The words "all" and "none" both stand for the empty list, which allows every client. */
+    if (service->n_allow == 0 && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0)) {
+        return NULL;
+    }
+    return add_list_items(service, SERVICE_ALLOW, add_allowed_network, text, ret_invalid_item);
+}
 
-    if (attribute == SERVICE_HTTP && (text[0] != '/' || len >= sizeof check->target || text[strcspn(text, " \t\r\n\"")] != '\0')) {
-        return "is no path: expected one like /healthz, of at most 127 bytes";
+static bool is_valid_http_path(const char *text)
+{
+    if (strlen(text) >= SERVICE_TARGET_SIZE) {
+        return false;
     }
-    if (attribute == SERVICE_EXEC && (len >= sizeof check->target || !target_is_program(text))) {
-        return "is no program's name: expected one in the nodes' checks-dir, without a path";
+    return text[0] == '/' && strpbrk(text, " \t\r\n\"") == NULL;
+}
+
+/* Sets the kind of the backends' health check, and its HTTP path or program name from `text`. */
+static const char *set_backend_check(struct service_check *check, enum service_check_kind kind,
+                                     const char *text)
+{
+    _Static_assert(NAME_SIZE <= SERVICE_TARGET_SIZE, "a valid program name fits");
+    const char *target = "";
+
+    switch (kind) {
+    case SERVICE_CHECK_PORT:
+        break; /* This is the default kind, which no attribute selects. */
+    case SERVICE_CHECK_TCP:
+        if (!streq(text, "true") && text[0] != '\0') {
+            return "is not expected here: tcp asks the backend's port; 'port' asks another one";
+        }
+        break;
+    case SERVICE_CHECK_HTTP:
+        if (!is_valid_http_path(text)) {
+            return "is no path: expected one like /healthz, of at most 127 bytes";
+        }
+        target = text;
+        break;
+    case SERVICE_CHECK_EXEC:
+        if (!target_is_program(text)) {
+            return "is no program's name: expected one in the nodes' checks-dir, without a path";
+        }
+        target = text;
+        break;
     }
-    if (attribute == SERVICE_CONNECT && !streq(text, "true") && text[0] != '\0') {
-        return "is not expected here: tcp asks the backend's port; 'port' asks another one";
-    }
-    memset(check->target, 0, sizeof check->target);
-    check->kind = attribute == SERVICE_HTTP ? SERVICE_CHECK_HTTP : attribute == SERVICE_EXEC ? SERVICE_CHECK_EXEC : SERVICE_CHECK_TCP;
-    if (check->kind != SERVICE_CHECK_TCP) {
-        memcpy(check->target, text, len);
-    }
+    check->kind = kind;
+    text_fill(check->target, sizeof check->target, target, strlen(target));
     return NULL;
+}
+
+/* Stores a number in the attribute's field, if the number is within the attribute's range. */
+static const char *store_number_in_range(struct service *service, const struct attribute *row,
+                                         uint64_t number)
+{
+    if (number < row->min || number > row->max) {
+        return row->expected;
+    }
+    attribute_put(row, service, number);
+    return NULL;
+}
+
+static const char *set_keyword_attribute(struct service *service, const struct attribute *row,
+                                         const char *text)
+{
+    for (size_t i = 0; i < LENGTH(row->words); i++) {
+        if (strcasecmp(text, row->words[i]) == 0) {
+            return store_number_in_range(service, row, i);
+        }
+    }
+    return row->expected;
+}
+
+static const char *set_duration_attribute(struct service *service, const struct attribute *row,
+                                          const char *text)
+{
+    uint64_t ms = 0;
+
+    if (!parse_duration_ms(text, &ms)) {
+        return row->expected;
+    }
+    return store_number_in_range(service, row, ms);
+}
+
+static const char *set_number_attribute(struct service *service, const struct attribute *row,
+                                        const char *text)
+{
+    uint64_t number = 0;
+
+    if (!parse_decimal_number(text, &number)) {
+        return row->expected;
+    }
+    return store_number_in_range(service, row, number);
 }
 
 const char *service_read(struct service *service, int attribute, const char *text)
 {
-    const char *wrong;
+    const char *invalid_item = NULL;
 
-    return service_read_item(service, attribute, text, &wrong);
+    return service_read_item(service, attribute, text, &invalid_item);
 }
 
-const char *service_read_item(struct service *service, int attribute, const char *text, const char **ret_wrong)
+const char *service_read_item(struct service *service, int attribute, const char *text,
+                              const char **ret_invalid_item)
 {
-    const struct attribute *at = &SERVICE_ATTRIBUTES[attribute];
-    uint64_t n = 0;
-    bool ok = false;
+    const struct attribute *row = &SERVICE_ATTRIBUTES[attribute];
 
-    *ret_wrong = text;
-    if (at->type == ATTRIBUTE_SERVICE_LIST || at->type == ATTRIBUTE_SERVICE_BACKENDS) {
-        return read_list(service, attribute, text, ret_wrong);
+    *ret_invalid_item = text;
+    switch ((enum service_attribute_index)attribute) {
+    case SERVICE_PORTS:
+        return add_list_items(service, attribute, add_port_range, text, ret_invalid_item);
+    case SERVICE_TO:
+        return add_list_items(service, attribute, add_backend, text, ret_invalid_item);
+    case SERVICE_ALLOW:
+        return add_allowed_networks(service, text, ret_invalid_item);
+    case SERVICE_HTTP:
+        return set_backend_check(&service->check, SERVICE_CHECK_HTTP, text);
+    case SERVICE_CONNECT:
+        return set_backend_check(&service->check, SERVICE_CHECK_TCP, text);
+    case SERVICE_EXEC:
+        return set_backend_check(&service->check, SERVICE_CHECK_EXEC, text);
+    case SERVICE_MODE:
+    case SERVICE_STICKY:
+    case SERVICE_ON_FAIL:
+        return set_keyword_attribute(service, row, text);
+    case SERVICE_EVERY:
+    case SERVICE_TIMEOUT:
+        return set_duration_attribute(service, row, text);
+    case SERVICE_ASKED_PORT:
+    case SERVICE_FALL:
+    case SERVICE_RISE:
+    case SERVICE_VIPS: /* This row and the next have no field, so a number that is accepted has no effect. */
+    case SERVICE_CHECK:
+        return set_number_attribute(service, row, text);
+    case SERVICE_ATTRIBUTES_N:
+        break;
     }
-    if (at->type == ATTRIBUTE_SERVICE_PROBE) {
-        return read_check(service, attribute, text);
-    }
-    if (at->type == ATTRIBUTE_SERVICE_WORD) {
-        for (; n < 2 && !ok; n += !ok) {
-            ok = strcasecmp(text, at->words[n]) == 0;
-        }
-    } else {
-        ok = at->type == ATTRIBUTE_SERVICE_TIME ? time_of(text, &n) : number(text, "", &n);
-    }
-    if (!ok || n < at->min || n > at->max) {
-        return at->expected;
-    }
-    attribute_put(at, service, n);
-    return NULL;
+    abort(); /* The caller has passed a number that is not an attribute. */
 }
 
 void service_settle(struct service *service, bool every_given, bool timeout_given)
 {
     struct service_check *check = &service->check;
 
-    if (check->kind == SERVICE_CHECK_EXEC && !every_given && check->every_ms < target_least_ms(CHECK_EXEC)) {
-        check->every_ms = target_least_ms(CHECK_EXEC);
+    switch (check->kind) {
+    case SERVICE_CHECK_EXEC:
+        if (!every_given && check->every_ms < target_least_ms(CHECK_EXEC)) {
+            check->every_ms = target_least_ms(CHECK_EXEC);
+        }
+        break;
+    case SERVICE_CHECK_PORT:
+    case SERVICE_CHECK_TCP:
+    case SERVICE_CHECK_HTTP:
+        break;
     }
     if (!timeout_given && check->timeout_ms > check->every_ms) {
         check->timeout_ms = check->every_ms;
     }
 }
 
-/* ------------------------------------------------------------------ backends */
-
 uint16_t service_port_of(const struct service *service, const struct backend *backend)
 {
     return backend->at.port != 0 ? backend->at.port : service->ports[0];
 }
 
-#define PORT_LIKELY 256 /* below, it is more likely a part of an IPv4 address, or a host's number */
-
-bool service_hides_port(const struct service *service, const struct backend *backend, struct endpoint *ret_meant)
+bool service_hides_port(const struct service *service, const struct backend *backend,
+                        struct endpoint *ret_meant)
 {
     char text[ADDR_TEXT_MAX];
-    char *colon = strrchr(addr_format(&backend->at.addr, text), ':');
-    uint64_t port = 0;
-    bool served = false;
+    uint64_t last_group = 0;
 
-    if (backend->at.port != 0 || colon == NULL || !number(colon + 1, "", &port) || port == 0) {
+    if (backend->at.port != 0) {
         return false;
     }
-    for (int i = 0; i < service->n_ports; i++) {
-        served |= service->ports[i] == port;
+    addr_format(&backend->at.addr, text);
+    char *last_colon = strrchr(text, ':');
+    if (last_colon == NULL) {
+        return false;
     }
-    *colon = '\0';
-    ret_meant->port = (uint16_t)port;
-    return (served || port >= PORT_LIKELY) && addr_parse(text, &ret_meant->addr) == 0;
+    if (!parse_decimal_number(last_colon + 1, &last_group)) {
+        return false;
+    }
+    if (last_group == 0) {
+        return false;
+    }
+    bool looks_like_port = last_group >= LIKELY_PORT_MIN;
+    FOR_FIRST(port, service->ports, service->n_ports) {
+        if (*port == last_group) {
+            looks_like_port = true;
+        }
+    }
+    if (!looks_like_port) {
+        return false;
+    }
+    *last_colon = '\0';
+    ret_meant->port = (uint16_t)last_group;
+    return addr_parse(text, &ret_meant->addr) == 0;
 }
 
 int service_backend(const struct service *service, const struct endpoint *at)
@@ -369,8 +580,12 @@ int service_backend(const struct service *service, const struct endpoint *at)
     for (int i = 0; i < service->n_backends; i++) {
         const struct backend *backend = &service->backends[i];
 
-        if (addr_equal(&backend->at.addr, &at->addr) && (at->port == 0 || service_port_of(service, backend) == at->port)) {
-            found = found == SLOT_NONE ? i : -2;
+        if (addr_equal(&backend->at.addr, &at->addr) &&
+            (at->port == 0 || service_port_of(service, backend) == at->port)) {
+            if (found != SLOT_NONE) {
+                return SERVICE_BACKEND_AMBIGUOUS;
+            }
+            found = i;
         }
     }
     return found;

@@ -1,12 +1,17 @@
 #ifndef VIPD_TABLE_SERVICE_TEXT_H
 #define VIPD_TABLE_SERVICE_TEXT_H
 
-/* What a service says of itself, attribute by attribute, as text: the one table from which documents, requests, rows, comparison and the
- * wire take what there is. Its VIPs are named by other parts of the table, so they are the caller's to read and write; so is its name. */
+/* This module parses, formats and compares the attributes of a service. Documents, requests, responses and
+ * the wire format all use its table of attributes.
+ *
+ * The caller must parse and format the service's name and its VIPs, because the names of VIPs are stored
+ * elsewhere in the replicated table. */
 
 #include "table/attribute.h"
 
-enum
+/* These constants are the indexes of the rows in SERVICE_ATTRIBUTES. The functions of this header take one of
+ * them as their parameter `attribute`. */
+enum service_attribute_index
 {
     SERVICE_VIPS = 0,
     SERVICE_PORTS,
@@ -15,7 +20,8 @@ enum
     SERVICE_STICKY,
     SERVICE_ON_FAIL,
     SERVICE_ALLOW,
-    SERVICE_CHECK, /* of which are those behind it; a request has all in one map */
+    /* The section "check" contains all remaining attributes. A request puts them in the service's own map. */
+    SERVICE_CHECK,
     SERVICE_HTTP,
     SERVICE_CONNECT,
     SERVICE_EXEC,
@@ -28,41 +34,65 @@ enum
 };
 extern const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N];
 
-/* All that is not given. */
+/* Initialises a service with the default value of every attribute. */
 void service_default(struct service *service);
 
-/* Gives the attribute the value that the text has; of a list, adds its items, which commas part, behind those that there are: empty it
- * first where they are to be replaced. NULL, or what is wrong, as a clause about the text: "is no port ...". */
+/* Parses `text` and sets an attribute of the service. The comma-separated items of a list are added to the
+ * existing ones; call service_empty() first to replace them.
+ *
+ * Returns NULL on success. On an error, returns either the attribute's `expected` string or the end of a
+ * sentence about the text, such as "is no port ...". */
 const char *service_read(struct service *service, int attribute, const char *text);
-/* Likewise; of a list, *ret_wrong is the item that is wrong, which ends with a comma or the text. */
-const char *service_read_item(struct service *service, int attribute, const char *text, const char **ret_wrong);
+
+/* Works like service_read(), and also points *ret_invalid_item to the part of `text` that an error refers to.
+ * That part ends at the next comma or at the end of the string. */
+const char *service_read_item(struct service *service, int attribute, const char *text,
+                              const char **ret_invalid_item);
+
+/* Clears the service's list of ports, backends or allowed networks. Does nothing for other attributes. */
 void service_empty(struct service *service, int attribute);
 
-/* After all was read: a run's time that was not given is not longer than from run to run. */
+/* Adjusts the health check's interval and timeout, unless the user gave them, after all attributes have been
+ * parsed. The interval is raised to the minimum for programs, and the timeout is limited to the interval. */
 void service_settle(struct service *service, bool every_given, bool timeout_given);
 
-/* One backend, "10.0.0.11", "10.0.0.11:8443", "[2001:db8::1]:80", "2001:db8::1"; false: it is none. */
+/* Parses a backend's address with an optional port, such as "10.0.0.11", "10.0.0.11:8443", "2001:db8::1" or
+ * "[2001:db8::1]:80". Returns false if the string is invalid. */
 bool service_endpoint(const char *text, struct endpoint *ret);
-/* Its text, without a port where it has none. */
+
+/* Formats a backend's address, and its port unless that is 0. Returns `ret`. */
 const char *service_endpoint_text(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX]);
 #define SERVICE_ENDPOINT_TEXT(at) service_endpoint_text(at, (char[ENDPOINT_TEXT_MAX]){0})
-/* Below, at or above 0: the order in which a service has its backends. */
+
+/* Compares two endpoints in the order in which backends are sorted. Returns a result like that of strcmp().
+ */
 int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b);
-/* The backend of that address and, if one is given, port; SLOT_NONE: there is none; -2: there are several. */
+
+#define SERVICE_BACKEND_AMBIGUOUS (-2)
+
+/* Finds a backend by its address, and by its port unless at->port is 0. Returns the backend's index,
+ * SLOT_NONE if none matches, or SERVICE_BACKEND_AMBIGUOUS if several do. */
 int service_backend(const struct service *service, const struct endpoint *at);
-/* The port at which the backend serves: its own, or the service's first one. */
+
+/* Returns the backend's own port or, if it has none, the first port of the service. */
 uint16_t service_port_of(const struct service *service, const struct backend *backend);
 
-/* Whether somebody who wrote the backend's IPv6 address most likely meant one with a port: fd77::201:80 is one address, and [fd77::201]:80 has port 80. */
-bool service_hides_port(const struct service *service, const struct backend *backend, struct endpoint *ret_meant);
+/* Returns whether the user probably forgot the brackets around a backend's IPv6 address. For example,
+ * fd77::201:80 is just an address, while [fd77::201]:80 has port 80. If so, *ret_meant is the endpoint that
+ * was probably intended. */
+bool service_hides_port(const struct service *service, const struct backend *backend,
+                        struct endpoint *ret_meant);
 
-/* The value as in a document, "" for the default: 443, nat, 2s, [25, 587], {"10.0.0.11:8443": {weight: 50}}. */
 #define SERVICE_VALUE_SIZE 4096
+
+/* Formats an attribute as a YAML value, such as `nat`, `2s`, `[25, 587]` or `{10.0.0.11: {weight: 50}}`.
+ * Writes an empty string if the attribute has its default value. */
 void service_write(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE]);
 
-/* Whether the attribute is the same in both; names aside. */
+/* Returns whether one attribute has the same value in both services. */
 bool service_same(const struct service *a, const struct service *b, int attribute);
-/* ... each of them, and the VIPs. */
+
+/* Returns whether two services have the same attributes and VIPs. Their names are ignored. */
 bool service_equal(const struct service *a, const struct service *b);
 
 #endif

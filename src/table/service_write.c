@@ -1,21 +1,24 @@
-/* A service as text, and two of them compared. */
+/* This file formats the attributes of a service as YAML values, and compares two services. */
 
 #include "base/buffer.h"
 #include "table/service_text.h"
 
-/* ------------------------------------------------------------------ writing */
-
-/* In quotes where YAML would take it for something else. */
-static void write_quoted(struct buffer *to, const char *text)
+/* Writes an endpoint or prefix, in quotes if it contains a character that is special in YAML's flow style. */
+static void write_yaml_address(struct buffer *to, const char *text)
 {
-    buffer_print(to, text[strcspn(text, ":[]")] != '\0' ? "\"%s\"" : "%s", text);
+    if (strpbrk(text, ":[]") != NULL) {
+        buffer_print(to, "\"%s\"", text);
+    } else {
+        buffer_put(to, text);
+    }
 }
 
 static void write_ports(const struct service *service, struct buffer *to)
 {
     buffer_put(to, "[");
     for (int i = 0; i < service->n_ports; i++) {
-        buffer_print(to, "%s%u%s", i > 0 ? ", " : "", service->ports[i], service->protocol == SERVICE_UDP ? "/udp" : "");
+        buffer_print(to, "%s%u%s", i > 0 ? ", " : "", service->ports[i],
+                     service->protocol == SERVICE_UDP ? "/udp" : "");
     }
     buffer_put(to, "]");
 }
@@ -25,83 +28,169 @@ static void write_backends(const struct service *service, struct buffer *to)
     buffer_put(to, "{");
     FOR_FIRST(backend, service->backends, service->n_backends) {
         buffer_put(to, backend > service->backends ? ", " : "");
-        write_quoted(to, SERVICE_ENDPOINT_TEXT(&backend->at));
-        buffer_print(to, backend->weight != BACKEND_WEIGHT_DEFAULT ? ": {weight: %u}" : ": {}", backend->weight);
+        write_yaml_address(to, SERVICE_ENDPOINT_TEXT(&backend->at));
+        if (backend->weight == BACKEND_WEIGHT_DEFAULT) {
+            buffer_put(to, ": {}");
+        } else {
+            buffer_print(to, ": {weight: %u}", backend->weight);
+        }
     }
     buffer_put(to, "}");
 }
 
-static void write_allowed(const struct service *service, struct buffer *to)
+static void write_allowed_networks(const struct service *service, struct buffer *to)
 {
-    for (int i = 0; i < service->n_allow; i++) {
-        buffer_put(to, i > 0 ? ", " : "[");
-        write_quoted(to, PREFIX_TEXT(&service->allow[i]));
+    if (service->n_allow == 0) {
+        return;
     }
-    buffer_put(to, service->n_allow > 0 ? "]" : "");
+    buffer_put(to, "[");
+    for (int i = 0; i < service->n_allow; i++) {
+        buffer_put(to, i > 0 ? ", " : "");
+        write_yaml_address(to, PREFIX_TEXT(&service->allow[i]));
+    }
+    buffer_put(to, "]");
+}
+
+/* Writes the value of `attribute` if that is the attribute which selects the health check's kind. */
+static void write_check_target(const struct service_check *check, int attribute, struct buffer *to)
+{
+    switch (check->kind) {
+    case SERVICE_CHECK_PORT:
+        break; /* This is the default kind, which no attribute selects. */
+    case SERVICE_CHECK_TCP:
+        if (attribute == SERVICE_CONNECT) {
+            buffer_put(to, "true");
+        }
+        break;
+    case SERVICE_CHECK_HTTP:
+        if (attribute == SERVICE_HTTP) {
+            buffer_put(to, check->target);
+        }
+        break;
+    case SERVICE_CHECK_EXEC:
+        if (attribute == SERVICE_EXEC) {
+            buffer_put(to, check->target);
+        }
+        break;
+    }
+}
+
+static void write_duration(struct buffer *to, uint32_t ms)
+{
+    if (ms % 1000 == 0) {
+        buffer_print(to, "%us", ms / 1000);
+    } else {
+        buffer_print(to, "%ums", ms);
+    }
 }
 
 void service_write(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE])
 {
-    static const int PROBES[SERVICE_CHECK_KINDS_N] = {-1, SERVICE_CONNECT, SERVICE_HTTP, SERVICE_EXEC};
-    const struct attribute *at = &SERVICE_ATTRIBUTES[attribute];
+    const struct attribute *row = &SERVICE_ATTRIBUTES[attribute];
     struct buffer to = buffer_of(ret, SERVICE_VALUE_SIZE);
-    uint32_t n = (uint32_t)attribute_number(at, service);
+    uint32_t number = (uint32_t)attribute_number(row, service);
+    bool is_default = number == row->standard;
 
-    if (attribute == SERVICE_PORTS) {
+    switch ((enum service_attribute_index)attribute) {
+    case SERVICE_PORTS:
         write_ports(service, &to);
-    } else if (attribute == SERVICE_TO) {
+        break;
+    case SERVICE_TO:
         write_backends(service, &to);
-    } else if (attribute == SERVICE_ALLOW) {
-        write_allowed(service, &to);
-    } else if (PROBES[service->check.kind] == attribute) {
-        buffer_put(&to, attribute == SERVICE_CONNECT ? "true" : service->check.target);
-    } else if (n != at->standard && at->type == ATTRIBUTE_SERVICE_TIME) {
-        buffer_print(&to, n % 1000 == 0 ? "%us" : "%ums", n % 1000 == 0 ? n / 1000 : n);
-    } else if (n != at->standard) {
-        buffer_put(&to, at->type == ATTRIBUTE_SERVICE_WORD ? at->words[n] : PHRASE("%u", n));
+        break;
+    case SERVICE_ALLOW:
+        write_allowed_networks(service, &to);
+        break;
+    case SERVICE_HTTP:
+    case SERVICE_CONNECT:
+    case SERVICE_EXEC:
+        write_check_target(&service->check, attribute, &to);
+        break;
+    case SERVICE_MODE:
+    case SERVICE_STICKY:
+    case SERVICE_ON_FAIL:
+        if (!is_default) {
+            buffer_put(&to, row->words[number]);
+        }
+        break;
+    case SERVICE_EVERY:
+    case SERVICE_TIMEOUT:
+        if (!is_default) {
+            write_duration(&to, number);
+        }
+        break;
+    case SERVICE_ASKED_PORT:
+    case SERVICE_FALL:
+    case SERVICE_RISE:
+        if (!is_default) {
+            buffer_print(&to, "%u", number);
+        }
+        break;
+    case SERVICE_VIPS:
+    case SERVICE_CHECK:
+    case SERVICE_ATTRIBUTES_N:
+        break; /* The caller writes the names of the VIPs, and the section "check" has no value of its own. */
     }
 }
 
-/* ------------------------------------------------------------------ comparing */
-
-static bool same_backends(const struct service *a, const struct service *b)
+static bool are_backend_lists_equal(const struct service *a, const struct service *b)
 {
-    for (int i = 0; i < a->n_backends && a->n_backends == b->n_backends; i++) {
-        if (!endpoint_equal(&a->backends[i].at, &b->backends[i].at) || a->backends[i].weight != b->backends[i].weight) {
+    if (a->n_backends != b->n_backends) {
+        return false;
+    }
+    for (int i = 0; i < a->n_backends; i++) {
+        if (!endpoint_equal(&a->backends[i].at, &b->backends[i].at) ||
+            a->backends[i].weight != b->backends[i].weight) {
             return false;
         }
     }
-    return a->n_backends == b->n_backends;
+    return true;
 }
 
-static bool same_allowed(const struct service *a, const struct service *b)
+static bool are_allowed_networks_equal(const struct service *a, const struct service *b)
 {
-    for (int i = 0; i < a->n_allow && a->n_allow == b->n_allow; i++) {
+    if (a->n_allow != b->n_allow) {
+        return false;
+    }
+    for (int i = 0; i < a->n_allow; i++) {
         if (!addr_equal(&a->allow[i].addr, &b->allow[i].addr) || a->allow[i].len != b->allow[i].len) {
             return false;
         }
     }
-    return a->n_allow == b->n_allow;
+    return true;
 }
 
 bool service_same(const struct service *a, const struct service *b, int attribute)
 {
-    if (attribute == SERVICE_VIPS) {
+    const struct attribute *row = &SERVICE_ATTRIBUTES[attribute];
+
+    switch ((enum service_attribute_index)attribute) {
+    case SERVICE_VIPS:
         return a->n_vips == b->n_vips && memcmp(a->vips, b->vips, sizeof a->vips) == 0;
-    }
-    if (attribute == SERVICE_PORTS) {
-        return a->protocol == b->protocol && a->n_ports == b->n_ports && memcmp(a->ports, b->ports, sizeof a->ports) == 0;
-    }
-    if (attribute == SERVICE_TO) {
-        return same_backends(a, b);
-    }
-    if (attribute == SERVICE_ALLOW) {
-        return same_allowed(a, b);
-    }
-    if (SERVICE_ATTRIBUTES[attribute].type == ATTRIBUTE_SERVICE_PROBE) {
+    case SERVICE_PORTS:
+        return a->protocol == b->protocol && a->n_ports == b->n_ports &&
+               memcmp(a->ports, b->ports, sizeof a->ports) == 0;
+    case SERVICE_TO:
+        return are_backend_lists_equal(a, b);
+    case SERVICE_ALLOW:
+        return are_allowed_networks_equal(a, b);
+    case SERVICE_HTTP:
+    case SERVICE_CONNECT:
+    case SERVICE_EXEC:
         return a->check.kind == b->check.kind && streq(a->check.target, b->check.target);
+    case SERVICE_MODE:
+    case SERVICE_STICKY:
+    case SERVICE_ON_FAIL:
+    case SERVICE_CHECK:
+    case SERVICE_ASKED_PORT:
+    case SERVICE_EVERY:
+    case SERVICE_TIMEOUT:
+    case SERVICE_FALL:
+    case SERVICE_RISE:
+    case SERVICE_ATTRIBUTES_N:
+        break;
     }
-    return attribute_number(&SERVICE_ATTRIBUTES[attribute], a) == attribute_number(&SERVICE_ATTRIBUTES[attribute], b);
+    return attribute_number(row, a) == attribute_number(row, b);
 }
 
 bool service_equal(const struct service *a, const struct service *b)
