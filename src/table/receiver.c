@@ -160,7 +160,9 @@ void receiver_empty(struct receiver *receiver, int key)
     if (key == RECEIVER_KEY_SEVERITY) {
         receiver->severity = SEVERITY_WARNING;
     } else {
-        memset(text_of(receiver, key, &size), 0, size);
+        char *text = text_of(receiver, key, &size);
+
+        memset(text, 0, size);
     }
 }
 

@@ -1,0 +1,46 @@
+/* These tests cover replacing the attributes of a receiver of notifications that is already configured. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "table/receiver.h"
+
+static void test_reset_list_loses_its_old_items(void **state)
+{
+    static const int LISTS[] = {RECEIVER_KEY_MAIL, RECEIVER_KEY_VIPS, RECEIVER_KEY_GROUPS,
+                                RECEIVER_KEY_NODES};
+
+    for (size_t i = 0; i < sizeof LISTS / sizeof LISTS[0]; i++) {
+        struct receiver receiver;
+
+        receiver_default(&receiver);
+        assert_null(receiver_read(&receiver, LISTS[i], "old"));
+        receiver_empty(&receiver, LISTS[i]);
+        assert_null(receiver_read(&receiver, LISTS[i], "new"));
+        assert_string_equal(receiver_value(&receiver, LISTS[i]), "new");
+    }
+}
+
+static void test_change_from_webhook_to_mail_drops_the_url(void **state)
+{
+    struct receiver receiver;
+
+    receiver_default(&receiver);
+    assert_null(receiver_read(&receiver, RECEIVER_KEY_WEBHOOK, "https://chat.example.com/hooks/abc"));
+    assert_null(receiver_read(&receiver, RECEIVER_KEY_MAIL, "ops@example.com"));
+    assert_string_equal(receiver.target, "ops@example.com");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_reset_list_loses_its_old_items),
+        cmocka_unit_test(test_change_from_webhook_to_mail_drops_the_url),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
