@@ -1,4 +1,5 @@
-/* Receivers of notifications come, change and go, and the leader says how far each was told. */
+/* This file applies the commands that add, change and delete receivers of notifications, and those with
+ * which the leader records the progress of deliveries. */
 
 #include "table/apply.h"
 #include "table/detail.h"
@@ -7,57 +8,60 @@
 
 bool apply_receiver_may(const struct apply *apply, const struct receiver *receiver)
 {
-    const char *wrong = receiver_wrong(receiver);
+    const char *err = receiver_wrong(receiver);
 
     if (!check_name(apply, "notification", receiver->name)) {
         return false;
     }
-    if (wrong != NULL) {
-        refuse(apply, OUTCOME_INVALID, "notification %s %s", receiver->name, wrong);
+    if (err != NULL) {
+        return refuse(apply, OUTCOME_INVALID, "notification %s %s", receiver->name, err);
     }
-    return wrong == NULL;
+    return true;
 }
 
-/* What happened before it was there is not told. A message that is under way stays so: it goes where it was to go. */
-static void put(const struct apply *apply, int slot, const struct receiver *wanted)
+/* Creates or reconfigures the receiver in `slot`, and keeps its delivery state. A new receiver is not
+ * notified of earlier events. A notification that is being sent still goes to the old target. */
+static void store_receiver(const struct apply *apply, int slot, const struct receiver *wanted)
 {
-    struct receiver *at = &apply->table->receivers[slot], receiver = *wanted;
-    bool is_new = at->name[0] == '\0';
+    struct receiver *stored = &apply->table->receivers[slot];
+    struct receiver receiver = *wanted;
+    bool is_new = stored->name[0] == '\0';
 
-    if (!is_new && streq(at->name, wanted->name) && receiver_equal(at, wanted)) {
+    if (!is_new && streq(stored->name, wanted->name) && receiver_equal(stored, wanted)) {
         return;
     }
     apply_note(apply, is_new ? HISTORY_NOTIFY_ADD : HISTORY_NOTIFY_SET, wanted->name);
-    receiver.created = is_new ? apply->index : at->created;
+    receiver.created = is_new ? apply->index : stored->created;
     receiver.changed = apply->index;
-    receiver.told = is_new ? apply->table->n_history : at->told;
-    receiver.end = at->end;
-    receiver.sender = at->sender;
-    receiver.unheld = at->unheld;
-    receiver.begun_ms = at->begun_ms;
-    receiver.sent = at->sent;
-    receiver.lost = at->lost;
-    receiver.sent_ms = at->sent_ms;
-    receiver.lost_ms = at->lost_ms;
-    memcpy(receiver.why, at->why, sizeof receiver.why);
-    *at = receiver;
+    receiver.told = is_new ? apply->table->n_history : stored->told;
+    receiver.end = stored->end;
+    receiver.sender = stored->sender;
+    receiver.unheld = stored->unheld;
+    receiver.begun_ms = stored->begun_ms;
+    receiver.sent = stored->sent;
+    receiver.lost = stored->lost;
+    receiver.sent_ms = stored->sent_ms;
+    receiver.lost_ms = stored->lost_ms;
+    memcpy(receiver.why, stored->why, sizeof receiver.why);
+    *stored = receiver;
     apply_revised(apply);
 }
 
-static void drop(const struct apply *apply, int slot)
+static void delete_receiver(const struct apply *apply, int slot)
 {
     apply_note(apply, HISTORY_NOTIFY_DELETE, apply->table->receivers[slot].name);
     memset(&apply->table->receivers[slot], 0, sizeof apply->table->receivers[slot]);
     apply_revised(apply);
 }
 
-/* The slot of the one that the command is about; SLOT_NONE: there is none, or, with the outcome set, another one than was decided on. */
-static int find(const struct apply *apply)
+/* Returns the slot of the receiver that the command names, or SLOT_NONE. Sets the outcome to OUTCOME_STALE
+ * if the receiver has changed since the command was proposed (rule L0 in docs/safety.md). */
+static int find_command_receiver(const struct apply *apply)
 {
     int slot = table_receiver_by_name(apply->table, apply->command->notify.name);
-    uint64_t now = slot == SLOT_NONE ? 0 : apply->table->receivers[slot].changed;
+    uint64_t changed_index = slot == SLOT_NONE ? 0 : apply->table->receivers[slot].changed;
 
-    if (RULE(L0) && now != apply->command->notify.changed) {
+    if (RULE(L0) && changed_index != apply->command->notify.changed) {
         refuse(apply, OUTCOME_STALE, "notification %s was changed meanwhile", apply->command->notify.name);
     }
     return slot;
@@ -66,27 +70,32 @@ static int find(const struct apply *apply)
 void apply_notify_set(const struct apply *apply)
 {
     const struct receiver *wanted = &apply->command->notify.spec;
-    int slot = find(apply), holder;
+    int slot = find_command_receiver(apply);
 
-    if (apply->outcome->code != OUTCOME_DONE || !apply_receiver_may(apply, wanted)) {
+    if (apply->outcome->code != OUTCOME_DONE) {
         return;
     }
-    holder = table_receiver_by_name(apply->table, wanted->name);
-    if (holder != SLOT_NONE && holder != slot) {
+    if (!apply_receiver_may(apply, wanted)) {
+        return;
+    }
+    int slot_with_name = table_receiver_by_name(apply->table, wanted->name);
+    if (slot_with_name != SLOT_NONE && slot_with_name != slot) {
         refuse(apply, OUTCOME_CONFLICT, "there is a notification %s already", wanted->name);
         return;
     }
-    slot = slot == SLOT_NONE ? SLOT_FREE(apply->table->receivers) : slot;
+    if (slot == SLOT_NONE) {
+        slot = SLOT_FREE(apply->table->receivers);
+    }
     if (slot == SLOT_NONE) {
         refuse(apply, OUTCOME_LIMIT, "no room for notification %s: there are 16 already", wanted->name);
         return;
     }
-    put(apply, slot, wanted);
+    store_receiver(apply, slot, wanted);
 }
 
 void apply_notify_delete(const struct apply *apply)
 {
-    int slot = find(apply);
+    int slot = find_command_receiver(apply);
 
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
@@ -95,10 +104,10 @@ void apply_notify_delete(const struct apply *apply)
         refuse(apply, OUTCOME_NOT_FOUND, "there is no notification %s", apply->command->notify.name);
         return;
     }
-    drop(apply, slot);
+    delete_receiver(apply, slot);
 }
 
-/* An event of its own, which goes the way of all others. */
+/* Adds a test event for one receiver to the history. The event is then delivered like any other. */
 void apply_notify_test(const struct apply *apply)
 {
     int slot = table_receiver_by_name(apply->table, apply->command->notify.name);
@@ -111,94 +120,147 @@ void apply_notify_test(const struct apply *apply)
     apply_changed(apply);
 }
 
-/* ------------------------------------------------------------------ messages */
-
-static void follow(const struct apply *apply, struct receiver *receiver, const struct delivery_item *item)
+static void begin_delivery(const struct apply *apply, struct receiver *receiver,
+                           const struct delivery_item *item)
 {
-    bool idle = receiver->end == 0, ends = item->end == receiver->end;
-    /* Without a new event: that VIPs which it was told of are held again. */
-    bool again = apply->table->format >= 3 && receiver->unheld > 0 && item->end == receiver->told;
+    bool has_new_events = item->end > receiver->told;
+    /* A notification without new events reports that VIPs are held again after an outage. */
+    bool reports_recovery = apply->table->format >= 3 && receiver->unheld > 0 && item->end == receiver->told;
 
-    if (item->what == DELIVERY_BEGINS && idle && (item->end > receiver->told || again) && item->end <= apply->table->n_history) {
-        receiver->end = item->end;
-        receiver->begun_ms = apply->command->at_ms;
-        receiver->sender = apply->command->delivery.sender;
-    } else if (item->what == DELIVERY_SKIPS && idle && item->end > receiver->told && item->end <= apply->table->n_history) {
-        receiver->told = item->end;
-        receiver->unheld = item->unheld;
-    } else if ((item->what == DELIVERY_DONE || item->what == DELIVERY_LOST) && !idle && ends) {
-        receiver->told = receiver->end;
-        receiver->unheld = item->unheld;
-        receiver->end = 0;
-        if (item->what == DELIVERY_DONE) {
+    if (receiver->end != 0 || item->end > apply->table->n_history) {
+        return;
+    }
+    if (!has_new_events && !reports_recovery) {
+        return;
+    }
+    receiver->end = item->end;
+    receiver->begun_ms = apply->command->at_ms;
+    receiver->sender = apply->command->delivery.sender;
+}
+
+static void skip_filtered_events(const struct apply *apply, struct receiver *receiver,
+                                 const struct delivery_item *item)
+{
+    if (receiver->end != 0 || item->end <= receiver->told || item->end > apply->table->n_history) {
+        return;
+    }
+    receiver->told = item->end;
+    receiver->unheld = item->unheld;
+}
+
+/* Ends the notification that is being sent. Returns false if `item` is not about that notification. */
+static bool finish_delivery(struct receiver *receiver, const struct delivery_item *item)
+{
+    if (receiver->end == 0 || item->end != receiver->end) {
+        return false;
+    }
+    receiver->told = receiver->end;
+    receiver->unheld = item->unheld;
+    receiver->end = 0;
+    return true;
+}
+
+static void update_delivery_state(const struct apply *apply, struct receiver *receiver,
+                                  const struct delivery_item *item)
+{
+    switch (item->what) {
+    case DELIVERY_NONE:
+        break;
+    case DELIVERY_BEGINS:
+        begin_delivery(apply, receiver, item);
+        break;
+    case DELIVERY_SKIPS:
+        skip_filtered_events(apply, receiver, item);
+        break;
+    case DELIVERY_DONE:
+        if (finish_delivery(receiver, item)) {
             receiver->sent++;
             receiver->sent_ms = apply->command->at_ms;
-            return;
         }
-        receiver->lost++;
-        receiver->lost_ms = apply->command->at_ms;
-        memcpy(receiver->why, item->why, sizeof receiver->why);
-        apply_note(apply, HISTORY_NOTIFY_LOST, receiver->name);
+        break;
+    case DELIVERY_LOST:
+        if (finish_delivery(receiver, item)) {
+            receiver->lost++;
+            receiver->lost_ms = apply->command->at_ms;
+            memcpy(receiver->why, item->why, sizeof receiver->why);
+            apply_note(apply, HISTORY_NOTIFY_LOST, receiver->name);
+        }
+        break;
     }
 }
 
-/* What does not fit to what the table has was decided on an older one, and says nothing. */
+/* Records the leader's progress in delivering notifications. An item that does not match its receiver's
+ * state was based on an older table, and is ignored. */
 void apply_delivery(const struct apply *apply)
 {
     FOR_FIRST(item, apply->command->delivery.items, apply->command->delivery.n_items) {
         int slot = table_receiver_by_name(apply->table, item->name);
 
         if (slot != SLOT_NONE && apply->table->receivers[slot].created == item->created) {
-            follow(apply, &apply->table->receivers[slot], item);
+            update_delivery_state(apply, &apply->table->receivers[slot], item);
         }
     }
 }
 
-/* ------------------------------------------------------------------ of a document */
-
+/* Validates the receivers that a cluster document adds, changes or deletes. Returns false after setting
+ * the outcome. */
 bool apply_receivers_may(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
-    int n = 0;
+    int n_after = 0;
 
     if (wanted->n_receivers > 0 && format_since(COMMAND_NOTIFY_SET) > apply->table->format) {
         return refuse(apply, OUTCOME_INVALID, "the cluster uses an older format, without notifications");
     }
     FOR_FIRST(receiver, apply->table->receivers, RECEIVERS_MAX) {
-        n += receiver->name[0] != '\0';
+        if (receiver->name[0] != '\0') {
+            n_after++;
+        }
     }
     for (uint32_t i = 0; i < wanted->n_receivers; i++) {
         const struct receiver_item *item = &wanted->receivers[i];
         int slot = table_receiver_by_name(apply->table, item->spec.name);
+        bool is_in_order = i == 0 || strcmp(wanted->receivers[i - 1].spec.name, item->spec.name) < 0;
 
-        if ((i > 0 && strcmp(wanted->receivers[i - 1].spec.name, item->spec.name) >= 0) || (item->gone && slot == SLOT_NONE)) {
+        if (!is_in_order || (item->gone && slot == SLOT_NONE)) {
             return refuse(apply, OUTCOME_STALE, "the notifications were changed meanwhile");
         }
-        if (!item->gone && !apply_receiver_may(apply, &item->spec)) {
+        if (item->gone) {
+            n_after--;
+            continue;
+        }
+        if (!apply_receiver_may(apply, &item->spec)) {
             return false;
         }
-        n += item->gone ? -1 : slot == SLOT_NONE;
+        if (slot == SLOT_NONE) {
+            n_after++;
+        }
     }
-    if (n > RECEIVERS_MAX) {
-        refuse(apply, OUTCOME_LIMIT, "more than 16 notifications");
+    if (n_after > RECEIVERS_MAX) {
+        return refuse(apply, OUTCOME_LIMIT, "more than 16 notifications");
     }
-    return n <= RECEIVERS_MAX;
+    return true;
 }
 
+/* Stores the validated receivers of a cluster document. Deletions come first, to free slots for new
+ * receivers. */
 void apply_receivers_put(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
 
     FOR_FIRST(receiver, wanted->receivers, wanted->n_receivers) {
         if (receiver->gone) {
-            drop(apply, table_receiver_by_name(apply->table, receiver->spec.name));
+            delete_receiver(apply, table_receiver_by_name(apply->table, receiver->spec.name));
         }
     }
-    for (uint32_t i = 0; i < wanted->n_receivers; i++) {
-        int slot = table_receiver_by_name(apply->table, wanted->receivers[i].spec.name);
-
-        if (!wanted->receivers[i].gone) {
-            put(apply, slot != SLOT_NONE ? slot : SLOT_FREE(apply->table->receivers), &wanted->receivers[i].spec);
+    FOR_FIRST(item, wanted->receivers, wanted->n_receivers) {
+        if (item->gone) {
+            continue;
         }
+        int slot = table_receiver_by_name(apply->table, item->spec.name);
+        if (slot == SLOT_NONE) {
+            slot = SLOT_FREE(apply->table->receivers);
+        }
+        store_receiver(apply, slot, &item->spec);
     }
 }

@@ -1,4 +1,4 @@
-/* Receivers of notifications as text. */
+/* This file parses, validates, formats and compares receivers of notifications. */
 
 #include "table/receiver.h"
 
@@ -7,6 +7,9 @@
 #include "table/attribute.h"
 #include "table/target.h"
 
+#define MAIL_ADDRESS_SIZE 256
+
+/* clang-format off */
 const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N] = {
     [RECEIVER_KEY_MAIL] = {"mail", .type = ATTRIBUTE_RECEIVER_LIST, .expected = "addresses, like ops@example.com"},
     [RECEIVER_KEY_WEBHOOK] = {"webhook", .type = ATTRIBUTE_RECEIVER, .expected = "a URL, like https://chat.example.com/hooks/abc"},
@@ -17,8 +20,10 @@ const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N] = {
     [RECEIVER_KEY_GROUPS] = {"groups", .type = ATTRIBUTE_RECEIVER_LIST, .expected = "names of groups, like web or db-*"},
     [RECEIVER_KEY_NODES] = {"nodes", .type = ATTRIBUTE_RECEIVER_LIST, .expected = "names of nodes, like a or rack1-*"},
 };
+/* clang-format on */
 
-static const char *const SEVERITIES[SEVERITIES_N] = {"info", "warning", "critical"};
+static const char *const SEVERITIES[] = {"info", "warning", "critical"};
+_Static_assert(LENGTH(SEVERITIES) == SEVERITIES_N, "each severity has a name");
 
 const char *severity_text(enum severity severity)
 {
@@ -31,75 +36,112 @@ void receiver_default(struct receiver *receiver)
     receiver->severity = SEVERITY_WARNING;
 }
 
-/* ------------------------------------------------------------------ what may be */
-
-static bool is_plain(const char *text, const char *refused)
+/* Returns whether a string is not empty, and has only visible ASCII characters that are not in `forbidden`.
+ */
+static bool has_only_safe_characters(const char *text, const char *forbidden)
 {
     for (const char *c = text; *c != '\0'; c++) {
-        if (*c <= ' ' || *c > '~' || strchr(refused, *c) != NULL) {
+        if (*c <= ' ' || *c > '~' || strchr(forbidden, *c) != NULL) {
             return false;
         }
     }
     return text[0] != '\0';
 }
 
-/* "ops@example.com", and "root": a mail server knows its own users. Nothing that ends an SMTP command or is an option. */
-static bool is_address(const char *text, size_t len)
+/* Validates the first `len` bytes of `text` as a mail address. A local user such as "root" is allowed. The
+ * address must not be able to end an SMTP command, or be mistaken for a command-line option. */
+static bool is_valid_mail_address(const char *text, size_t len)
 {
-    char address[NAME_SIZE * 4];
+    char address[MAIL_ADDRESS_SIZE];
 
-    if (len == 0 || !text_fill(address, sizeof address, text, len)) {
+    if (len == 0) {
         return false;
     }
-    const char *at = strchr(address, '@');
-    return is_plain(address, "<>()[]\\,;:\"'`|&$!/") && address[0] != '-' && address[0] != '.' &&
-           (at == NULL || (at > address && at[1] != '\0' && at[1] != '.' && strchr(at + 1, '@') == NULL));
+    if (!text_fill(address, sizeof address, text, len)) {
+        return false;
+    }
+    if (!has_only_safe_characters(address, "<>()[]\\,;:\"'`|&$!/")) {
+        return false;
+    }
+    if (address[0] == '-' || address[0] == '.') {
+        return false;
+    }
+    const char *at_sign = strchr(address, '@');
+    if (at_sign == NULL) {
+        return true;
+    }
+    const char *domain = at_sign + 1;
+    return at_sign > address && domain[0] != '\0' && domain[0] != '.' && strchr(domain, '@') == NULL;
 }
 
-static bool are_addresses(const char *text)
+static bool is_valid_mail_address_list(const char *text)
 {
-    for (;; text++) {
+    for (;;) {
         size_t len = strcspn(text, ",");
 
-        if (!is_address(text, len)) {
+        if (!is_valid_mail_address(text, len)) {
             return false;
         }
-        text += len;
-        if (*text == '\0') {
+        if (text[len] == '\0') {
             return true;
         }
+        text += len + 1;
     }
 }
 
-/* Where the host begins, behind the scheme; NULL: neither http nor https. */
-static const char *behind_scheme(const char *url)
+/* Returns the part of a URL after "http://" or "https://", or NULL if the URL has another scheme. */
+static const char *skip_http_scheme(const char *url)
 {
-    return strncasecmp(url, "https://", 8) == 0 ? url + 8 : strncasecmp(url, "http://", 7) == 0 ? url + 7 : NULL;
+    static const char *const SCHEMES[] = {"https://", "http://"};
+
+    FOR_ALL(scheme, SCHEMES) {
+        size_t len = strlen(*scheme);
+
+        if (strncasecmp(url, *scheme, len) == 0) {
+            return url + len;
+        }
+    }
+    return NULL;
 }
 
-/* NULL, or what is wrong: RECEIVER_ATTRIBUTES' `expected`, or a clause. */
-static const char *wrong_url(const char *text)
+/* Returns NULL if `url` is valid for a webhook, or else an error in the form that receiver_read() returns. */
+static const char *validate_webhook_url(const char *url)
 {
-    return behind_scheme(text) != NULL && is_plain(text, "\"\\<>^`{|}") ? url_trouble(text)
-                                                                        : RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK].expected;
+    if (skip_http_scheme(url) == NULL || !has_only_safe_characters(url, "\"\\<>^`{|}")) {
+        return RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK].expected;
+    }
+    return url_trouble(url);
 }
 
-bool receiver_next(const char **at, char ret[NAME_SIZE])
+static bool is_valid_program_name(const char *name)
 {
-    size_t n = strcspn(*at, ",");
+    return strlen(name) <= HOOK_PROGRAM_MAX_LEN && target_is_program(name);
+}
 
-    if (n == 0 || !text_fill(ret, NAME_SIZE, *at, n)) {
+bool receiver_next(const char **cursor, char ret[NAME_SIZE])
+{
+    size_t len = strcspn(*cursor, ",");
+
+    if (len == 0) {
         return false;
     }
-    *at += n + ((*at)[n] == ',' && (*at)[n + 1] != '\0');
+    if (!text_fill(ret, NAME_SIZE, *cursor, len)) {
+        return false;
+    }
+    const char *rest = *cursor + len;
+    /* A trailing comma is not skipped, so that the next call fails on it. */
+    if (rest[0] == ',' && rest[1] != '\0') {
+        rest++;
+    }
+    *cursor = rest;
     return true;
 }
 
-static bool is_filter(const char *text)
+static bool is_valid_name_filter(const char *text)
 {
     char name[NAME_SIZE];
 
-    if (text[0] != '\0' && !is_plain(text, "\"'\\")) {
+    if (text[0] != '\0' && !has_only_safe_characters(text, "\"'\\")) {
         return false;
     }
     while (*text != '\0') {
@@ -110,6 +152,33 @@ static bool is_filter(const char *text)
     return true;
 }
 
+/* Returns NULL if the receiver's target suits its delivery method, or else a message for receiver_wrong(). */
+static const char *validate_receiver_target(const struct receiver *receiver)
+{
+    switch (receiver->way) {
+    case RECEIVER_MAIL:
+        if (!is_valid_mail_address_list(receiver->target)) {
+            return "has a mail address that is none";
+        }
+        break;
+    case RECEIVER_WEBHOOK:
+        if (validate_webhook_url(receiver->target) != NULL) {
+            return "has a webhook that is no URL of http or https";
+        }
+        if (receiver_is_hidden(receiver)) {
+            return "has a webhook whose secret part is hidden (" RECEIVER_HIDDEN
+                   "): its URL has to be given in full";
+        }
+        break;
+    case RECEIVER_EXEC:
+        if (!is_valid_program_name(receiver->target)) {
+            return "names a program with a path, or with characters that no program in hooks-dir has";
+        }
+        break;
+    }
+    return NULL;
+}
+
 const char *receiver_wrong(const struct receiver *receiver)
 {
     if (receiver->way >= RECEIVER_WAYS_N || receiver->severity >= SEVERITIES_N) {
@@ -118,55 +187,106 @@ const char *receiver_wrong(const struct receiver *receiver)
     if (receiver->target[0] == '\0') {
         return "needs --mail ADDRESS, --webhook URL or --exec PROGRAM";
     }
-    if (receiver->way == RECEIVER_MAIL && !are_addresses(receiver->target)) {
-        return "has a mail address that is none";
+    const char *err = validate_receiver_target(receiver);
+    if (err != NULL) {
+        return err;
     }
-    if (receiver->way == RECEIVER_WEBHOOK && wrong_url(receiver->target) != NULL) {
-        return "has a webhook that is no URL of http or https";
+    if (!is_valid_name_filter(receiver->vips) || !is_valid_name_filter(receiver->groups) ||
+        !is_valid_name_filter(receiver->nodes)) {
+        return "has a filter that is no list of names";
     }
-    if (receiver->way == RECEIVER_WEBHOOK && receiver_is_hidden(receiver)) {
-        return "has a webhook whose secret part is hidden (" RECEIVER_HIDDEN "): its URL has to be given in full";
-    }
-    if (receiver->way == RECEIVER_EXEC && (strlen(receiver->target) > HOOK_PROGRAM_MAX_LEN || !target_is_program(receiver->target))) {
-        return "names a program with a path, or with characters that no program in hooks-dir has";
-    }
-    return is_filter(receiver->vips) && is_filter(receiver->groups) && is_filter(receiver->nodes)
-               ? NULL
-               : "has a filter that is no list of names";
-}
-
-/* ------------------------------------------------------------------ reading and writing */
-
-static char *text_of(struct receiver *receiver, int key, size_t *ret_size)
-{
-    *ret_size = RECEIVER_FILTER_SIZE;
-    switch (key) {
-    case RECEIVER_KEY_VIPS:
-        return receiver->vips;
-    case RECEIVER_KEY_GROUPS:
-        return receiver->groups;
-    case RECEIVER_KEY_NODES:
-        return receiver->nodes;
-    default:
-        *ret_size = RECEIVER_TARGET_SIZE;
-        return receiver->target;
-    }
+    return NULL;
 }
 
 void receiver_empty(struct receiver *receiver, int key)
 {
-    size_t size = 0;
-
-    if (key == RECEIVER_KEY_SEVERITY) {
+    switch ((enum receiver_key)key) {
+    case RECEIVER_KEY_MAIL:
+    case RECEIVER_KEY_WEBHOOK:
+    case RECEIVER_KEY_EXEC:
+        memset(receiver->target, 0, sizeof receiver->target);
+        break;
+    case RECEIVER_KEY_SEVERITY:
         receiver->severity = SEVERITY_WARNING;
-    } else {
-        char *text = text_of(receiver, key, &size);
-
-        memset(text, 0, size);
+        break;
+    case RECEIVER_KEY_VIPS:
+        memset(receiver->vips, 0, sizeof receiver->vips);
+        break;
+    case RECEIVER_KEY_GROUPS:
+        memset(receiver->groups, 0, sizeof receiver->groups);
+        break;
+    case RECEIVER_KEY_NODES:
+        memset(receiver->nodes, 0, sizeof receiver->nodes);
+        break;
+    case RECEIVER_KEYS_N:
+        break;
     }
 }
 
-static const char *read_severity(struct receiver *receiver, const char *text)
+/* Appends `text` to a comma-separated list in a buffer of `size` bytes. Returns false if it does not fit. */
+static bool append_to_list(char *list, size_t size, const char *text)
+{
+    size_t used = strlen(list);
+    size_t start = used > 0 ? used + 1 : 0;
+    size_t len = strlen(text);
+
+    if (start + len >= size) {
+        return false;
+    }
+    if (used > 0) {
+        list[used] = ',';
+    }
+    return text_fill(list + start, size - start, text, len);
+}
+
+/* Sets the receiver's delivery method, and clears a target that belongs to another method. */
+static void select_delivery_method(struct receiver *receiver, enum receiver_way way)
+{
+    if (receiver->way != way) {
+        receiver->way = way;
+        memset(receiver->target, 0, sizeof receiver->target);
+    }
+}
+
+static const char *add_mail_addresses(struct receiver *receiver, const char *text)
+{
+    if (!is_valid_mail_address_list(text)) {
+        return RECEIVER_ATTRIBUTES[RECEIVER_KEY_MAIL].expected;
+    }
+    select_delivery_method(receiver, RECEIVER_MAIL);
+    if (!append_to_list(receiver->target, sizeof receiver->target, text)) {
+        return "makes the list longer than 511 characters";
+    }
+    return NULL;
+}
+
+static const char *set_webhook_url(struct receiver *receiver, const char *url)
+{
+    const char *err = validate_webhook_url(url);
+
+    if (err != NULL) {
+        return err;
+    }
+    select_delivery_method(receiver, RECEIVER_WEBHOOK);
+    if (!text_fill(receiver->target, sizeof receiver->target, url, strlen(url))) {
+        return "is too long: it has at most 511 bytes";
+    }
+    return NULL;
+}
+
+static const char *set_program_name(struct receiver *receiver, const char *name)
+{
+    _Static_assert(HOOK_PROGRAM_SIZE <= RECEIVER_TARGET_SIZE, "a valid program name fits");
+
+    if (!is_valid_program_name(name)) {
+        return RECEIVER_ATTRIBUTES[RECEIVER_KEY_EXEC].expected;
+    }
+    select_delivery_method(receiver, RECEIVER_EXEC);
+    text_fill(receiver->target, sizeof receiver->target, name, strlen(name));
+    return NULL;
+}
+
+static const char *parse_severity(struct receiver *receiver, const char *text)
 {
     for (int i = 0; i < SEVERITIES_N; i++) {
         if (strcasecmp(text, SEVERITIES[i]) == 0) {
@@ -177,52 +297,67 @@ static const char *read_severity(struct receiver *receiver, const char *text)
     return RECEIVER_ATTRIBUTES[RECEIVER_KEY_SEVERITY].expected;
 }
 
-const char *receiver_read(struct receiver *receiver, int key, const char *text)
+static const char *add_names_to_filter(char filter[RECEIVER_FILTER_SIZE], int key, const char *text)
 {
-    bool filters = key >= RECEIVER_KEY_VIPS;
-    size_t size = 0, len = strlen(text), used;
-
-    if (key == RECEIVER_KEY_SEVERITY) {
-        return read_severity(receiver, text);
-    }
-    if (filters && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0 || streq(text, "*"))) {
+    /* These three words stand for the empty filter, which matches everything. */
+    if (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0 || streq(text, "*")) {
         return NULL;
     }
-    if (key == RECEIVER_KEY_EXEC ? len > HOOK_PROGRAM_MAX_LEN || !target_is_program(text)
-        : key == RECEIVER_KEY_MAIL ? !are_addresses(text)
-        : key != RECEIVER_KEY_WEBHOOK && (len == 0 || !is_filter(text))) {
+    if (text[0] == '\0' || !is_valid_name_filter(text)) {
         return RECEIVER_ATTRIBUTES[key].expected;
     }
-    if (key == RECEIVER_KEY_WEBHOOK && wrong_url(text) != NULL) {
-        return wrong_url(text);
+    if (!append_to_list(filter, RECEIVER_FILTER_SIZE, text)) {
+        return "makes the list longer than 255 characters";
     }
-    if (!filters && (int)receiver->way != key) {
-        receiver->way = (enum receiver_way)key;
-        receiver_empty(receiver, key);
-    }
-    char *to = text_of(receiver, key, &size);
-    used = (RECEIVER_ATTRIBUTES[key].type == ATTRIBUTE_RECEIVER_LIST) ? strlen(to) : 0;
-    if (used + (used > 0) + len >= size) {
-        return key == RECEIVER_KEY_WEBHOOK ? "is too long: it has at most 511 bytes" : filters ? "makes the list longer than 255 characters" : "makes the list longer than 511 characters";
-    }
-    if (used > 0) {
-        to[used++] = ',';
-    }
-    text_fill(to + used, size - used, text, len);
     return NULL;
+}
+
+const char *receiver_read(struct receiver *receiver, int key, const char *text)
+{
+    switch ((enum receiver_key)key) {
+    case RECEIVER_KEY_MAIL:
+        return add_mail_addresses(receiver, text);
+    case RECEIVER_KEY_WEBHOOK:
+        return set_webhook_url(receiver, text);
+    case RECEIVER_KEY_EXEC:
+        return set_program_name(receiver, text);
+    case RECEIVER_KEY_SEVERITY:
+        return parse_severity(receiver, text);
+    case RECEIVER_KEY_VIPS:
+        return add_names_to_filter(receiver->vips, key, text);
+    case RECEIVER_KEY_GROUPS:
+        return add_names_to_filter(receiver->groups, key, text);
+    case RECEIVER_KEY_NODES:
+        return add_names_to_filter(receiver->nodes, key, text);
+    case RECEIVER_KEYS_N:
+        break;
+    }
+    abort(); /* The caller has passed a number that is not a key. */
 }
 
 const char *receiver_value(const struct receiver *receiver, int key)
 {
-    size_t size = 0;
-
-    if (key == RECEIVER_KEY_SEVERITY) {
-        return receiver->severity == SEVERITY_WARNING ? "" : severity_text(receiver->severity);
+    switch ((enum receiver_key)key) {
+    case RECEIVER_KEY_MAIL:
+    case RECEIVER_KEY_WEBHOOK:
+    case RECEIVER_KEY_EXEC:
+        return (int)receiver->way == key ? receiver->target : "";
+    case RECEIVER_KEY_SEVERITY:
+        if (receiver->severity == SEVERITY_WARNING) {
+            return "";
+        }
+        return severity_text(receiver->severity);
+    case RECEIVER_KEY_VIPS:
+        return receiver->vips;
+    case RECEIVER_KEY_GROUPS:
+        return receiver->groups;
+    case RECEIVER_KEY_NODES:
+        return receiver->nodes;
+    case RECEIVER_KEYS_N:
+        break;
     }
-    return key < RECEIVER_WAYS_N && (int)receiver->way != key ? "" : text_of((struct receiver *)receiver, key, &size);
+    return "";
 }
-
-/* ------------------------------------------------------------------ secrets */
 
 const char *receiver_public(const struct receiver *receiver, char ret[RECEIVER_TARGET_SIZE])
 {
@@ -231,34 +366,43 @@ const char *receiver_public(const struct receiver *receiver, char ret[RECEIVER_T
 
 bool receiver_is_hidden(const struct receiver *receiver)
 {
-    const char *host = receiver->way == RECEIVER_WEBHOOK ? behind_scheme(receiver->target) : NULL;
-
-    return host != NULL && streq(host + strcspn(host, "/?#"), "/" RECEIVER_HIDDEN);
+    if (receiver->way != RECEIVER_WEBHOOK) {
+        return false;
+    }
+    const char *host = skip_http_scheme(receiver->target);
+    if (host == NULL) {
+        return false;
+    }
+    const char *path = host + strcspn(host, "/?#");
+    return streq(path, "/" RECEIVER_HIDDEN);
 }
-
-/* ------------------------------------------------------------------ comparing */
 
 bool receiver_equal(const struct receiver *a, const struct receiver *b)
 {
-    return a->way == b->way && a->severity == b->severity && streq(a->target, b->target) && streq(a->vips, b->vips) &&
-           streq(a->groups, b->groups) && streq(a->nodes, b->nodes);
+    return a->way == b->way && a->severity == b->severity && streq(a->target, b->target) &&
+           streq(a->vips, b->vips) && streq(a->groups, b->groups) && streq(a->nodes, b->nodes);
 }
 
-/* Goes back to the last star only, so it takes at most as many steps as both lengths multiplied. */
-static bool matches(const char *pattern, const char *name)
+/* Returns whether a name matches a pattern in which '*' stands for any characters. The search backtracks
+ * only to the last '*', so its steps are bounded by the product of the two lengths. fnmatch() would also
+ * treat '?' and '[' specially. */
+static bool matches_wildcard_pattern(const char *pattern, const char *name)
 {
-    const char *star = NULL, *from = NULL;
+    const char *after_star = NULL;
+    const char *star_match_end = NULL;
 
     while (*name != '\0') {
         if (*pattern == '*') {
-            star = ++pattern;
-            from = name;
+            pattern++;
+            after_star = pattern;
+            star_match_end = name;
         } else if (*pattern == *name) {
             pattern++;
             name++;
-        } else if (star != NULL) {
-            pattern = star;
-            name = ++from;
+        } else if (after_star != NULL) {
+            star_match_end++;
+            pattern = after_star;
+            name = star_match_end;
         } else {
             return false;
         }
@@ -272,10 +416,14 @@ static bool matches(const char *pattern, const char *name)
 bool receiver_filter_has(const char *filter, const char *name)
 {
     char item[NAME_SIZE];
-    bool found = filter[0] == '\0';
 
-    while (!found && *filter != '\0' && receiver_next(&filter, item)) {
-        found = matches(item, name);
+    if (filter[0] == '\0') {
+        return true;
     }
-    return found;
+    while (receiver_next(&filter, item)) {
+        if (matches_wildcard_pattern(item, name)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -1,76 +1,89 @@
 #ifndef VIPD_TABLE_RECEIVER_H
 #define VIPD_TABLE_RECEIVER_H
 
-/* Receivers of notifications: who is told of what happens in the cluster, by which way, and how far each was told. The table has that
- * once for all nodes; the leader delivers. Events are those of the history, by their numbers. */
+/* A receiver is a destination for notifications: a list of mail addresses, a webhook or a program.
+ *
+ * The replicated table stores each receiver's configuration and how far its notifications have been
+ * delivered. The leader sends them. Notifications report events of the history, which are identified by their
+ * numbers. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "table/enum_count.h"
 #include "table/limits.h"
 
+/* The method by which notifications are delivered. It determines the meaning of the receiver's `target`. */
 enum receiver_way
 {
-    RECEIVER_MAIL = 0, /* target: addresses, with commas between them */
-    RECEIVER_WEBHOOK,  /* a URL of http or https */
-    RECEIVER_EXEC,     /* the name of a program in the node's directory of hooks */
+    RECEIVER_MAIL = 0, /* The target is a comma-separated list of mail addresses. */
+    RECEIVER_WEBHOOK,  /* The target is an http or https URL. */
+    RECEIVER_EXEC,     /* The target is the name of a program in the node's hooks directory. */
 };
 #define RECEIVER_WAYS_N 3
+ASSERT_ENUM_COUNT(receiver_way, RECEIVER_WAYS_N);
 
 enum severity
 {
-    SEVERITY_INFO = 0, /* somebody asked for it */
-    SEVERITY_WARNING,  /* something failed, and the cluster went on */
-    SEVERITY_CRITICAL, /* a VIP is not served */
+    SEVERITY_INFO = 0, /* The event was requested by a user. */
+    SEVERITY_WARNING,  /* Something failed, but the cluster kept working. */
+    SEVERITY_CRITICAL, /* A VIP is not being served. */
 };
 #define SEVERITIES_N 3
+ASSERT_ENUM_COUNT(severity, SEVERITIES_N);
 
+/* The progress of one notification, as the leader records it in the log. */
 enum delivery
 {
     DELIVERY_NONE = 0,
-    DELIVERY_BEGINS, /* a message of the events up to `end` is on its way */
-    DELIVERY_DONE,
-    DELIVERY_LOST,   /* given up */
-    DELIVERY_SKIPS,  /* none of the events up to `end` is for it */
+    DELIVERY_BEGINS, /* The leader starts to send a notification of the events before number `end`. */
+    DELIVERY_DONE,   /* The notification was delivered. */
+    DELIVERY_LOST,   /* The leader has given up delivering the notification. */
+    DELIVERY_SKIPS,  /* No event before number `end` concerns the receiver, so nothing is sent. */
 };
 #define DELIVERIES_N 5
+ASSERT_ENUM_COUNT(delivery, DELIVERIES_N);
 
 struct receiver
 {
-    char name[NAME_SIZE]; /* empty = slot free */
+    char name[NAME_SIZE]; /* An empty name marks a free slot. */
     enum receiver_way way;
     char target[RECEIVER_TARGET_SIZE];
-    enum severity severity; /* the least that it is told of */
-    /* Only what is about one of these, with commas between them, and with * for any characters; empty: about anything. */
+    enum severity severity; /* the lowest severity that the receiver is notified of */
+    /* These filters limit notifications to the named VIPs, groups and nodes. Each is a comma-separated list
+     * of names, in which '*' matches any characters. An empty filter matches everything. */
     char vips[RECEIVER_FILTER_SIZE], groups[RECEIVER_FILTER_SIZE], nodes[RECEIVER_FILTER_SIZE];
-    /* The table's own */
-    uint64_t created, changed; /* indexes of entries */
-    uint64_t told;   /* number of the first event that it has not been told of */
-    uint64_t end;    /* the message under way has the events from `told` up to here; 0: there is none */
-    uint64_t sender; /* id of the node that began it */
-    uint32_t unheld; /* VIPs that nobody held when it was last told */
-    int64_t begun_ms; /* Unix: when */
-    uint64_t sent, lost; /* messages */
-    int64_t sent_ms, lost_ms; /* Unix, of the last one; 0: none */
-    char why[RECEIVER_WHY_SIZE]; /* of the last one that was lost */
+
+    /* The remaining fields are delivery state, which users do not configure. */
+    uint64_t created, changed; /* the log indexes of the receiver's creation and last change */
+    uint64_t told;             /* the number of the first event that has not been delivered yet */
+    /* The notification being sent covers the events from `told` to before `end`. If none is, `end` is 0. */
+    uint64_t end;
+    uint64_t sender;             /* the id of the node that started to send the current notification */
+    uint32_t unheld;             /* the number of VIPs that no node held at the last notification */
+    int64_t begun_ms;            /* the Unix time at which sending of the current notification started */
+    uint64_t sent, lost;         /* the numbers of delivered and abandoned notifications */
+    int64_t sent_ms, lost_ms;    /* the Unix times of the last delivered and abandoned notification, or 0 */
+    char why[RECEIVER_WHY_SIZE]; /* the reason why the last abandoned notification failed */
 };
 
-/* What becomes of a message, by the leader. */
+/* The leader's report on one notification, as part of a COMMAND_DELIVERY. */
 struct delivery_item
 {
-    char name[NAME_SIZE]; /* of the receiver ... */
-    uint64_t created;     /* ... that was made at that index (L0) */
+    char name[NAME_SIZE]; /* the receiver's name */
+    /* The log index of the receiver's creation distinguishes it from an earlier one of the same name. */
+    uint64_t created;
     enum delivery what;
-    uint64_t end;
-    uint32_t unheld;             /* now; not of DELIVERY_BEGINS */
-    char why[RECEIVER_WHY_SIZE]; /* of DELIVERY_LOST */
+    uint64_t end;                /* the number of the first event that the notification does not cover */
+    uint32_t unheld;             /* the number of VIPs that no node holds now; unused for DELIVERY_BEGINS */
+    char why[RECEIVER_WHY_SIZE]; /* the reason for the failure, for DELIVERY_LOST */
 };
 
-/* ------------------------------------------------------------------ as text: documents, requests, rows (RECEIVER_ATTRIBUTES, table/attribute.h) */
-
-enum
+/* These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute.h). The first ones have
+ * the same values as enum receiver_way. */
+enum receiver_key
 {
-    RECEIVER_KEY_MAIL = 0, /* the first ones are the ways, by their numbers */
+    RECEIVER_KEY_MAIL = 0,
     RECEIVER_KEY_WEBHOOK,
     RECEIVER_KEY_EXEC,
     RECEIVER_KEY_SEVERITY,
@@ -79,32 +92,50 @@ enum
     RECEIVER_KEY_NODES,
     RECEIVER_KEYS_N
 };
+_Static_assert(RECEIVER_KEY_SEVERITY == RECEIVER_WAYS_N, "each delivery method has a key of the same value");
 
-const char *severity_text(enum severity severity); /* "info", "warning", "critical" */
+/* Returns the name of a severity: "info", "warning" or "critical". */
+const char *severity_text(enum severity severity);
 
-/* All that is not given. */
+/* Initialises a receiver with the default value of every attribute. */
 void receiver_default(struct receiver *receiver);
-/* Gives it the value; of a list, adds its items behind those that there are: receiver_empty() first where they are to be replaced. NULL, or
- * what is wrong: the row's `expected`, or a clause about the text. */
+
+/* Parses `text` and sets the attribute `key` (enum receiver_key). Items of a list are appended; call
+ * receiver_empty() first to replace them.
+ *
+ * Returns NULL on success. On an error, returns either the attribute's `expected` string or the end of a
+ * sentence about the text, such as "is too long". */
 const char *receiver_read(struct receiver *receiver, int key, const char *text);
+
+/* Resets the attribute `key` (enum receiver_key) to its default value. */
 void receiver_empty(struct receiver *receiver, int key);
-/* The value, "" for the default, and of another way than it has. A list has commas. */
+
+/* Returns the value of the attribute `key` as a string, with commas between the items of a list. Returns ""
+ * for a default value, and for a delivery method that the receiver does not use. */
 const char *receiver_value(const struct receiver *receiver, int key);
 
-/* A webhook's URL without what may be a secret: user, password, path and query. Other targets as they are. */
+/* Returns the receiver's target in a form that may be shown to anyone, using `ret` as the buffer. A webhook's
+ * URL loses its user, password, path and query. Other targets are unchanged. */
 const char *receiver_public(const struct receiver *receiver, char ret[RECEIVER_TARGET_SIZE]);
-#define RECEIVER_HIDDEN "***" /* in the place of the path */
-/* Whether the URL is one that receiver_public() has shortened. */
+
+/* This string replaces the path in a webhook URL whose secret parts were removed. */
+#define RECEIVER_HIDDEN "***"
+
+/* Returns whether the receiver is a webhook whose URL has been shortened by receiver_public(). */
 bool receiver_is_hidden(const struct receiver *receiver);
 
-/* Whether what a user says of both is the same; names aside. */
+/* Returns whether two receivers have the same configuration. Names and delivery state are ignored. */
 bool receiver_equal(const struct receiver *a, const struct receiver *b);
-/* NULL, or what is wrong with what a user says of it, as a sentence's end. */
+
+/* Validates a receiver's configuration. Returns NULL if it is valid, or else an error message that continues
+ * "notification NAME ...". */
 const char *receiver_wrong(const struct receiver *receiver);
 
-/* Whether the filter, "web,db-*", has the name; an empty one has any. */
+/* Returns whether a filter such as "web,db-*" matches the name. An empty filter matches every name. */
 bool receiver_filter_has(const char *filter, const char *name);
-/* The next item of a list with commas; false: there is none, or it is longer than a name. */
-bool receiver_next(const char **at, char ret[NAME_SIZE]);
+
+/* Copies the next item of a comma-separated list to `ret`, and advances *cursor. Returns false if there is no
+ * item, or if the item is too long for a name. */
+bool receiver_next(const char **cursor, char ret[NAME_SIZE]);
 
 #endif
