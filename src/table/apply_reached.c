@@ -1,68 +1,81 @@
-/* Whether VIPs are reached where they are held, as the leader heard it of other nodes: to tell, and so that a VIP goes on to another node while
- * there is one where it was not found to be unreachable. */
+/* This file applies the commands that record whether VIPs are reachable, and how long their outages
+ * lasted.
+ *
+ * The leader collects reachability from the other nodes. The results are shown to users. They also make an
+ * unreachable VIP move on, as long as there is a node where it has not been found unreachable. */
 
 #include "table/apply.h"
 #include "table/detail.h"
 
-/* L0: where the very move put the VIP that the leader speaks of. */
-static bool is_void(const struct table *table, const struct reached_item *item)
+/* Returns whether a reachability report is outdated, because its VIP has since been moved or deleted. */
+static bool is_report_stale(const struct table *table, const struct reached_item *item)
 {
-    const struct vip *vip = &table->vips[item->vip < VIPS_MAX ? item->vip : 0];
-
-    return item->vip >= VIPS_MAX || !vip_is_there(vip) || vip->owner == SLOT_NONE || vip->moved != item->moved;
+    if (item->vip >= VIPS_MAX) {
+        return true;
+    }
+    const struct vip *vip = &table->vips[item->vip];
+    return !vip_is_there(vip) || vip->owner == SLOT_NONE || vip->moved != item->moved;
 }
 
 void apply_reached(const struct apply *apply)
 {
     const struct command *command = apply->command;
-    uint32_t done = 0;
+    uint32_t n_applied = 0;
 
     FOR_FIRST(item, command->reached.items, command->reached.n_items) {
-        if (is_void(apply->table, item)) {
+        if (is_report_stale(apply->table, item)) {
             continue;
         }
         struct vip *vip = &apply->table->vips[item->vip];
-        if ((vip->silence != 0) != (item->silence != 0)) {
-            apply_history(apply, item->silence != 0 ? HISTORY_UNREACHED : HISTORY_REACHED, vip->reason, SLOT_NONE, vip->owner, vip->name);
+        bool was_unreachable = vip->silence != 0;
+        bool is_unreachable = item->silence != 0;
+
+        if (is_unreachable != was_unreachable) {
+            enum history_kind kind = is_unreachable ? HISTORY_UNREACHED : HISTORY_REACHED;
+
+            apply_history(apply, kind, vip->reason, SLOT_NONE, vip->owner, vip->name);
         }
         vip->silence = item->silence;
         if (vip->unreached != item->unreached) {
             vip->unreached = item->unreached;
             apply_changed(apply);
         }
-        done++;
+        n_applied++;
     }
-    if (done == 0) {
+    if (n_applied == 0) {
         refuse(apply, OUTCOME_STALE, "the VIP was moved or deleted meanwhile");
     }
 }
 
-/* When VIPs had no holder. It may have been all, and then nobody could say so before it was over. */
+/* Records a past period in which no node held some VIPs. An outage is recorded only after its end, because
+ * during it the cluster may have been unable to commit anything. */
 void apply_outage(const struct apply *apply)
 {
     const struct command *command = apply->command;
     int64_t took_ms = command->outage.until_ms - command->outage.from_ms;
     struct table *table = apply->table;
     const char *name = "";
-    uint16_t n = 0;
+    uint16_t n_vips = 0;
 
     for (uint32_t i = 0; i < command->outage.n_vips; i++) {
         struct vip *vip = &table->vips[command->outage.vips[i]];
 
         if (vip_is_there(vip)) {
             vip->held_ms = command->outage.until_ms;
-            name = n++ == 0 ? vip->name : "";
+            n_vips++;
+            name = n_vips == 1 ? vip->name : ""; /* The event names a VIP only if it is the only one. */
         }
     }
-    if (n == 0) {
+    if (n_vips == 0) {
         refuse(apply, OUTCOME_STALE, "the VIPs were deleted meanwhile");
         return;
     }
     apply_history(apply, HISTORY_OUTAGE, REASON_CRASH, SLOT_NONE, SLOT_NONE, name);
     struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
     entry->at_ms = command->outage.until_ms;
-    entry->took_ms = took_ms < 0 ? 0 : (uint32_t)MIN(took_ms, UINT32_MAX);
-    entry->missed = n;
+    took_ms = MAX(took_ms, 0);
+    entry->took_ms = (uint32_t)MIN(took_ms, UINT32_MAX);
+    entry->missed = n_vips;
     entry->no_majority = command->outage.no_majority;
     apply_changed(apply);
 }

@@ -1,4 +1,5 @@
-/* What every applied command may leave behind: a revision, an entry of the history, a new owner. */
+/* These helpers record the effects that many commands share: a new revision of the table, an event in the
+ * history, a new owner of a VIP. */
 
 #include "table/apply.h"
 
@@ -11,15 +12,28 @@ void apply_changed(const struct apply *apply)
 
 void apply_revised(const struct apply *apply)
 {
-    apply->table->changed = apply->table->revision = apply->index;
+    apply->table->changed = apply->index;
+    apply->table->revision = apply->index;
 }
 
-/* Whether the event goes with the last ones. set, enabled: of HISTORY_VIP_SET. */
-static bool joins(const struct apply *apply, enum history_kind kind, enum reason reason, int from, int to, const char *subject,
-                  uint32_t set, bool enabled)
+/* Returns the position of the newest entry in the history's ring. */
+static uint64_t get_newest_history_position(const struct table *table)
 {
-    struct history event = {.index = apply->index, .kind = kind, .reason = reason, .from = (int8_t)from, .to = (int8_t)to,
-                            .set = set, .enabled = enabled};
+    return (table->n_history - 1) % HISTORY_MAX;
+}
+
+/* Tries to pack an event into the newest history entry. Returns false if the event needs its own entry.
+ * `set` and `enabled` apply only to HISTORY_VIP_SET. */
+static bool try_pack_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
+                           int to, const char *subject, uint32_t set, bool enabled)
+{
+    struct history event = {.index = apply->index,
+                            .kind = kind,
+                            .reason = reason,
+                            .from = (int8_t)from,
+                            .to = (int8_t)to,
+                            .set = set,
+                            .enabled = enabled};
 
     return history_join(apply->table, &event, subject);
 }
@@ -27,17 +41,30 @@ static bool joins(const struct apply *apply, enum history_kind kind, enum reason
 void apply_history(const struct apply *apply, enum history_kind kind, enum reason reason, int from, int to,
                    const char *subject)
 {
-    if (kind != HISTORY_VIP_SET && joins(apply, kind, reason, from, to, subject, 0, false)) {
-        return;
+    /* For HISTORY_VIP_SET, apply_history_set() has already tried to pack the event. */
+    if (kind != HISTORY_VIP_SET) {
+        if (try_pack_event(apply, kind, reason, from, to, subject, 0, false)) {
+            return;
+        }
     }
-    uint64_t at = apply->table->n_history++ % HISTORY_MAX;
-    struct history *entry = &apply->table->history[at];
+    apply->table->n_history++;
+    uint64_t position = get_newest_history_position(apply->table);
+    struct history *entry = &apply->table->history[position];
 
     if (history_has_was(entry->kind)) {
-        memset(apply->table->history_was[at], 0, NAME_SIZE);
+        memset(apply->table->history_was[position], 0, NAME_SIZE);
     }
-    *entry = (struct history){.index = apply->index, .at_ms = apply->command->at_ms, .kind = kind, .reason = reason, .from = (int8_t)from, .to = (int8_t)to,
-                              .number = apply->table->n_events++, .names_at = apply->table->n_history_names};
+    *entry = (struct history){
+        .index = apply->index,
+        .at_ms = apply->command->at_ms,
+        .kind = kind,
+        .reason = reason,
+        .from = (int8_t)from,
+        .to = (int8_t)to,
+        .number = apply->table->n_events,
+        .names_at = apply->table->n_history_names,
+    };
+    apply->table->n_events++;
     TEXT_COPY(entry->subject, subject);
     TEXT_COPY(entry->who, apply->command->who);
 }
@@ -53,46 +80,60 @@ void apply_node_changed(const struct apply *apply, enum history_kind kind, enum 
     apply_changed(apply);
 }
 
-void apply_history_set(const struct apply *apply, enum reason reason, const struct vip *vip, const char *was,
-                       uint32_t set)
+void apply_history_set(const struct apply *apply, enum reason reason, const struct vip *vip,
+                       const char *old_name, uint32_t set)
 {
-    bool renamed = !streq(was, vip->name), enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
+    bool renamed = !streq(old_name, vip->name);
+    bool enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
 
-    if (!renamed && joins(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name, set, enabled)) {
-        return;
+    if (!renamed) {
+        if (try_pack_event(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name, set, enabled)) {
+            return;
+        }
     }
     apply_history(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name);
-    uint64_t at = (apply->table->n_history - 1) % HISTORY_MAX;
-    struct history *entry = &apply->table->history[at];
+    uint64_t position = get_newest_history_position(apply->table);
+    struct history *entry = &apply->table->history[position];
 
     entry->set = set;
     entry->enabled = enabled;
     if (renamed) {
-        TEXT_COPY(apply->table->history_was[at], was);
+        TEXT_COPY(apply->table->history_was[position], old_name);
     }
 }
 
 void apply_history_of(const struct apply *apply, const char *text)
 {
-    TEXT_COPY(apply->table->history_was[(apply->table->n_history - 1) % HISTORY_MAX], text);
+    uint64_t position = get_newest_history_position(apply->table);
+
+    TEXT_COPY(apply->table->history_was[position], text);
 }
 
-/* Both times are wall clocks of leaders, perhaps of different ones: a time below zero is no time. */
-void apply_history_took(const struct apply *apply, enum history_kind kind, int node, const char *subject, int64_t since_ms)
+void apply_history_took(const struct apply *apply, enum history_kind kind, int node, const char *subject,
+                        int64_t since_ms)
 {
-    int64_t took = since_ms > 0 && apply->command->at_ms > since_ms ? apply->command->at_ms - since_ms : 0;
+    int64_t took_ms = 0;
 
+    /* The two times may come from the wall clocks of different leaders, so a negative duration counts as 0.
+     */
+    if (since_ms > 0 && apply->command->at_ms > since_ms) {
+        took_ms = apply->command->at_ms - since_ms;
+    }
     apply_history(apply, kind, REASON_NEW, SLOT_NONE, node, subject);
-    apply->table->history[(apply->table->n_history - 1) % HISTORY_MAX].took_ms =
-        (uint32_t)MIN(took, UINT32_MAX);
+    struct history *entry = &apply->table->history[get_newest_history_position(apply->table)];
+    entry->took_ms = (uint32_t)MIN(took_ms, UINT32_MAX);
 }
 
 void apply_new_owner(const struct apply *apply, struct vip *vip, int to, enum reason reason)
 {
     int8_t from = vip->owner;
 
-    /* A cleared owner holds nothing, so nobody need wait for it. */
-    vip->prev = from == SLOT_NONE || apply->table->nodes[from].status == NODE_CLEARED ? SLOT_NONE : (int8_t)from;
+    /* The lease of a cleared node has certainly ended, so the new owner need not wait for that node. */
+    if (from == SLOT_NONE || apply->table->nodes[from].status == NODE_CLEARED) {
+        vip->prev = SLOT_NONE;
+    } else {
+        vip->prev = from;
+    }
     vip->owner = (int8_t)to;
     vip->moved = apply->index;
     vip->moved_ms = apply->command->at_ms;
@@ -105,11 +146,12 @@ void apply_new_owner(const struct apply *apply, struct vip *vip, int to, enum re
 
 void apply_drained(const struct apply *apply, struct node *node)
 {
-    bool told = node->draining && apply->table->format >= 3;
+    bool should_record = node->draining && apply->table->format >= 3;
 
-    node->drained_ms = told ? apply->command->at_ms : 0;
+    node->drained_ms = should_record ? apply->command->at_ms : 0;
     memset(node->drained_by, 0, sizeof node->drained_by);
-    if (told) {
-        memcpy(node->drained_by, apply->command->who, strnlen(apply->command->who, sizeof node->drained_by - 1));
+    if (should_record) {
+        memcpy(node->drained_by, apply->command->who,
+               strnlen(apply->command->who, sizeof node->drained_by - 1));
     }
 }

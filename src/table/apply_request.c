@@ -1,37 +1,52 @@
-/* What clients asked for before is remembered with its answer, so that a repeated request is done once. */
+/* This file remembers the results of clients' requests, so that a retried request is executed only once. */
 
 #include "table/apply.h"
 
 #include "table/detail.h"
 
-/* Format 1 remembers the last DEDUP_MAX requests, whoever they came from. */
-static const struct dedup *find_request(const struct table *table, uint64_t request)
+/* Returns the stored result of a request in a table of format 1, or NULL. Format 1 has no sessions: it keeps
+ * the last DEDUP_MAX requests of all clients in a ring. */
+static const struct dedup *find_format1_request(const struct table *table, uint64_t request)
 {
-    for (int i = 0; request != 0 && i < DEDUP_MAX; i++) {
-        if (table->dedup[i].request == request) {
-            return &table->dedup[i];
+    FOR_ALL(entry, table->dedup) {
+        if (entry->request == request) {
+            return entry;
         }
     }
     return NULL;
 }
 
-/* A stale command did nothing and may be decided anew under the same request, so it is not remembered. */
+/* Stores the result in the client's session, with the response on success and the message on an error. */
+static void store_result_in_session(const struct apply *apply)
+{
+    const struct command *command = apply->command;
+    const struct outcome *outcome = apply->outcome;
+    const char *response = command->answer;
+    uint32_t size = command->answer_size;
+
+    if (outcome->code != OUTCOME_DONE) {
+        response = outcome->detail;
+        size = (uint32_t)strlen(outcome->detail);
+    }
+    sessions_remember(&apply->table->sessions, command->request, (int)outcome->code, outcome->index,
+                      apply->index, response, size);
+}
+
 void apply_remember(const struct apply *apply)
 {
     struct table *table = apply->table;
     const struct command *command = apply->command;
 
+    /* A stale command had no effect, and the leader may propose it again with the same request id. */
     if (command->request == 0 || apply->outcome->code == OUTCOME_STALE) {
         return;
     }
     if (table->format >= 2) {
-        bool done = apply->outcome->code == OUTCOME_DONE;
-        sessions_remember(&table->sessions, command->request, (int)apply->outcome->code, apply->outcome->index, apply->index,
-                          done ? (const char *)command->answer : apply->outcome->detail,
-                          done ? command->answer_size : (uint32_t)strlen(apply->outcome->detail));
+        store_result_in_session(apply);
         return;
     }
-    struct dedup *entry = &table->dedup[table->n_dedup++ % DEDUP_MAX];
+    struct dedup *entry = &table->dedup[table->n_dedup % DEDUP_MAX];
+    table->n_dedup++;
     entry->request = command->request;
     entry->code = apply->outcome->code;
     entry->index = apply->outcome->index;
@@ -40,30 +55,43 @@ void apply_remember(const struct apply *apply)
 void apply_take_over_requests(const struct apply *apply)
 {
     struct table *table = apply->table;
+    uint64_t oldest = table->n_dedup < DEDUP_MAX ? 0 : table->n_dedup - DEDUP_MAX;
 
-    for (uint64_t i = table->n_dedup < DEDUP_MAX ? 0 : table->n_dedup - DEDUP_MAX; i < table->n_dedup; i++) {
+    for (uint64_t i = oldest; i < table->n_dedup; i++) {
         const struct dedup *entry = &table->dedup[i % DEDUP_MAX];
 
-        sessions_remember(&table->sessions, entry->request, (int)entry->code, entry->index, apply->index, NULL, 0);
+        sessions_remember(&table->sessions, entry->request, (int)entry->code, entry->index, apply->index,
+                          NULL, 0);
     }
     memset(table->dedup, 0, sizeof table->dedup);
     table->n_dedup = 0;
 }
 
+/* Copies a rejected request's error message into a zeroed ret->detail. Returns false if it is unavailable. */
+static bool copy_error_message(const struct table *table, const struct session *session, struct outcome *ret)
+{
+    if (session->answer_size >= sizeof ret->detail) {
+        return false;
+    }
+    return sessions_answer(&table->sessions, session, ret->detail);
+}
+
 bool table_done_before(const struct table *table, uint64_t request, struct outcome *ret)
 {
-    const struct dedup *old = find_request(table, request);
     const struct session *session = NULL;
 
     if (request == 0) {
         return false;
     }
     if (table->format < 2) {
-        if (old != NULL) {
-            detail_say(ret, old->code, "this request was decided before");
-            ret->index = old->index;
+        const struct dedup *entry = find_format1_request(table, request);
+
+        if (entry == NULL) {
+            return false;
         }
-        return old != NULL;
+        detail_say(ret, entry->code, "this request was decided before");
+        ret->index = entry->index;
+        return true;
     }
     switch (sessions_find(&table->sessions, request, &session)) {
     case SESSION_NEW:
@@ -76,8 +104,10 @@ bool table_done_before(const struct table *table, uint64_t request, struct outco
         break;
     }
     *ret = (struct outcome){.code = (enum outcome_code)session->code, .index = session->index};
-    if (ret->code != OUTCOME_DONE && (session->answer_size >= sizeof ret->detail ||
-                                      !sessions_answer(&table->sessions, session, ret->detail))) {
+    if (ret->code == OUTCOME_DONE) {
+        return true;
+    }
+    if (!copy_error_message(table, session, ret)) {
         detail_say(ret, ret->code, "this request was refused before");
     }
     return true;

@@ -1,11 +1,13 @@
-/* Settings, and the timing, which changes while some nodes still go by the one before (docs/design/leases.md). */
+/* This file applies the commands that change the cluster's settings and timing. During a timing change,
+ * some nodes still use the previous timing; see docs/design/leases.md. */
 
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/timing.h"
 
-/* node: whose delay it is for; SLOT_NONE: nobody's */
-static void change_timing(const struct apply *apply, const struct timing *timing, int node)
+/* Starts a change to a new timing, and records it in the history. `node` is the node whose delay caused
+ * the change, or SLOT_NONE. */
+static void start_timing_change(const struct apply *apply, const struct timing *timing, int node)
 {
     struct table *table = apply->table;
     struct timing_change *change = &table->timing_change;
@@ -24,22 +26,26 @@ static void change_timing(const struct apply *apply, const struct timing *timing
     apply_history(apply, HISTORY_TIMING, REASON_NEW, SLOT_NONE, node, text);
 }
 
+/* Stores validated settings, and starts a timing change if they contain a new timing. Returns whether any
+ * setting other than that timing has changed. */
 bool apply_settings_put(const struct apply *apply, const struct settings *settings)
 {
     struct table *table = apply->table;
     struct settings next = *settings;
 
     next.timing = table->timing;
-    bool others = !settings_equal(&table->settings, &next);
-    if (next.range.fastest_ms != table->settings.range.fastest_ms || next.range.slowest_ms != table->settings.range.slowest_ms) {
+    bool other_settings_changed = !settings_equal(&table->settings, &next);
+    if (next.range.fastest_ms != table->settings.range.fastest_ms ||
+        next.range.slowest_ms != table->settings.range.slowest_ms) {
         table->tuned = (struct tuned){0};
     }
     table->settings = next;
-    if (table->format >= 2 && !timing_is_auto(settings) && settings->timing.interval_ms != 0 && !timing_equal(&table->timing, &settings->timing)) {
+    bool has_fixed_timing = !timing_is_auto(settings) && settings->timing.interval_ms != 0;
+    if (table->format >= 2 && has_fixed_timing && !timing_equal(&table->timing, &settings->timing)) {
         table->settings.timing = settings->timing;
-        change_timing(apply, &settings->timing, SLOT_NONE);
+        start_timing_change(apply, &settings->timing, SLOT_NONE);
     }
-    return others;
+    return other_settings_changed;
 }
 
 void apply_settings(const struct apply *apply)
@@ -57,7 +63,7 @@ void apply_settings(const struct apply *apply)
     }
 }
 
-/* The leader's choice, where it has one. */
+/* Applies the timing that the leader has chosen under `timing: auto`. */
 void apply_tune(const struct apply *apply)
 {
     struct table *table = apply->table;
@@ -72,14 +78,16 @@ void apply_tune(const struct apply *apply)
     if (!check_timing(apply, timing)) {
         return;
     }
-    bool slower = timing->interval_ms > table->timing.interval_ms && apply->command->tune.tuned.delay.cause != DELAY_NONE;
+    bool is_slowed_by_delay = timing->interval_ms > table->timing.interval_ms &&
+                              apply->command->tune.tuned.delay.cause != DELAY_NONE;
     table->tuned = apply->command->tune.tuned;
     table->settings.timing = *timing;
-    change_timing(apply, timing, slower ? table->tuned.delay.node : SLOT_NONE);
+    start_timing_change(apply, timing, is_slowed_by_delay ? table->tuned.delay.node : SLOT_NONE);
     apply_changed(apply);
 }
 
-/* A longer promise needs the same care as a change of the timing: a voter that is restarted must know that it may have made one. */
+/* Allows a longer lease promise for a daemon that is about to restart. This is handled like a timing
+ * change, because a voter that restarts must know that it may have made such a promise. */
 void apply_restart(const struct apply *apply)
 {
     struct timing_change *change = &apply->table->timing_change;
@@ -98,6 +106,7 @@ void apply_restart(const struct apply *apply)
     apply_changed(apply);
 }
 
+/* Ends a timing change, once every node uses the new timing. */
 void apply_timing_done(const struct apply *apply)
 {
     struct timing_change *change = &apply->table->timing_change;

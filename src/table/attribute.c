@@ -1,65 +1,72 @@
-#include "base/buffer.h"
+/* This file has the tables of attributes for VIPs, health checks, groups and settings, and the functions
+ * that read, write and compare attributes through these tables. */
+
 #include "table/attribute.h"
 
+#include "base/buffer.h"
 #include "table/format.h"
 #include "table/target.h"
 #include "table/vmac.h"
 
-#define OF(tag, member) offsetof(struct tag, member), sizeof((struct tag *)0)->member
-#define LIST_OF(tag, member, n) .offset = offsetof(struct tag, member), .n_offset = offsetof(struct tag, n)
-#define FIELD(name) OF(vip_settings, name)
-#define TEXT(name) OF(vip_texts, name)
+/* These macros fill in a row's `offset` together with its `size` or, for a list, its `n_offset`. */
+#define MEMBER(tag, member) offsetof(struct tag, member), sizeof((struct tag *)0)->member
+#define LIST_MEMBER(tag, member, n)                                                                          \
+    .offset = offsetof(struct tag, member), .n_offset = offsetof(struct tag, n)
+#define SETTING_FIELD(name) MEMBER(vip_settings, name)
+#define STRING_FIELD(name) MEMBER(vip_texts, name)
 
-/* In the order in which documents have them. */
+/* clang-format off */
+
+/* The rows of VIP_ATTRIBUTES are in the order in which documents list the attributes. */
 const struct attribute VIP_ATTRIBUTES[] = {
-    {"address", VIP_SET_LEN, ATTRIBUTE_ADDRESS, OF(vip_spec, address), .help = "the address with the length of its subnet, which alone can be changed"},
-    {"name", VIP_SET_NAME, ATTRIBUTE_NAME, OF(vip_spec, name), .letter = 'n', .value = "NAME", .help = "name of the VIP (default: its address)"},
-    {"dev", VIP_SET_DEV, ATTRIBUTE_DEV, FIELD(dev), .letter = 'd', .value = "IF",
+    {"address", VIP_SET_LEN, ATTRIBUTE_ADDRESS, MEMBER(vip_spec, address), .help = "the address with the length of its subnet, which alone can be changed"},
+    {"name", VIP_SET_NAME, ATTRIBUTE_NAME, MEMBER(vip_spec, name), .letter = 'n', .value = "NAME", .help = "name of the VIP (default: its address)"},
+    {"dev", VIP_SET_DEV, ATTRIBUTE_DEV, SETTING_FIELD(dev), .letter = 'd', .value = "IF",
      .help = "interface (default: the one whose network contains it; \"none\" is that)"},
-    {"group", VIP_SET_GROUP, ATTRIBUTE_GROUP, OF(vip_spec, group), .letter = 'g', .value = "GROUP",
+    {"group", VIP_SET_GROUP, ATTRIBUTE_GROUP, MEMBER(vip_spec, group), .letter = 'g', .value = "GROUP",
      .help = "VIPs of a group move together; \"none\" leaves it"},
-    {"nodes", VIP_SET_NODES, ATTRIBUTE_NODES, FIELD(nodes), .value = "A,B",
+    {"nodes", VIP_SET_NODES, ATTRIBUTE_NODES, SETTING_FIELD(nodes), .value = "A,B",
      .help = "only these nodes may hold it; \"all\" ends that"},
-    {"prefer", VIP_SET_PREFERS, ATTRIBUTE_PREFERS, LIST_OF(vip_settings, prefers, n_prefers), .letter = 'p', .value = "A=100,B=50",
+    {"prefer", VIP_SET_PREFERS, ATTRIBUTE_PREFERS, LIST_MEMBER(vip_settings, prefers, n_prefers), .letter = 'p', .value = "A=100,B=50",
      .help = "weights of preferred nodes (100 if only the node is given); \"none\" ends that"},
-    {"apart-from", VIP_SET_APART, ATTRIBUTE_APART, LIST_OF(vip_settings, apart, n_apart), .letter = 'a', .value = "V,W",
+    {"apart-from", VIP_SET_APART, ATTRIBUTE_APART, LIST_MEMBER(vip_settings, apart, n_apart), .letter = 'a', .value = "V,W",
      .help = "never on the node of these VIPs; \"none\" ends that"},
-    {"enabled", VIP_SET_ENABLED, ATTRIBUTE_BOOL, FIELD(enabled), .standard = true, .help = "false: held by nobody"},
-    {"probe", VIP_SET_PROBE, ATTRIBUTE_NOT, FIELD(no_probe), .value = "yes|no",
+    {"enabled", VIP_SET_ENABLED, ATTRIBUTE_BOOL, SETTING_FIELD(enabled), .standard = true, .help = "false: held by nobody"},
+    {"probe", VIP_SET_PROBE, ATTRIBUTE_NOT, SETTING_FIELD(no_probe), .value = "yes|no",
      .help = "ask whether another host has it before it is taken from nobody (default: yes)"},
-    {"conflict", VIP_SET_CONFLICT, ATTRIBUTE_WORD, FIELD(yield), .words = {"defend", "yield"}, .value = "POLICY",
+    {"conflict", VIP_SET_CONFLICT, ATTRIBUTE_WORD, SETTING_FIELD(yield), .words = {"defend", "yield"}, .value = "POLICY",
      .help = "when another host announces it: defend (default) or yield"},
-    {"require", VIP_SET_CHECKS, ATTRIBUTE_CHECKS, FIELD(checks), .letter = 'r', .value = "C,D",
+    {"require", VIP_SET_CHECKS, ATTRIBUTE_CHECKS, SETTING_FIELD(checks), .letter = 'r', .value = "C,D",
      .help = "health checks that its node must pass; \"none\" ends that"},
     {"hooks", VIP_SET_HOOKS, ATTRIBUTE_HOOKS, .offset = offsetof(struct vip_spec, hooks), .option = "hook", .value = "WHEN=PROGRAM[,..]",
      .help = "WHEN is before-take, after-take, before-release or after-release, PROGRAM a file in the nodes' hooks-dir; \"none\" "
              "ends all four"},
-    {"reset-connections", VIP_SET_RESET, ATTRIBUTE_NOT, FIELD(no_reset), .value = "yes|no",
+    {"reset-connections", VIP_SET_RESET, ATTRIBUTE_NOT, SETTING_FIELD(no_reset), .value = "yes|no",
      .help = "reset its open connections on a planned move (default: yes)"},
-    {"failback", VIP_SET_FAILBACK, ATTRIBUTE_FAILBACK, FIELD(failback), .max = OWN_FAILBACK_MAX, .value = "never|auto|TIME",
+    {"failback", VIP_SET_FAILBACK, ATTRIBUTE_FAILBACK, SETTING_FIELD(failback), .max = OWN_FAILBACK_MAX, .value = "never|auto|TIME",
      .help = "never, auto, 10m: instead of the setting; \"default\" ends that"},
-    {"track", VIP_SET_TRACK, ATTRIBUTE_LINKS, TEXT(track), .since = 2, .value = "IF,..",
+    {"track", VIP_SET_TRACK, ATTRIBUTE_LINKS, STRING_FIELD(track), .since = 2, .value = "IF,..",
      .help = "further interfaces that its node needs, like the uplink of a bridge; \"none\" ends that"},
-    {"route", VIP_SET_ROUTE, ATTRIBUTE_ROUTES, TEXT(route), .since = 2, .value = "\"default via G\"",
+    {"route", VIP_SET_ROUTE, ATTRIBUTE_ROUTES, STRING_FIELD(route), .since = 2, .value = "\"default via G\"",
      .help = "routes of its node that come and go with it, as `ip route add` has them; \"none\" ends that"},
-    {"rule", VIP_SET_RULE, ATTRIBUTE_RULES, TEXT(rule), .since = 2, .value = "\"from A table N\"",
+    {"rule", VIP_SET_RULE, ATTRIBUTE_RULES, STRING_FIELD(rule), .since = 2, .value = "\"from A table N\"",
      .help = "likewise rules of policy routing, as `ip rule add` has them; \"none\" ends that"},
-    {"source", VIP_SET_SOURCE, ATTRIBUTE_BOOL, FIELD(source), .since = 2, .value = "yes|no",
+    {"source", VIP_SET_SOURCE, ATTRIBUTE_BOOL, SETTING_FIELD(source), .since = 2, .value = "yes|no",
      .help = "what its node sends by these routes, or else by its default route, comes from the VIP (default: no)"},
-    {"vmac", VIP_SET_VMAC, ATTRIBUTE_VMAC, FIELD(vmac), .max = VMAC_OF_ADDRESS, .since = 2, .value = "yes|1..255",
+    {"vmac", VIP_SET_VMAC, ATTRIBUTE_VMAC, SETTING_FIELD(vmac), .max = VMAC_OF_ADDRESS, .since = 2, .value = "yes|1..255",
      .help = "a virtual MAC address that moves with it, 00:00:5e:00:01:NN, as VRRP has it; \"yes\": NN is the last byte of its address"},
-    {"bgp", VIP_SET_BGP, ATTRIBUTE_BOOL, FIELD(bgp), .since = 3, .value = "yes|no",
+    {"bgp", VIP_SET_BGP, ATTRIBUTE_BOOL, SETTING_FIELD(bgp), .since = 3, .value = "yes|no",
      .help = "its node announces it to routers by BGP: it needs no subnet (default: no)"},
-    {"every-node", VIP_SET_EVERY_NODE, ATTRIBUTE_BOOL, FIELD(every_node), .since = 4, .value = "yes|no",
+    {"every-node", VIP_SET_EVERY_NODE, ATTRIBUTE_BOOL, SETTING_FIELD(every_node), .since = 4, .value = "yes|no",
      .help = "with --bgp: all nodes in its node's network announce it, and forward connections of its services (default: no)"},
-    {"attach", VIP_SET_ATTACH, ATTRIBUTE_PROGRAM, FIELD(attach), .since = 3, .value = "PROGRAM",
+    {"attach", VIP_SET_ATTACH, ATTRIBUTE_PROGRAM, SETTING_FIELD(attach), .since = 3, .value = "PROGRAM",
      .help = "a file in the nodes' hooks-dir that has a cloud send the VIP to its node: it needs no subnet; \"none\" ends that"},
-    {"pinned", VIP_SET_PINNED, ATTRIBUTE_PINNED, FIELD(pinned), .help = "where vip move took it"},
+    {"pinned", VIP_SET_PINNED, ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "where vip move took it"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);
-_Static_assert(LENGTH(VIP_ATTRIBUTES) <= VIP_ATTRIBUTES_MAX, "each has a bit of its own");
+_Static_assert(LENGTH(VIP_ATTRIBUTES) <= VIP_ATTRIBUTES_MAX, "each attribute has a bit of its own");
 
-#define CHECK_ROW(from, kind_of_value, member, key, how, ...) {key, 0, how, OF(check_spec, member), from, __VA_ARGS__},
+#define CHECK_ROW(from, kind_of_value, member, key, how, ...) {key, 0, how, MEMBER(check_spec, member), from, __VA_ARGS__},
 
 const struct attribute CHECK_ATTRIBUTES[] = {
     [CHECK_HTTP] = {"http", .type = ATTRIBUTE_TARGET, .value = "URL", .expected = "a URL, like \"http://127.0.0.1:8404/healthz\"",
@@ -76,52 +83,55 @@ const struct attribute CHECK_ATTRIBUTES[] = {
     CHECK_ROWS(CHECK_ROW)
 };
 const int CHECK_ATTRIBUTES_N = LENGTH(CHECK_ATTRIBUTES);
+_Static_assert(LENGTH(CHECK_ATTRIBUTES) == CHECK_KINDS_N + LENGTH((struct attribute[]){CHECK_ROWS(CHECK_ROW)}),
+               "each kind of health check has a row");
 
 const struct attribute GROUP_ATTRIBUTES[] = {
-    {"prefer", .type = ATTRIBUTE_PREFERS, LIST_OF(group, prefers, n_prefers), .help = "the nodes that the group would rather be on"},
-    {"require", 0, ATTRIBUTE_CHECKS, OF(group, checks), .help = "what the node of its VIPs must pass"},
+    {"prefer", .type = ATTRIBUTE_PREFERS, LIST_MEMBER(group, prefers, n_prefers), .help = "the nodes that the group would rather be on"},
+    {"require", 0, ATTRIBUTE_CHECKS, MEMBER(group, checks), .help = "what the node of its VIPs must pass"},
     {"hooks", .type = ATTRIBUTE_HOOKS, .offset = offsetof(struct group, hooks), .help = "programs that are run when one of its VIPs is taken or released"},
-    {"failback", 0, ATTRIBUTE_FAILBACK, OF(group, failback), .help = "instead of the cluster's setting"},
+    {"failback", 0, ATTRIBUTE_FAILBACK, MEMBER(group, failback), .help = "instead of the cluster's setting"},
 };
 const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
 
-/* In the order of their names, in which people are told of changes. */
+/* The rows of SETTING_ATTRIBUTES are sorted by name, which is the order in which changes are shown to
+ * users. */
 const struct attribute SETTING_ATTRIBUTES[] = {
     {"announce", .type = ATTRIBUTE_SECTION, .max = 4, .expected = "a map of count, interval and refresh, with or without rate",
      .help = "how a VIP is announced"},
-    {"announce.count", 0, ATTRIBUTE_NUMBER, OF(settings, announce_count), .min = 1, .max = 100, .standard = 5,
+    {"announce.count", 0, ATTRIBUTE_NUMBER, MEMBER(settings, announce_count), .min = 1, .max = 100, .standard = 5,
      .help = "announcements in a burst"},
-    {"announce.interval", 0, ATTRIBUTE_TIME, OF(settings, announce_interval_ms), .min = 10, .max = 60000, .standard = 200,
+    {"announce.interval", 0, ATTRIBUTE_TIME, MEMBER(settings, announce_interval_ms), .min = 10, .max = 60000, .standard = 200,
      .help = "between them"},
-    {"announce.refresh", 0, ATTRIBUTE_TIME, OF(settings, announce_refresh_ms), .min = 1000, .max = REFRESH_MAX_MS, .standard = 60000,
+    {"announce.refresh", 0, ATTRIBUTE_TIME, MEMBER(settings, announce_refresh_ms), .min = 1000, .max = REFRESH_MAX_MS, .standard = 60000,
      .or_zero = true, .expected = "0s (never), or a time from 1s to 1d", .help = "repeated as long as a VIP is held"},
-    {"announce.rate", 0, ATTRIBUTE_NUMBER, OF(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
+    {"announce.rate", 0, ATTRIBUTE_NUMBER, MEMBER(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
      .expected = "0 (no limit), or a number from 1 to 10000",
      .help = "frames a second that a node sends at most to announce VIPs, for switches that limit ARP"},
     {"bgp", .type = ATTRIBUTE_SECTION, .max = 3, .since = 3, .expected = "a map of as, hold and bfd", .help = "how nodes announce routed VIPs"},
-    {"bgp.as", 0, ATTRIBUTE_NUMBER, OF(settings, bgp_as), .since = 3, .max = UINT32_MAX,
+    {"bgp.as", 0, ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,
      .expected = "an AS number from 1 to 4294967295, or 0: none", .help = "the AS number of the nodes"},
-    {"bgp.hold", 0, ATTRIBUTE_TIME, OF(settings, bgp_hold_ms), .since = 3, .min = 3000, .max = 3600000, .or_zero = true,
+    {"bgp.hold", 0, ATTRIBUTE_TIME, MEMBER(settings, bgp_hold_ms), .since = 3, .min = 3000, .max = 3600000, .or_zero = true,
      .expected = "a time from 3s to 1h, or 0s: 9s", .help = "after which a router gives up the routes of a silent node"},
-    {"bgp.bfd", 0, ATTRIBUTE_WORD, OF(settings, bgp_bfd), .since = 3, .words = {"off", "on"}, .help = "whether it notices that earlier, by BFD"},
-    {"failback", 0, ATTRIBUTE_FAILBACK_OF_ALL, OF(settings, failback_ms), .help = "whether VIPs are drawn back to preferred nodes"},
+    {"bgp.bfd", 0, ATTRIBUTE_WORD, MEMBER(settings, bgp_bfd), .since = 3, .words = {"off", "on"}, .help = "whether it notices that earlier, by BFD"},
+    {"failback", 0, ATTRIBUTE_FAILBACK_OF_ALL, MEMBER(settings, failback_ms), .help = "whether VIPs are drawn back to preferred nodes"},
     {"hold-down", .type = ATTRIBUTE_SECTION, .max = 4, .expected = "a map of after, window, first and max",
      .help = "how long a node that comes and goes is kept out"},
-    {"hold-down.after", 0, ATTRIBUTE_NUMBER, OF(settings, hold_after), .max = 1000, .standard = 5,
+    {"hold-down.after", 0, ATTRIBUTE_NUMBER, MEMBER(settings, hold_after), .max = 1000, .standard = 5,
      .help = "fences in a row without a hold-down"},
-    {"hold-down.window", 0, ATTRIBUTE_TIME, OF(settings, hold_window_ms), .max = HOLD_MAX_MS, .standard = 60000,
+    {"hold-down.window", 0, ATTRIBUTE_TIME, MEMBER(settings, hold_window_ms), .max = HOLD_MAX_MS, .standard = 60000,
      .help = "so long without a fence or a hold-down ends a row"},
-    {"hold-down.first", 0, ATTRIBUTE_TIME, OF(settings, hold_first_ms), .max = HOLD_MAX_MS, .standard = 1000,
+    {"hold-down.first", 0, ATTRIBUTE_TIME, MEMBER(settings, hold_first_ms), .max = HOLD_MAX_MS, .standard = 1000,
      .help = "the first hold-down; each further one is twice as long"},
-    {"hold-down.max", 0, ATTRIBUTE_TIME, OF(settings, hold_max_ms), .max = HOLD_MAX_MS, .standard = 8000,
+    {"hold-down.max", 0, ATTRIBUTE_TIME, MEMBER(settings, hold_max_ms), .max = HOLD_MAX_MS, .standard = 8000,
      .help = "the longest one; 0s: none at all"},
-    {"rebalance", 0, ATTRIBUTE_WORD, OF(settings, rebalance), .since = 2, .words = {"never", "auto"},
+    {"rebalance", 0, ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},
      .help = "whether VIPs are moved to even out the loads"},
     {"timing", .type = ATTRIBUTE_TIMING, .since = 2, .help = "how fast a fault is noticed"},
 };
 const int SETTING_ATTRIBUTES_N = LENGTH(SETTING_ATTRIBUTES);
 
-#define TIMING_ROW(name, member, text) {name, 0, ATTRIBUTE_TIME, OF(timing, member), .max = 600000, .expected = "a time of at most 10m", .help = (text)}
+#define TIMING_ROW(name, member, text) {name, 0, ATTRIBUTE_TIME, MEMBER(timing, member), .max = 600000, .expected = "a time of at most 10m", .help = (text)}
 
 const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N] = {
     TIMING_ROW("interval", interval_ms, "between two heartbeats of a node"),
@@ -132,13 +142,15 @@ const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N] = {
 };
 
 const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N] = {
-    {"count", 0, ATTRIBUTE_NUMBER, OF(voting, count), .min = 3, .max = VOTERS_MAX, .odd = true, .expected = "3, 5 or 7", .help = "how many nodes vote"},
-    {"replace", 0, ATTRIBUTE_TIME, OF(voting, replace_ms), .min = 1000, .max = 86400000, .standard = VOTER_REPLACE_MS,
+    {"count", 0, ATTRIBUTE_NUMBER, MEMBER(voting, count), .min = 3, .max = VOTERS_MAX, .odd = true, .expected = "3, 5 or 7", .help = "how many nodes vote"},
+    {"replace", 0, ATTRIBUTE_TIME, MEMBER(voting, replace_ms), .min = 1000, .max = 86400000, .standard = VOTER_REPLACE_MS,
      .help = "after which a voter that is lost is replaced by a standby"},
 };
 
 const struct attribute NODE_CAPACITY = {"capacity", .type = ATTRIBUTE_NUMBER, .size = sizeof(uint16_t), .min = 1, .max = CAPACITY_MAX,
                                         .standard = CAPACITY_DEFAULT, .help = "the node's share of the VIPs beside others', which have 100"};
+
+/* clang-format on */
 
 const struct attribute *attribute_by_bit(uint32_t bit)
 {
@@ -174,7 +186,9 @@ uint32_t attributes_of_format(uint32_t format)
     uint32_t set = 0;
 
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        set |= attribute->since <= format ? attribute->bit : 0;
+        if (attribute->since <= format) {
+            set |= attribute->bit;
+        }
     }
     return set;
 }
@@ -184,66 +198,187 @@ struct vip_settings vip_settings_default(void)
     return (struct vip_settings){.enabled = true, .pinned = SLOT_NONE};
 }
 
-const char *attribute_text(const struct attribute *attribute, const void *of)
+const char *attribute_text(const struct attribute *attribute, const void *object)
 {
-    return attribute->size > sizeof(uint64_t) ? (const char *)of + attribute->offset : NULL;
+    /* Only strings have fields that are larger than the largest integer. */
+    if (attribute->size <= sizeof(uint64_t)) {
+        return NULL;
+    }
+    return (const char *)object + attribute->offset;
 }
 
-uint64_t attribute_number(const struct attribute *attribute, const void *of)
+uint64_t attribute_number(const struct attribute *attribute, const void *object)
 {
-    const void *field = (const char *)of + attribute->offset;
+    const char *field = (const char *)object + attribute->offset;
 
-    return attribute->size == sizeof(uint8_t)    ? *(const uint8_t *)field
-           : attribute->size == sizeof(uint16_t) ? *(const uint16_t *)field
-           : attribute->size == sizeof(uint32_t) ? *(const uint32_t *)field
-           : attribute->size == sizeof(uint64_t) ? *(const uint64_t *)field
-                                                 : 0;
+    switch (attribute->size) {
+    case sizeof(uint8_t):
+        return *(const uint8_t *)field;
+    case sizeof(uint16_t):
+        return *(const uint16_t *)field;
+    case sizeof(uint32_t):
+        return *(const uint32_t *)field;
+    case sizeof(uint64_t):
+        return *(const uint64_t *)field;
+    default:
+        return 0;
+    }
 }
 
-void attribute_put(const struct attribute *attribute, void *of, uint64_t number)
+void attribute_put(const struct attribute *attribute, void *object, uint64_t number)
 {
-    const uint8_t byte = (uint8_t)number;
-    const uint16_t half = (uint16_t)number;
-    const uint32_t whole = (uint32_t)number;
-    const void *from = attribute->size == sizeof byte ? &byte : attribute->size == sizeof half ? (const void *)&half : attribute->size == sizeof whole ? (const void *)&whole : &number;
+    char *field = (char *)object + attribute->offset;
 
-    memcpy((char *)of + attribute->offset, from, attribute->size);
+    /* The field may be an enum or a bool, so it is written with memcpy(). */
+    switch (attribute->size) {
+    case sizeof(uint8_t):
+        memcpy(field, &(uint8_t){(uint8_t)number}, sizeof(uint8_t));
+        break;
+    case sizeof(uint16_t):
+        memcpy(field, &(uint16_t){(uint16_t)number}, sizeof(uint16_t));
+        break;
+    case sizeof(uint32_t):
+        memcpy(field, &(uint32_t){(uint32_t)number}, sizeof(uint32_t));
+        break;
+    case sizeof(uint64_t):
+        memcpy(field, &number, sizeof number);
+        break;
+    default:
+        break;
+    }
 }
 
 const char *attribute_time(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE])
 {
     static const struct
     {
-        uint32_t ms, from;
+        uint32_t ms;
+        uint32_t min_ms; /* the shortest duration that is written in this unit */
         const char *name;
-    } units[] = {{86400000, 86400000, "d"}, {3600000, 3600000, "h"}, {60000, 60001, "m"}, {1000, 0, "s"}, {1, 0, "ms"}};
+    } UNITS[] = {
+        {86400000, 86400000, "d"},
+        {3600000, 3600000, "h"},
+        {60000, 60001, "m"}, /* One minute is written as "60s". */
+        {1000, 0, "s"},
+        {1, 0, "ms"},
+    };
     int i = 0;
 
-    while (ms % units[i].ms != 0 || ms < units[i].from) {
+    while (ms % UNITS[i].ms != 0 || ms < UNITS[i].min_ms) {
         i++;
     }
-    return text_format(ret, ATTRIBUTE_TIME_SIZE, "%u%s", ms / units[i].ms, units[i].name);
+    return text_format(ret, ATTRIBUTE_TIME_SIZE, "%u%s", ms / UNITS[i].ms, UNITS[i].name);
 }
 
 const char *attribute_expected(const struct attribute *attribute, char ret[ATTRIBUTE_EXPECTED_SIZE])
 {
-    char least[ATTRIBUTE_TIME_SIZE], most[ATTRIBUTE_TIME_SIZE];
+    char min[ATTRIBUTE_TIME_SIZE];
+    char max[ATTRIBUTE_TIME_SIZE];
 
     if (attribute->expected != NULL) {
         return attribute->expected;
     }
-    if (attribute->type == ATTRIBUTE_WORD) {
-        snprintf(ret, ATTRIBUTE_EXPECTED_SIZE, "%s or %s", attribute->words[0], attribute->words[1]);
-    } else if (attribute->type == ATTRIBUTE_TIME) {
-        snprintf(ret, ATTRIBUTE_EXPECTED_SIZE, "a time from %s to %s", attribute_time(attribute->min, least), attribute_time(attribute->max, most));
-    } else {
-        snprintf(ret, ATTRIBUTE_EXPECTED_SIZE, "a number from %u to %u", attribute->min, attribute->max);
+    switch (attribute->type) {
+    case ATTRIBUTE_WORD:
+        return text_format(ret, ATTRIBUTE_EXPECTED_SIZE, "%s or %s", attribute->words[0],
+                           attribute->words[1]);
+    case ATTRIBUTE_TIME:
+        return text_format(ret, ATTRIBUTE_EXPECTED_SIZE, "a time from %s to %s",
+                           attribute_time(attribute->min, min), attribute_time(attribute->max, max));
+    case ATTRIBUTE_BOOL:
+    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_FAILBACK:
+    case ATTRIBUTE_DEV:
+    case ATTRIBUTE_VMAC:
+    case ATTRIBUTE_PINNED:
+    case ATTRIBUTE_NODES:
+    case ATTRIBUTE_CHECKS:
+    case ATTRIBUTE_PREFERS:
+    case ATTRIBUTE_APART:
+    case ATTRIBUTE_PROGRAM:
+    case ATTRIBUTE_LINKS:
+    case ATTRIBUTE_ROUTES:
+    case ATTRIBUTE_RULES:
+    case ATTRIBUTE_ADDRESS:
+    case ATTRIBUTE_NAME:
+    case ATTRIBUTE_GROUP:
+    case ATTRIBUTE_HOOKS:
+    case ATTRIBUTE_NUMBER:
+    case ATTRIBUTE_TARGET:
+    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_TIMING:
+    case ATTRIBUTE_SECTION:
+    case ATTRIBUTE_SERVICE_VIPS:
+    case ATTRIBUTE_SERVICE_WORD:
+    case ATTRIBUTE_SERVICE_TIME:
+    case ATTRIBUTE_SERVICE_NUMBER:
+    case ATTRIBUTE_SERVICE_PROBE:
+    case ATTRIBUTE_SERVICE_LIST:
+    case ATTRIBUTE_SERVICE_BACKENDS:
+    case ATTRIBUTE_RECEIVER:
+    case ATTRIBUTE_RECEIVER_LIST:
+        break;
     }
-    return ret;
+    return text_format(ret, ATTRIBUTE_EXPECTED_SIZE, "a number from %u to %u", attribute->min,
+                       attribute->max);
 }
 
-/* Field by field: the bytes between them stay zero. */
-static void assign_prefers(struct vip_settings *to, const struct vip_settings *from)
+/* The ways in which struct vip_settings stores an attribute. */
+enum setting_layout
+{
+    LAYOUT_NONE,    /* The attribute is not stored in struct vip_settings. */
+    LAYOUT_FIELD,   /* The attribute is one field, which can be copied and compared as bytes. */
+    LAYOUT_PREFERS, /* The attribute is the list of preferred nodes. */
+    LAYOUT_APART,   /* The attribute is the list of VIPs that must be on other nodes. */
+};
+
+static enum setting_layout get_setting_layout(const struct attribute *attribute)
+{
+    switch (attribute->type) {
+    case ATTRIBUTE_BOOL:
+    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_WORD:
+    case ATTRIBUTE_FAILBACK:
+    case ATTRIBUTE_DEV:
+    case ATTRIBUTE_VMAC:
+    case ATTRIBUTE_PINNED:
+    case ATTRIBUTE_NODES:
+    case ATTRIBUTE_CHECKS:
+    case ATTRIBUTE_PROGRAM:
+        return LAYOUT_FIELD;
+    case ATTRIBUTE_PREFERS:
+        return LAYOUT_PREFERS;
+    case ATTRIBUTE_APART:
+        return LAYOUT_APART;
+    case ATTRIBUTE_LINKS:
+    case ATTRIBUTE_ROUTES:
+    case ATTRIBUTE_RULES:
+    case ATTRIBUTE_ADDRESS:
+    case ATTRIBUTE_NAME:
+    case ATTRIBUTE_GROUP:
+    case ATTRIBUTE_HOOKS:
+    case ATTRIBUTE_NUMBER:
+    case ATTRIBUTE_TIME:
+    case ATTRIBUTE_TARGET:
+    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_TIMING:
+    case ATTRIBUTE_SECTION:
+    case ATTRIBUTE_SERVICE_VIPS:
+    case ATTRIBUTE_SERVICE_WORD:
+    case ATTRIBUTE_SERVICE_TIME:
+    case ATTRIBUTE_SERVICE_NUMBER:
+    case ATTRIBUTE_SERVICE_PROBE:
+    case ATTRIBUTE_SERVICE_LIST:
+    case ATTRIBUTE_SERVICE_BACKENDS:
+    case ATTRIBUTE_RECEIVER:
+    case ATTRIBUTE_RECEIVER_LIST:
+        break;
+    }
+    return LAYOUT_NONE;
+}
+
+/* Copies the list of preferred nodes field by field, so that its padding bytes stay zero. */
+static void copy_preferred_nodes(struct vip_settings *to, const struct vip_settings *from)
 {
     memset(to->prefers, 0, sizeof to->prefers);
     for (unsigned i = 0; i < from->n_prefers; i++) {
@@ -253,24 +388,27 @@ static void assign_prefers(struct vip_settings *to, const struct vip_settings *f
     to->n_prefers = from->n_prefers;
 }
 
-static bool same_prefers(const struct vip_settings *a, const struct vip_settings *b)
+static bool are_preferred_nodes_equal(const struct vip_settings *a, const struct vip_settings *b)
 {
-    bool same = a->n_prefers == b->n_prefers;
-
-    for (unsigned i = 0; same && i < a->n_prefers; i++) {
-        same = a->prefers[i].node == b->prefers[i].node && a->prefers[i].weight == b->prefers[i].weight;
+    if (a->n_prefers != b->n_prefers) {
+        return false;
     }
-    return same;
+    for (unsigned i = 0; i < a->n_prefers; i++) {
+        if (a->prefers[i].node != b->prefers[i].node || a->prefers[i].weight != b->prefers[i].weight) {
+            return false;
+        }
+    }
+    return true;
 }
 
-static void assign_apart(struct vip_settings *to, const struct vip_settings *from)
+static void copy_apart_from_list(struct vip_settings *to, const struct vip_settings *from)
 {
     memset(to->apart, 0, sizeof to->apart);
     memcpy(to->apart, from->apart, from->n_apart * sizeof to->apart[0]);
     to->n_apart = from->n_apart;
 }
 
-static bool same_apart(const struct vip_settings *a, const struct vip_settings *b)
+static bool are_apart_from_lists_equal(const struct vip_settings *a, const struct vip_settings *b)
 {
     return a->n_apart == b->n_apart && memcmp(a->apart, b->apart, a->n_apart * sizeof a->apart[0]) == 0;
 }
@@ -278,28 +416,41 @@ static bool same_apart(const struct vip_settings *a, const struct vip_settings *
 void vip_settings_assign(struct vip_settings *to, const struct vip_settings *from, uint32_t set)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        size_t size = attribute->size;
-
-        if ((set & attribute->bit) == 0 || attribute_is_text(attribute) || !attribute_is_setting(attribute)) {
+        if ((set & attribute->bit) == 0) {
             continue;
         }
-        if (size > 0) {
-            memcpy((char *)to + attribute->offset, (const char *)from + attribute->offset, size);
-        } else if (attribute->type == ATTRIBUTE_PREFERS) {
-            assign_prefers(to, from);
-        } else if (attribute->type == ATTRIBUTE_APART) {
-            assign_apart(to, from);
+        switch (get_setting_layout(attribute)) {
+        case LAYOUT_NONE:
+            break;
+        case LAYOUT_FIELD:
+            memcpy((char *)to + attribute->offset, (const char *)from + attribute->offset, attribute->size);
+            break;
+        case LAYOUT_PREFERS:
+            copy_preferred_nodes(to, from);
+            break;
+        case LAYOUT_APART:
+            copy_apart_from_list(to, from);
+            break;
         }
     }
 }
 
-static bool same(const struct attribute *attribute, const struct vip_settings *a, const struct vip_settings *b)
+/* Returns whether an attribute is equal in `a` and `b`, or is not stored in struct vip_settings at all. */
+static bool is_setting_equal(const struct attribute *attribute, const struct vip_settings *a,
+                             const struct vip_settings *b)
 {
-    size_t size = attribute_is_text(attribute) || !attribute_is_setting(attribute) ? 0 : attribute->size;
-
-    return size > 0                                 ? memcmp((const char *)a + attribute->offset, (const char *)b + attribute->offset, size) == 0
-           : attribute->type == ATTRIBUTE_PREFERS ? same_prefers(a, b)
-                                                    : attribute->type != ATTRIBUTE_APART || same_apart(a, b);
+    switch (get_setting_layout(attribute)) {
+    case LAYOUT_NONE:
+        break;
+    case LAYOUT_FIELD:
+        return memcmp((const char *)a + attribute->offset, (const char *)b + attribute->offset,
+                      attribute->size) == 0;
+    case LAYOUT_PREFERS:
+        return are_preferred_nodes_equal(a, b);
+    case LAYOUT_APART:
+        return are_apart_from_lists_equal(a, b);
+    }
+    return true;
 }
 
 uint32_t vip_settings_differ(const struct vip_settings *a, const struct vip_settings *b)
@@ -307,7 +458,9 @@ uint32_t vip_settings_differ(const struct vip_settings *a, const struct vip_sett
     uint32_t set = 0;
 
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        set |= same(attribute, a, b) ? 0 : attribute->bit;
+        if (!is_setting_equal(attribute, a, b)) {
+            set |= attribute->bit;
+        }
     }
     return set;
 }
@@ -329,19 +482,17 @@ uint32_t vip_texts_differ(const struct vip_texts *a, const struct vip_texts *b)
 uint32_t vip_given(const struct vip_settings *settings, const struct vip_texts *texts)
 {
     static const struct vip_texts no_texts;
-    const struct vip_settings none = vip_settings_default();
+    const struct vip_settings defaults = vip_settings_default();
 
-    return vip_settings_differ(settings, &none) | vip_texts_differ(texts, &no_texts);
+    return vip_settings_differ(settings, &defaults) | vip_texts_differ(texts, &no_texts);
 }
-
-/* ------------------------------------------------------------------ defaults and comparison of others */
 
 struct settings table_settings_default(void)
 {
     struct settings settings = {.rebalance = false};
 
-    FOR_FIRST(setting_attribute, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
-        attribute_put(setting_attribute, &settings, setting_attribute->standard);
+    FOR_FIRST(attribute, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
+        attribute_put(attribute, &settings, attribute->standard);
     }
     return settings;
 }
@@ -359,7 +510,7 @@ struct check_spec check_spec_default(void)
 
 void check_spec_assign(struct check_spec *to, const struct check_spec *from)
 {
-    memset(to, 0, sizeof *to); /* the bytes behind the texts and between the members, too */
+    memset(to, 0, sizeof *to); /* This also clears the padding and the ends of the strings. */
     memcpy(to->name, from->name, strlen(from->name));
     memcpy(to->target, from->target, strlen(from->target));
     to->kind = from->kind;
@@ -370,10 +521,13 @@ void check_spec_assign(struct check_spec *to, const struct check_spec *from)
 
 bool check_spec_equal(const struct check_spec *a, const struct check_spec *b)
 {
-    bool same = streq(a->target, b->target) && a->kind == b->kind;
-
-    for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        same &= attribute_number(&CHECK_ATTRIBUTES[i], a) == attribute_number(&CHECK_ATTRIBUTES[i], b);
+    if (!streq(a->target, b->target) || a->kind != b->kind) {
+        return false;
     }
-    return same;
+    for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
+        if (attribute_number(&CHECK_ATTRIBUTES[i], a) != attribute_number(&CHECK_ATTRIBUTES[i], b)) {
+            return false;
+        }
+    }
+    return true;
 }

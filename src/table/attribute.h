@@ -1,53 +1,65 @@
 #ifndef VIPD_TABLE_ATTRIBUTE_H
 #define VIPD_TABLE_ATTRIBUTE_H
 
-/* What a user can say of an object: one row an attribute, one table a kind of object. Applying, comparing, bytes, JSON, the cluster's document,
- * requests, options of vipctl, their completion and help, and history go through these rows.
+/* This header describes the attributes that users can configure. Each kind of object has a table, with one
+ * row for each attribute. The rows drive applying, comparing, serialisation, JSON, the cluster document,
+ * requests, history, and the options, completion and help of vipctl.
  *
- * A new attribute of a health check is a row of CHECK_ROWS (table/vip.h).
- * A new attribute of a VIP is a field of struct vip_settings (a text that few VIPs have: of struct vip_texts) and a row at the end of
- * VIP_ATTRIBUTES, with the next bit and the format that it comes with; zero is its default.
- * A new type of value has its functions beside those of the others: check_vip.c (what it may be), wire/table_fields.c,
- * document/cluster_attribute.c and document/cluster_value.c, api/request/attribute.c, client/attribute.c. */
+ * To add an attribute of a health check, add a row to CHECK_ROWS (table/vip.h).
+ *
+ * To add an attribute of a VIP, add a field to struct vip_settings, or to struct vip_texts for a string that
+ * few VIPs have. Then append a row to VIP_ATTRIBUTES, with the next free bit and the format that introduces
+ * it. The default value of the field must be zero.
+ *
+ * A new type of value must be handled in check_vip.c (validation), wire/table_fields.c,
+ * document/cluster_attribute.c, document/cluster_value.c, api/request/attribute.c and client/attribute.c. */
 
 #include "table/command.h"
 
+/* The type of an attribute's value. attribute_is_setting() and attribute_is_text() depend on the order. */
 enum attribute_type
 {
-    ATTRIBUTE_BOOL = 0, /* bool */
-    ATTRIBUTE_NOT,      /* bool, the opposite of what the user says: what is true by default */
-    ATTRIBUTE_WORD,     /* bool, said as one of two words */
-    ATTRIBUTE_FAILBACK, /* uint32_t: own_failback() */
-    ATTRIBUTE_DEV,      /* char[DEV_SIZE] */
-    ATTRIBUTE_VMAC,     /* uint16_t: table/vmac.h */
-    ATTRIBUTE_PINNED,   /* int8_t */
-    ATTRIBUTE_NODES,    /* uint64_t */
-    ATTRIBUTE_CHECKS,   /* uint64_t */
-    ATTRIBUTE_PREFERS,  /* n_prefers, prefers */
-    ATTRIBUTE_APART,    /* n_apart, apart */
-    ATTRIBUTE_PROGRAM,  /* char[HOOK_PROGRAM_SIZE] */
-    /* These have their field in struct vip_texts. */
-    ATTRIBUTE_LINKS,  /* char[TRACK_SIZE] */
-    ATTRIBUTE_ROUTES, /* char[ROUTES_SIZE] */
-    ATTRIBUTE_RULES,  /* char[RULES_SIZE] */
-    /* These have theirs in struct vip_spec. */
+    /* The fields of the following types are in struct vip_settings, if the attribute belongs to a VIP. */
+    ATTRIBUTE_BOOL = 0, /* a bool */
+    ATTRIBUTE_NOT,      /* a bool that is stored negated, because the attribute is true by default */
+    ATTRIBUTE_WORD,     /* a bool that users write as one of two keywords */
+    ATTRIBUTE_FAILBACK, /* a uint32_t delay, encoded by own_failback() */
+    ATTRIBUTE_DEV,      /* an interface name in a char[DEV_SIZE] */
+    ATTRIBUTE_VMAC,     /* a uint16_t that selects a virtual MAC address (table/vmac.h) */
+    ATTRIBUTE_PINNED,   /* an int8_t with the slot of a node */
+    ATTRIBUTE_NODES,    /* a uint64_t bitmap of nodes */
+    ATTRIBUTE_CHECKS,   /* a uint64_t bitmap of health checks */
+    ATTRIBUTE_PREFERS,  /* a list of preferred nodes, in `prefers` and `n_prefers` */
+    ATTRIBUTE_APART,    /* a list of VIPs that must be on other nodes, in `apart` and `n_apart` */
+    ATTRIBUTE_PROGRAM,  /* a program name in a char[HOOK_PROGRAM_SIZE] */
+
+    /* The fields of the following types are in struct vip_texts. */
+    ATTRIBUTE_LINKS,  /* a list of tracked interfaces in a char[TRACK_SIZE] */
+    ATTRIBUTE_ROUTES, /* a list of routes in a char[ROUTES_SIZE] */
+    ATTRIBUTE_RULES,  /* a list of policy routing rules in a char[RULES_SIZE] */
+
+    /* The fields of the following types are in struct vip_spec. */
     ATTRIBUTE_ADDRESS,
     ATTRIBUTE_NAME,
     ATTRIBUTE_GROUP,
     ATTRIBUTE_HOOKS,
-    /* Of other objects than VIPs */
-    ATTRIBUTE_NUMBER, /* unsigned, from min to max */
-    ATTRIBUTE_TIME,   /* uint32_t, milliseconds, from min to max */
-    ATTRIBUTE_TARGET, /* of struct check_spec: `kind`, which is the row's place, and `target` */
-    ATTRIBUTE_FAILBACK_OF_ALL, /* uint32_t: as struct settings has it */
-    ATTRIBUTE_TIMING,          /* of struct settings: `timing` and `range` */
-    ATTRIBUTE_SECTION, /* the `max` rows behind it are the keys of a map; some names repeat its own, with a dot; or_zero: it may be empty */
-    /* Of services and notifications: table/service_text.h and table/receiver.h read and write them as texts. */
+
+    /* The following types are used only by objects other than VIPs. */
+    ATTRIBUTE_NUMBER,          /* an unsigned integer from `min` to `max` */
+    ATTRIBUTE_TIME,            /* a uint32_t duration in milliseconds, from `min` to `max` */
+    ATTRIBUTE_TARGET,          /* the `target` of a struct check_spec; the row's index is its `kind` */
+    ATTRIBUTE_FAILBACK_OF_ALL, /* the cluster-wide `failback_ms` of struct settings */
+    ATTRIBUTE_TIMING,          /* the fields `timing` and `range` of struct settings */
+    /* A section is a map whose keys are the next `max` rows. Their names may begin with the section's name
+     * and a dot. The map may be empty if `or_zero` is set. */
+    ATTRIBUTE_SECTION,
+
+    /* The following types are parsed and formatted by table/service_text.h and table/receiver.h. */
     ATTRIBUTE_SERVICE_VIPS,
     ATTRIBUTE_SERVICE_WORD,
     ATTRIBUTE_SERVICE_TIME,
     ATTRIBUTE_SERVICE_NUMBER,
-    ATTRIBUTE_SERVICE_PROBE, /* makes the check one of that kind */
+    ATTRIBUTE_SERVICE_PROBE, /* an attribute that selects the kind of the backends' health check */
     ATTRIBUTE_SERVICE_LIST,
     ATTRIBUTE_SERVICE_BACKENDS,
     ATTRIBUTE_RECEIVER,
@@ -56,102 +68,159 @@ enum attribute_type
 
 struct attribute
 {
-    const char *name; /* in the document, and as an option; in JSON and history with '_' for '-' */
-    uint32_t bit;     /* enum vip_set */
+    const char *name; /* the key in documents; JSON and history replace '-' by '_' */
+    uint32_t bit;     /* the attribute's bit of enum vip_set, or 0 if the object is not a VIP */
     enum attribute_type type;
-    size_t offset;   /* in struct vip_settings or vip_texts, or in the struct of another object */
-    size_t size;     /* of the field, where it is one value; else 0 */
-    uint32_t since;  /* the format that it came with; 0 = the first one */
-    const char *words[2]; /* ATTRIBUTE_WORD: what false and true are called */
-    /* The option of vipctl: its name where it is another one, its letter or 0, what its value looks like (NULL: there is no such
-     * option), and its help, which is the document's, too. */
-    const char *option;
-    char letter;
-    const char *value;
-    const char *help;
-    size_t n_offset;             /* of the uint8_t with how many there are */
-    uint32_t min, max, standard; /* of numbers and times; `standard` is the value of what is not given */
-    bool or_zero, odd;           /* 0 is permitted as well; only odd ones are */
-    const char *expected;        /* completes "expected ...", where the type does not say it */
+    size_t offset;        /* the field's offset in its struct; see attribute_base() */
+    size_t size;          /* the field's size in bytes, or 0 unless it is a single value */
+    uint32_t since;       /* the format that introduced the attribute, or 0 for the first format */
+    const char *words[2]; /* the keywords for false and true, for ATTRIBUTE_WORD */
+
+    const char *option; /* the name of vipctl's option, or NULL if it equals `name` */
+    char letter;        /* vipctl's short option, or 0 if there is none */
+    const char *value;  /* the option's argument as shown in help, or NULL if vipctl has no such option */
+    const char *help;   /* the help text for both the option and the document */
+
+    size_t n_offset;      /* the offset of the uint8_t that holds the length of a list */
+    uint32_t min, max;    /* the inclusive range of a number or duration */
+    uint32_t standard;    /* the default value of a number or duration */
+    bool or_zero;         /* The value 0 is allowed even though it is below `min`. */
+    bool odd;             /* Only odd numbers are allowed. */
+    const char *expected; /* the end of the error "expected ...", or NULL to derive it from the type */
 };
 
 extern const struct attribute VIP_ATTRIBUTES[];
 extern const int VIP_ATTRIBUTES_N;
-/* What it looks at, by enum check_kind, then CHECK_ROWS. */
+
+/* The attributes of a health check: first one row for each enum check_kind, then the rows of CHECK_ROWS. */
 extern const struct attribute CHECK_ATTRIBUTES[];
 extern const int CHECK_ATTRIBUTES_N;
+
 extern const struct attribute GROUP_ATTRIBUTES[];
 extern const int GROUP_ATTRIBUTES_N;
-extern const struct attribute SETTING_ATTRIBUTES[]; /* of struct settings */
-extern const int SETTING_ATTRIBUTES_N;
-enum { TIMING_INTERVAL, TIMING_SUSPECT, TIMING_PROMISE, TIMING_MARGIN, TIMING_ELECTION, TIMING_ATTRIBUTES_N };
-extern const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N]; /* of struct timing */
-#define VOTING_ATTRIBUTES_N 2
-extern const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N]; /* of struct voting */
-extern const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N]; /* of struct receiver; those of services are in table/service_text.h */
-extern const struct attribute NODE_CAPACITY; /* the only one of a node in documents: a uint16_t alone */
-#define ATTRIBUTES_MAX VIP_ATTRIBUTES_MAX /* rows of one table */
 
+/* This table describes the fields of struct settings. */
+extern const struct attribute SETTING_ATTRIBUTES[];
+extern const int SETTING_ATTRIBUTES_N;
+
+/* These constants are the indexes of the rows in TIMING_ATTRIBUTES. */
+enum
+{
+    TIMING_INTERVAL,
+    TIMING_SUSPECT,
+    TIMING_PROMISE,
+    TIMING_MARGIN,
+    TIMING_ELECTION,
+    TIMING_ATTRIBUTES_N
+};
+
+/* This table describes the fields of struct timing. */
+extern const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N];
+
+#define VOTING_ATTRIBUTES_N 2
+
+/* This table describes the fields of struct voting. */
+extern const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N];
+
+/* This table describes the fields of struct receiver. The table for services is in table/service_text.h. */
+extern const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N];
+
+/* The capacity is the only attribute of a node in documents. Its value is a bare uint16_t, not a field. */
+extern const struct attribute NODE_CAPACITY;
+
+/* No table of attributes has more rows than ATTRIBUTES_MAX. */
+#define ATTRIBUTES_MAX VIP_ATTRIBUTES_MAX
+
+#define ATTRIBUTE_KEY_SIZE 24
+#define ATTRIBUTE_TIME_SIZE 16
+#define ATTRIBUTE_EXPECTED_SIZE 96
+
+/* Returns whether a VIP's attribute is stored in struct vip_settings or struct vip_texts. */
 static inline bool attribute_is_setting(const struct attribute *attribute)
 {
     return attribute->type < ATTRIBUTE_ADDRESS;
 }
 
+/* Returns whether a VIP's attribute is stored in struct vip_texts. */
 static inline bool attribute_is_text(const struct attribute *attribute)
 {
     return attribute->type >= ATTRIBUTE_LINKS && attribute_is_setting(attribute);
 }
 
-/* Where in struct vip_spec the struct is that the row's offset counts from; 0 for other objects' rows, which count from theirs. */
+/* Returns the offset within struct vip_spec of the nested struct that contains the attribute's field.
+ * Returns 0 for a direct member of struct vip_spec, and for the attributes of other objects. */
 static inline size_t attribute_base(const struct attribute *attribute)
 {
-    return attribute->bit == 0 || !attribute_is_setting(attribute) ? 0
-           : attribute_is_text(attribute)                          ? offsetof(struct vip_spec, texts)
-                                                                   : offsetof(struct vip_spec, settings);
+    if (attribute->bit == 0 || !attribute_is_setting(attribute)) {
+        return 0;
+    }
+    if (attribute_is_text(attribute)) {
+        return offsetof(struct vip_spec, texts);
+    }
+    return offsetof(struct vip_spec, settings);
 }
 
-/* The next row that is not of this one's section. */
+/* Returns the row after `attribute`. If `attribute` is a section, the rows inside it are skipped. */
 static inline const struct attribute *attribute_next(const struct attribute *attribute)
 {
-    return attribute + 1 + (attribute->type == ATTRIBUTE_SECTION ? attribute->max : 0);
+    if (attribute->type == ATTRIBUTE_SECTION) {
+        return attribute + 1 + attribute->max;
+    }
+    return attribute + 1;
 }
 
-/* The row of a bit of enum vip_set; NULL: there is none. */
+/* Returns the row of VIP_ATTRIBUTES for a bit of enum vip_set, or NULL if there is none. */
 const struct attribute *attribute_by_bit(uint32_t bit);
-/* Its name without its section. */
+
+/* Returns the attribute's name without its section, such as "count" for "announce.count". */
 const char *attribute_short(const struct attribute *attribute);
-/* The same for JSON and history: with '_' for '-', and "_ms" behind a time's; returns ret. */
-#define ATTRIBUTE_KEY_SIZE 24
+
+/* Writes the attribute's key for JSON and history: its name without the section, with '_' for '-', and with
+ * the suffix "_ms" for a duration. Returns `ret`. */
 const char *attribute_key(const struct attribute *attribute, char ret[ATTRIBUTE_KEY_SIZE]);
-/* The bits that a VIP can have in the format. */
+
+/* Returns the bits (enum vip_set) of all VIP attributes that exist in a version of the cluster's format. */
 uint32_t attributes_of_format(uint32_t format);
 
-/* What a VIP is of which nothing is said but its address. */
+/* Returns the settings of a VIP for which the user has given only an address. */
 struct vip_settings vip_settings_default(void);
-/* Sets the attributes named in `set`. */
+
+/* Copies the settings that are selected by `set`, a bitmap of enum vip_set. */
 void vip_settings_assign(struct vip_settings *to, const struct vip_settings *from, uint32_t set);
-/* Those in which they differ. The order of lists counts. */
+
+/* Returns the bits (enum vip_set) of the settings that differ. Lists in another order count as different. */
 uint32_t vip_settings_differ(const struct vip_settings *a, const struct vip_settings *b);
+
+/* Returns the bits (enum vip_set) of the string attributes that differ between `a` and `b`. */
 uint32_t vip_texts_differ(const struct vip_texts *a, const struct vip_texts *b);
-/* Those settings and texts that are not the default. */
+
+/* Returns the bits (enum vip_set) of the settings and strings that do not have their default value. */
 uint32_t vip_given(const struct vip_settings *settings, const struct vip_texts *texts);
 
-/* The value in the struct that the attribute is of: of one that is a text, or NULL; of one that is a number or a truth value. */
-const char *attribute_text(const struct attribute *attribute, const void *of);
-uint64_t attribute_number(const struct attribute *attribute, const void *of);
-void attribute_put(const struct attribute *attribute, void *of, uint64_t number);
+/* Returns the value of a string attribute, or NULL if the attribute is not a string. `object` points to the
+ * struct that contains the attribute's field. */
+const char *attribute_text(const struct attribute *attribute, const void *object);
 
-/* "100ms", "60s", "1h" */
-#define ATTRIBUTE_TIME_SIZE 16
+/* Returns the value of a numeric or boolean attribute in `object`, or 0 for an attribute of another type. */
+uint64_t attribute_number(const struct attribute *attribute, const void *object);
+
+/* Stores a number in the attribute's field of `object`. Does nothing if the row's `size` is 0. */
+void attribute_put(const struct attribute *attribute, void *object, uint64_t number);
+
+/* Formats a duration with a suitable unit, such as "100ms", "60s" or "1h". Returns `ret`. */
 const char *attribute_time(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE]);
-/* What completes "expected ...": "a time from 100ms to 1h". */
-#define ATTRIBUTE_EXPECTED_SIZE 96
+
+/* Describes the valid values for the error "expected ...", such as "a time from 100ms to 1h". Returns `ret`
+ * or a static string. */
 const char *attribute_expected(const struct attribute *attribute, char ret[ATTRIBUTE_EXPECTED_SIZE]);
 
-/* What the user says of an attribute of type BOOL, NOT or WORD, the latter as whether it is the second word. */
-static inline bool attribute_says(const struct attribute *attribute, const void *of)
+/* Returns a boolean attribute as the user wrote it, undoing the negation of ATTRIBUTE_NOT. For
+ * ATTRIBUTE_WORD, true means the second keyword. */
+static inline bool attribute_says(const struct attribute *attribute, const void *object)
 {
-    return *(const bool *)((const char *)of + attribute->offset) != (attribute->type == ATTRIBUTE_NOT);
+    bool stored = *(const bool *)((const char *)object + attribute->offset);
+
+    return attribute->type == ATTRIBUTE_NOT ? !stored : stored;
 }
 
 #endif

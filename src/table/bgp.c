@@ -1,79 +1,122 @@
+/* This file computes which nodes announce a routed VIP by BGP, and the kernel route that they announce. */
+
 #include "table/bgp.h"
 
 #include "table/lookup.h"
 
+static bool is_neighbor_equal(const struct neighbor *a, const struct neighbor *b)
+{
+    return endpoint_equal(&a->at, &b->at) && a->as == b->as && a->up == b->up && streq(a->dev, b->dev) &&
+           streq(a->why, b->why);
+}
+
 bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighbor *b, unsigned n_b)
 {
-    bool equal = n_a == n_b;
-
-    for (unsigned i = 0; i < n_a && equal; i++) {
-        equal = endpoint_equal(&a[i].at, &b[i].at) && a[i].as == b[i].as && a[i].up == b[i].up &&
-                streq(a[i].dev, b[i].dev) && streq(a[i].why, b[i].why);
+    if (n_a != n_b) {
+        return false;
     }
-    return equal;
+    for (unsigned i = 0; i < n_a; i++) {
+        if (!is_neighbor_equal(&a[i], &b[i])) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool bgp_owner_beside(const struct table *table, int node, const struct vip *vip, struct addr *ret)
 {
-    const struct link *own = table_link_for(table, node, vip), *link = vip->owner == SLOT_NONE ? NULL : table_link_for(table, vip->owner, vip);
-    bool found = false;
-
-    for (int i = 0; own != NULL && link != NULL && i < own->n_prefixes && !found; i++) {
-        found = own->prefixes[i].addr.family == vip->address.addr.family && link_address_beside(link, &own->prefixes[i].addr, ret);
+    if (vip->owner == SLOT_NONE) {
+        return false;
     }
-    return found;
-}
-
-uint64_t bgp_announcers(const struct table *table, const struct vip *vip)
-{
-    uint64_t nodes = vip->settings.bgp && vip->owner != SLOT_NONE ? 1ull << vip->owner : 0;
-    struct addr owner;
-
-    for (int node = 0; node < NODES_MAX && nodes != 0 && vip_is_everywhere(vip); node++) {
-        nodes |= (uint64_t)(table_may_own(table, node, vip) && bgp_owner_beside(table, node, vip, &owner)) << node;
+    const struct link *node_link = table_link_for(table, node, vip);
+    const struct link *owner_link = table_link_for(table, vip->owner, vip);
+    if (node_link == NULL || owner_link == NULL) {
+        return false;
     }
-    return nodes;
-}
-
-/* Whether a node that had the VIP before its last move may still announce it; where every node does, any that is fenced. */
-static bool is_urgent(const struct table *table, const struct vip *vip)
-{
-    for (int node = 0; node < NODES_MAX; node++) {
-        const struct node *at = &table->nodes[node];
-
-        if (at->used && at->status != NODE_ADMITTED && at->gen != 0 && (at->fence <= vip->moved || vip_is_everywhere(vip)) && node != vip->owner) {
+    FOR_FIRST(prefix, node_link->prefixes, node_link->n_prefixes) {
+        if (prefix->addr.family != vip->address.addr.family) {
+            continue;
+        }
+        if (link_address_beside(owner_link, &prefix->addr, ret)) {
             return true;
         }
     }
     return false;
 }
 
-/* Where all announce it, it is the same for all, and only a fence changes it. */
-static uint64_t later_of(const struct table *table, const struct vip *vip)
+uint64_t bgp_announcers(const struct table *table, const struct vip *vip)
 {
-    uint64_t last = vip_is_everywhere(vip) ? 0 : vip->moved;
-
-    for (int node = 0; node < NODES_MAX && vip_is_everywhere(vip); node++) {
-        last = table->nodes[node].used && table->nodes[node].fence > last ? table->nodes[node].fence : last;
+    if (!vip->settings.bgp || vip->owner == SLOT_NONE) {
+        return 0;
     }
-    return last;
+    uint64_t nodes = 1ull << vip->owner;
+    if (!vip_is_everywhere(vip)) {
+        return nodes;
+    }
+    for (int node = 0; node < NODES_MAX; node++) {
+        struct addr owner_address;
+
+        if (table_may_own(table, node, vip) && bgp_owner_beside(table, node, vip, &owner_address)) {
+            nodes |= 1ull << node;
+        }
+    }
+    return nodes;
+}
+
+/* Returns whether a fenced node may still be announcing the VIP. That is possible for a node that was fenced
+ * before the VIP's last move or, if every node announces the VIP, for any fenced node. */
+static bool may_have_stale_announcer(const struct table *table, const struct vip *vip)
+{
+    FOR_EACH_NODE(slot, node, table) {
+        bool is_fenced = node->status != NODE_ADMITTED && node->gen != 0;
+
+        if (!is_fenced || slot == vip->owner) {
+            continue;
+        }
+        if (node->fence <= vip->moved || vip_is_everywhere(vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the log index from which the VIP's route metric is derived: that of its last move. If every node
+ * announces the VIP, all must use the same metric, so the index is that of the last fencing of any node. */
+static uint64_t get_metric_log_index(const struct table *table, const struct vip *vip)
+{
+    uint64_t last_fencing = 0;
+
+    if (!vip_is_everywhere(vip)) {
+        return vip->moved;
+    }
+    FOR_EACH_NODE(slot, node, table) {
+        last_fencing = MAX(last_fencing, node->fence);
+    }
+    return last_fencing;
 }
 
 uint32_t bgp_metric(const struct table *table, const struct vip *vip)
 {
-    uint32_t later = BGP_METRIC_URGENT - 1 - (uint32_t)(later_of(table, vip) % BGP_METRIC_URGENT);
+    uint64_t index = get_metric_log_index(table, vip);
+    uint32_t metric = BGP_METRIC_URGENT - 1 - (uint32_t)(index % BGP_METRIC_URGENT);
 
-    return is_urgent(table, vip) ? later : later + BGP_METRIC_URGENT;
+    if (may_have_stale_announcer(table, vip)) {
+        return metric;
+    }
+    return metric + BGP_METRIC_URGENT;
 }
 
 struct vip_route bgp_route(const struct table *table, const struct vip *vip)
 {
     struct vip_route route;
 
-    memset(&route, 0, sizeof route); /* it is compared as bytes */
+    memset(&route, 0, sizeof route); /* Routes are compared with memcmp(). */
     route.kind = VIP_ROUTE_UNICAST;
     route.to.addr = vip->address.addr;
-    route.source = vip_is_everywhere(vip) ? route.source : vip->address.addr; /* with which the kernel removes it */
+    if (!vip_is_everywhere(vip)) {
+        /* With the VIP as its source, the kernel deletes the route when the VIP's address is removed. */
+        route.source = vip->address.addr;
+    }
     route.to.len = addr_bits(&vip->address.addr);
     route.scope = VIP_SCOPE_UNSAID;
     route.priority = bgp_metric(table, vip);

@@ -1,22 +1,32 @@
 #ifndef VIPD_TABLE_BGP_H
 #define VIPD_TABLE_BGP_H
 
-/* VIPs that clients reach by a route, which their node announces to its routers (docs/design/routed-vips.md). */
+/* This module decides which nodes announce a routed VIP by BGP, and with which kernel route. See
+ * docs/design/routed-vips.md. */
 
 #include "table/route.h"
 
+/* Returns whether two lists of BGP neighbors are equal, including their order and session states. */
 bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighbor *b, unsigned n_b);
 
-/* The nodes that announce it: its owner, and with `every_node` all that may own it and are in a network with that one. */
+/* Returns the bitmap of the nodes that announce a VIP by BGP. These are its owner and, with `every_node`,
+ * all nodes that may own the VIP and share a subnet with the owner. */
 uint64_t bgp_announcers(const struct table *table, const struct vip *vip);
-/* The owner's own address in that network, by which the node passes on what only the owner answers. */
+
+/* Finds the address that the VIP's owner has in a subnet shared with `node`. The node forwards to this
+ * address the packets that only the owner can answer. Returns false if there is no such address. */
 bool bgp_owner_beside(const struct table *table, int node, const struct vip *vip, struct addr *ret);
 
-/* The metric of the VIP's kernel route on its owner: routers take the lowest one, so a later owner's is lower. Below BGP_METRIC_URGENT the node
- * announces the shortest path that it can, because the previous owner may go on announcing its own: it is fenced, and not back yet. */
+/* A route metric below BGP_METRIC_URGENT makes the node announce the shortest path that it can. That is
+ * needed while the previous owner is fenced and has not returned, because it may still announce its own
+ * path. */
 #define BGP_METRIC_URGENT (1u << 22)
+
+/* Returns the metric of the VIP's kernel route. Routers prefer the lowest metric, so a later owner gets a
+ * lower one. */
 uint32_t bgp_metric(const struct table *table, const struct vip *vip);
-/* That route, by the VIP's interface. */
+
+/* Returns the host route to the VIP, through the VIP's interface, that the node installs for BGP. */
 struct vip_route bgp_route(const struct table *table, const struct vip *vip);
 
 #endif

@@ -1,28 +1,38 @@
+/* This file iterates over the replicated history, and packs the events of large commands.
+ *
+ * A packed event is stored in the ring table->history_names. It consists of one byte for the node `from`,
+ * one byte for the node `to`, and the VIP's name with its terminating NUL. No other byte is zero, so the
+ * ring can also be read backwards. */
+
 #include "table/history.h"
 
-#define NODE_BIAS 2 /* a node's slot, or none, as a byte that is not zero */
+/* NODE_BIAS is added to a node's slot, or to SLOT_NONE, so that the stored byte is never zero. */
+#define NODE_BIAS 2
+#define NODE_BYTES 2                           /* the size of the two node slots of a packed event */
+#define PACKED_OVERHEAD_BYTES (NODE_BYTES + 1) /* the size of a packed event without its name's characters   \
+                                                */
+#define PACKED_MIN_BYTES (PACKED_OVERHEAD_BYTES + 1)
 
-/* Of more than one event: node before, node after, name, zero. */
-static uint8_t byte_at(const struct table *table, uint64_t at)
+static uint8_t read_names_byte(const struct table *table, uint64_t offset)
 {
-    return (uint8_t)table->history_names[at % HISTORY_NAMES_BYTES];
+    return (uint8_t)table->history_names[offset % HISTORY_NAMES_BYTES];
 }
 
-static const struct history *entry_at(const struct table *table, uint64_t entry)
+/* Returns the number of the oldest entry whose packed events have not been overwritten. A binary search
+ * works, because packed events are written in the order of their entries. */
+static uint64_t find_oldest_complete_entry(const struct table *table)
 {
-    return &table->history[entry % HISTORY_MAX];
-}
+    uint64_t low = history_first_entry(table);
+    uint64_t high = table->n_history;
+    uint64_t oldest_offset = 0;
 
-/* The oldest entry of which all names are there. They are written in the order of the entries. */
-static uint64_t oldest_entry(const struct table *table)
-{
-    uint64_t low = table->n_history > HISTORY_MAX ? table->n_history - HISTORY_MAX : 0, high = table->n_history;
-    uint64_t names = table->n_history_names > HISTORY_NAMES_BYTES ? table->n_history_names - HISTORY_NAMES_BYTES : 0;
-
+    if (table->n_history_names > HISTORY_NAMES_BYTES) {
+        oldest_offset = table->n_history_names - HISTORY_NAMES_BYTES;
+    }
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
 
-        if (entry_at(table, middle)->names_at < names) {
+        if (history_entry(table, middle)->names_at < oldest_offset) {
             low = middle + 1;
         } else {
             high = middle;
@@ -38,40 +48,43 @@ uint64_t history_end(const struct table *table)
 
 uint64_t history_oldest(const struct table *table)
 {
-    uint64_t entry = oldest_entry(table);
+    uint64_t entry = find_oldest_complete_entry(table);
 
-    return entry == table->n_history ? history_end(table) : entry_at(table, entry)->number;
+    if (entry == table->n_history) {
+        return history_end(table);
+    }
+    return history_entry(table, entry)->number;
 }
 
-/* Reads the names behind `at`; returns where the next ones are. */
-static uint64_t read_names(const struct table *table, uint64_t at, struct history_event *ret)
+/* Decodes the packed event at `offset` in the ring of names. Returns the offset of the next packed event. */
+static uint64_t decode_packed_event(const struct table *table, uint64_t offset, struct history_event *ret)
 {
     size_t n = 0;
 
-    ret->from = (int8_t)(byte_at(table, at) - NODE_BIAS);
-    ret->to = (int8_t)(byte_at(table, at + 1) - NODE_BIAS);
-    for (at += 2; byte_at(table, at) != 0 && n < NAME_MAX_LEN; at++) {
-        ret->subject[n++] = (char)byte_at(table, at);
+    ret->from = (int8_t)(read_names_byte(table, offset) - NODE_BIAS);
+    ret->to = (int8_t)(read_names_byte(table, offset + 1) - NODE_BIAS);
+    for (offset += NODE_BYTES; read_names_byte(table, offset) != 0 && n < NAME_MAX_LEN; offset++) {
+        ret->subject[n++] = (char)read_names_byte(table, offset);
     }
     ret->subject[n] = '\0';
-    return at + 1;
+    return offset + 1;
 }
 
-static void read_event(const struct history_walk *walk, struct history_event *ret, uint64_t *ret_next)
+/* Reads the event after the iterator, without moving. Returns the offset of the following packed event. */
+static uint64_t peek_event(const struct history_walk *walk, struct history_event *ret)
 {
-    const struct history *entry = entry_at(walk->table, walk->entry);
+    const struct history *entry = history_entry(walk->table, walk->entry);
 
     ret->number = entry->number + walk->nth;
     ret->entry = walk->entry;
     ret->first = walk->nth == 0;
-    if (ret->first) {
-        ret->from = entry->from;
-        ret->to = entry->to;
-        memcpy(ret->subject, entry->subject, sizeof ret->subject);
-        *ret_next = entry->names_at;
-    } else {
-        *ret_next = read_names(walk->table, walk->at, ret);
+    if (!ret->first) {
+        return decode_packed_event(walk->table, walk->names_offset, ret);
     }
+    ret->from = entry->from;
+    ret->to = entry->to;
+    memcpy(ret->subject, entry->subject, sizeof ret->subject);
+    return entry->names_at;
 }
 
 bool history_next(struct history_walk *walk, struct history_event *ret)
@@ -79,83 +92,102 @@ bool history_next(struct history_walk *walk, struct history_event *ret)
     if (walk->entry >= walk->table->n_history) {
         return false;
     }
-    read_event(walk, ret, &walk->at);
-    if (++walk->nth > entry_at(walk->table, walk->entry)->n_names) {
+    walk->names_offset = peek_event(walk, ret);
+    walk->nth++;
+    if (walk->nth > history_entry(walk->table, walk->entry)->n_names) {
         walk->entry++;
         walk->nth = 0;
     }
     return true;
 }
 
+/* Moves the iterator's offset from the end of a packed event to its beginning. */
+static void rewind_packed_event(struct history_walk *walk)
+{
+    uint64_t first_offset = history_entry(walk->table, walk->entry)->names_at;
+
+    /* Skip this event's terminating NUL, then search backwards for the NUL of the event before it. */
+    walk->names_offset -= 2;
+    while (walk->names_offset > first_offset && read_names_byte(walk->table, walk->names_offset - 1) != 0) {
+        walk->names_offset--;
+    }
+}
+
 bool history_previous(struct history_walk *walk, struct history_event *ret)
 {
-    uint64_t next;
-
     if (walk->nth == 0) {
-        if (walk->entry <= oldest_entry(walk->table)) {
+        if (walk->entry <= find_oldest_complete_entry(walk->table)) {
             return false;
         }
-        const struct history *entry = entry_at(walk->table, --walk->entry);
+        walk->entry--;
+        const struct history *entry = history_entry(walk->table, walk->entry);
         walk->nth = 1 + entry->n_names;
-        walk->at = entry->names_at + entry->names_len;
+        walk->names_offset = entry->names_at + entry->names_len;
     }
-    if (--walk->nth > 0) {
-        walk->at -= 2; /* from the zero of these names back to the one before them */
-        while (walk->at > entry_at(walk->table, walk->entry)->names_at && byte_at(walk->table, walk->at - 1) != 0) {
-            walk->at--;
-        }
+    walk->nth--;
+    if (walk->nth > 0) {
+        rewind_packed_event(walk);
     }
-    read_event(walk, ret, &next);
+    peek_event(walk, ret);
     return true;
 }
 
 bool history_may_name(const struct table *table, uint64_t entry, const char *name)
 {
-    const struct history *at = entry_at(table, entry);
-    uint64_t begin = at->names_at % HISTORY_NAMES_BYTES;
+    const struct history *stored = history_entry(table, entry);
+    uint64_t begin = stored->names_at % HISTORY_NAMES_BYTES;
 
-    return streq(at->subject, name) || begin + at->names_len > HISTORY_NAMES_BYTES || /* the ring's end is in between */
-           memmem(table->history_names + begin, at->names_len, name, strlen(name) + 1) != NULL;
+    if (streq(stored->subject, name)) {
+        return true;
+    }
+    if (begin + stored->names_len > HISTORY_NAMES_BYTES) {
+        return true; /* The names wrap around the end of the ring, so memmem() cannot search them. */
+    }
+    return memmem(table->history_names + begin, stored->names_len, name, strlen(name) + 1) != NULL;
 }
 
 void history_go(struct history_walk *walk, const struct table *table, uint64_t number)
 {
-    uint64_t low = oldest_entry(table), high = table->n_history;
-    struct history_event passed;
+    uint64_t low = find_oldest_complete_entry(table);
+    uint64_t high = table->n_history;
+    struct history_event skipped;
 
-    while (low < high) { /* the first entry that begins behind the number */
+    /* This binary search finds the first entry whose events all come after `number`. */
+    while (low < high) {
         uint64_t middle = low + (high - low) / 2;
 
-        if (entry_at(table, middle)->number <= number) {
+        if (history_entry(table, middle)->number <= number) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
     *walk = (struct history_walk){.table = table, .entry = low};
-    if (low > oldest_entry(table) && number < history_end(table)) {
+    if (low > find_oldest_complete_entry(table) && number < history_end(table)) {
         walk->entry--;
-        while (entry_at(table, walk->entry)->number + walk->nth < number) {
-            (void)history_next(walk, &passed);
+        while (history_entry(table, walk->entry)->number + walk->nth < number) {
+            history_next(walk, &skipped); /* This cannot fail, because `number` is before the end. */
         }
     }
 }
 
-/* ------------------------------------------------------------------ many at once */
-
-static bool is_of_many(enum history_kind kind)
+static bool is_packable_event_kind(enum history_kind kind)
 {
-    return kind == HISTORY_MOVE || kind == HISTORY_VIP_ADD || kind == HISTORY_VIP_SET || kind == HISTORY_VIP_DELETE;
+    return kind == HISTORY_MOVE || kind == HISTORY_VIP_ADD || kind == HISTORY_VIP_SET ||
+           kind == HISTORY_VIP_DELETE;
 }
 
-static bool is_alike(const struct history *a, const struct history *b)
+/* Returns whether two events come from the same command and differ at most in their VIP and nodes. */
+static bool are_events_similar(const struct history *a, const struct history *b)
 {
-    return a->index == b->index && a->kind == b->kind && a->reason == b->reason && a->set == b->set && a->enabled == b->enabled;
+    return a->index == b->index && a->kind == b->kind && a->reason == b->reason && a->set == b->set &&
+           a->enabled == b->enabled;
 }
 
-static void put_byte(struct table *table, int byte)
+static void append_names_byte(struct table *table, int byte)
 {
-    table->history_names[table->n_history_names++ % HISTORY_NAMES_BYTES] = (char)byte;
+    table->history_names[table->n_history_names % HISTORY_NAMES_BYTES] = (char)byte;
+    table->n_history_names++;
 }
 
 bool history_join(struct table *table, const struct history *event, const char *subject)
@@ -163,59 +195,85 @@ bool history_join(struct table *table, const struct history *event, const char *
     size_t len = strlen(subject);
     struct history *last = &table->history[(table->n_history - 1) % HISTORY_MAX];
 
-    if (table->format < 2 || table->n_history < HISTORY_EACH || !is_of_many(event->kind) || !is_alike(last, event) ||
-        last->names_len + len + 3 > HISTORY_NAMES_BYTES / 2 ||
-        (last->n_names == 0 && !is_alike(entry_at(table, table->n_history - HISTORY_EACH), event))) {
+    if (table->format < 2 || table->n_history < HISTORY_EACH) {
         return false;
     }
-    put_byte(table, event->from + NODE_BIAS);
-    put_byte(table, event->to + NODE_BIAS);
+    if (!is_packable_event_kind(event->kind) || !are_events_similar(last, event)) {
+        return false;
+    }
+    if (last->names_len + len + PACKED_OVERHEAD_BYTES > HISTORY_NAMES_BYTES / 2) {
+        return false;
+    }
+    /* Packing begins only after the command has added HISTORY_EACH separate entries. */
+    if (last->n_names == 0 &&
+        !are_events_similar(history_entry(table, table->n_history - HISTORY_EACH), event)) {
+        return false;
+    }
+    append_names_byte(table, event->from + NODE_BIAS);
+    append_names_byte(table, event->to + NODE_BIAS);
     for (size_t i = 0; i <= len; i++) {
-        put_byte(table, subject[i]);
+        append_names_byte(table, subject[i]);
     }
     last->n_names++;
-    last->names_len += (uint32_t)len + 3;
+    last->names_len += (uint32_t)len + PACKED_OVERHEAD_BYTES;
     table->n_events++;
     return true;
 }
 
-static bool is_node(uint8_t byte)
+static bool is_valid_node_byte(uint8_t byte)
 {
     return byte >= NODE_BIAS + SLOT_NONE && byte < NODE_BIAS + NODES_MAX;
 }
 
-static bool names_hold(const struct table *table, const struct history *entry)
+static bool validate_packed_events(const struct table *table, const struct history *entry)
 {
-    uint64_t at = entry->names_at, end = at + entry->names_len;
+    uint64_t offset = entry->names_at;
+    uint64_t end = offset + entry->names_len;
     struct history_event event;
 
     for (uint32_t i = 0; i < entry->n_names; i++) {
-        if (end - at < 4 || !is_node(byte_at(table, at)) || !is_node(byte_at(table, at + 1))) {
+        if (end - offset < PACKED_MIN_BYTES) {
             return false;
         }
-        at = read_names(table, at, &event);
-        if (at > end || byte_at(table, at - 1) != 0) {
+        if (!is_valid_node_byte(read_names_byte(table, offset)) ||
+            !is_valid_node_byte(read_names_byte(table, offset + 1))) {
+            return false;
+        }
+        offset = decode_packed_event(table, offset, &event);
+        if (offset > end) {
+            return false;
+        }
+        if (read_names_byte(table, offset - 1) != 0) {
             return false;
         }
     }
-    return at == end;
+    return offset == end;
 }
 
 bool history_judge(struct table *table)
 {
     uint64_t n = MIN(table->n_history, HISTORY_MAX);
-    uint64_t names = table->n_history_names, number = table->n_events;
+    uint64_t names_end = table->n_history_names;
+    uint64_t number = table->n_events;
 
+    /* The loop goes from the newest entry to the oldest, because only the totals are stored. */
     for (uint64_t i = 0; i < n; i++) {
         struct history *entry = &table->history[(table->n_history - 1 - i) % HISTORY_MAX];
 
-        if (entry->names_at > names || names - entry->names_at < entry->names_len || number < 1 + (uint64_t)entry->n_names) {
+        if (entry->names_at > names_end) {
             return false;
         }
-        if (table->n_history_names - entry->names_at <= HISTORY_NAMES_BYTES && !names_hold(table, entry)) {
+        if (names_end - entry->names_at < entry->names_len) {
             return false;
         }
-        names = entry->names_at;
+        if (number < 1 + (uint64_t)entry->n_names) {
+            return false;
+        }
+        bool is_overwritten = table->n_history_names - entry->names_at > HISTORY_NAMES_BYTES;
+        if (!is_overwritten && !validate_packed_events(table, entry)) {
+            return false;
+        }
+        names_end = entry->names_at;
         number -= 1 + (uint64_t)entry->n_names;
         entry->number = number;
     }

@@ -1,63 +1,82 @@
 #ifndef VIPD_TABLE_HISTORY_H
 #define VIPD_TABLE_HISTORY_H
 
-/* Events, as the replicated history has them. What one command does to many VIPs takes one entry for all that are beyond the first
- * HISTORY_EACH of them, and a few bytes each; so a node that fails with thousands leaves room for what was before. Events are numbered one
- * by one nevertheless, and are read one by one here. */
+/* This module reads and packs the events of the replicated history.
+ *
+ * The history is a ring of entries, and an entry normally holds one event. If one command affects more than
+ * HISTORY_EACH VIPs, the further events are packed into the last entry and take only a few bytes each. So the
+ * failure of a node with thousands of VIPs does not displace the earlier history. Packed events still have
+ * their own numbers, and the iterator returns them one by one. */
 
 #include "table/table.h"
 
-#define HISTORY_EACH 16 /* VIPs of one command that have an entry each */
+/* The first HISTORY_EACH VIPs that one command affects each get their own history entry. */
+#define HISTORY_EACH 16
 
 struct history_event
 {
     uint64_t number;
-    uint64_t entry; /* that it is in, as table->n_history counts them */
-    bool first;     /* of its entry */
-    int8_t from, to;
+    uint64_t entry;  /* the number of the entry that holds the event, as counted by table->n_history */
+    bool first;      /* This is the first event of its entry. */
+    int8_t from, to; /* node slots, or SLOT_NONE */
     char subject[NAME_SIZE];
 };
 
-/* A place between two events. */
+/* An iterator over the history. Its position is between two events. */
 struct history_walk
 {
     const struct table *table;
-    uint64_t entry;
-    uint32_t nth; /* so many events of the entry are before it */
-    uint64_t at;  /* ... and from here on are the names of the others */
+    uint64_t entry;        /* the number of the entry that holds the next event */
+    uint32_t nth;          /* the index of the next event within its entry */
+    uint64_t names_offset; /* the offset in table->history_names of the next packed event */
 };
 
-/* The entry of that number, as table->n_history counts them; the number of the oldest one that the ring has. */
+/* Returns the history entry with the given number, as counted by table->n_history. */
 static inline const struct history *history_entry(const struct table *table, uint64_t entry)
 {
     return &table->history[entry % HISTORY_MAX];
 }
 
+/* Returns the number of the oldest entry that is still in the ring. */
 static inline uint64_t history_first_entry(const struct table *table)
 {
     return table->n_history > HISTORY_MAX ? table->n_history - HISTORY_MAX : 0;
 }
 
-/* Declares `entry`, which is each of at most `within` entries before number `end`, the newest first; ENTRY_number is its number. */
-#define FOR_ENTRIES_BEFORE(entry, table, end, within)                                                                                      \
-    for (uint64_t entry##_number = (end), entry##_once = 1; entry##_once; entry##_once = 0)                                                \
-        for (const struct history *entry; entry##_number > history_first_entry(table) && (end) - entry##_number < (within) &&              \
+/* Loops over at most `within` history entries before number `end`, the newest first. The macro declares the
+ * pointer `entry`, and a variable with the suffix _number that holds the entry's number. */
+#define FOR_ENTRIES_BEFORE(entry, table, end, within)                                                        \
+    for (uint64_t entry##_number = (end), entry##_once = 1; entry##_once; entry##_once = 0)                  \
+        for (const struct history *entry; entry##_number > history_first_entry(table) &&                     \
+                                          (end)-entry##_number < (within) &&                                 \
                                           (entry = history_entry(table, --entry##_number), true);)
 
-/* The number of the oldest event that is still there; that of the next one that comes. */
+/* Returns the number of the oldest event that is still stored. */
 uint64_t history_oldest(const struct table *table);
+
+/* Returns the number that the next new event will get. */
 uint64_t history_end(const struct table *table);
-/* Before the event of that number, or the nearest place that there is. */
+
+/* Positions the iterator before the event `number`, or at the nearer end of the history if that event is not
+ * stored. */
 void history_go(struct history_walk *walk, const struct table *table, uint64_t number);
-/* The event behind it or before it, which it passes; false: there is none. */
+
+/* Reads the event after the iterator and moves past it. Returns false at the end of the history. */
 bool history_next(struct history_walk *walk, struct history_event *ret);
+
+/* Reads the event before the iterator and moves back past it. Returns false at the start of the history. */
 bool history_previous(struct history_walk *walk, struct history_event *ret);
-/* Whether the entry may have an event about `name`: many names are searched much faster than events are read. */
+
+/* Returns false if the entry certainly has no event about `name`. This test is much faster than reading the
+ * entry's events. */
 bool history_may_name(const struct table *table, uint64_t entry, const char *name);
 
-/* Adds an event to the last entry, if that is of the same command and kind and there are many; false: it needs an entry of its own. */
+/* Packs an event into the newest entry, if the same command has already added at least HISTORY_EACH similar
+ * events. Returns false if the event needs an entry of its own. */
 bool history_join(struct table *table, const struct history *event, const char *subject);
-/* Whether the names of entries that came from elsewhere are where they say. Gives the entries their numbers. */
+
+/* Validates the packed events of a history that was decoded from a snapshot, and sets the `number` of each
+ * entry. Returns whether the history is valid. */
 bool history_judge(struct table *table);
 
 #endif

@@ -1,8 +1,10 @@
+/* This file maintains the list of a node's newest kernel errors. */
+
 #include "table/kernel_error.h"
 
 #define NOT_FOUND (-1)
 
-static int index_of(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address)
+static int find_error_index(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address)
 {
     for (int i = 0; i < errors->n; i++) {
         if (errors->items[i].is_about_address == is_about_address && addr_equal(&errors->items[i].vip, vip)) {
@@ -12,16 +14,18 @@ static int index_of(const struct kernel_errors *errors, const struct addr *vip, 
     return NOT_FOUND;
 }
 
-static void remove_at(struct kernel_errors *errors, int index)
+static void remove_error_at(struct kernel_errors *errors, int index)
 {
     errors->n--;
-    memmove(&errors->items[index], &errors->items[index + 1], (size_t)(errors->n - index) * sizeof errors->items[0]);
+    memmove(&errors->items[index], &errors->items[index + 1],
+            (size_t)(errors->n - index) * sizeof errors->items[0]);
     memset(&errors->items[errors->n], 0, sizeof errors->items[0]);
 }
 
-const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address)
+const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip,
+                               bool is_about_address)
 {
-    int index = index_of(errors, vip, is_about_address);
+    int index = find_error_index(errors, vip, is_about_address);
 
     return index == NOT_FOUND ? NULL : errors->items[index].text;
 }
@@ -35,10 +39,11 @@ void kernel_error_replace_unprintable(char *text)
     }
 }
 
-bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, bool is_about_address, const char *text)
+bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, bool is_about_address,
+                       const char *text)
 {
     struct kernel_error error = {.vip = *vip, .is_about_address = is_about_address};
-    int index = index_of(errors, vip, is_about_address);
+    int index = find_error_index(errors, vip, is_about_address);
 
     TEXT_COPY(error.text, text);
     kernel_error_replace_unprintable(error.text);
@@ -49,9 +54,9 @@ bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, boo
         return false;
     }
     if (index != NOT_FOUND) {
-        remove_at(errors, index);
+        remove_error_at(errors, index);
     } else if (errors->n == KERNEL_ERRORS_MAX) {
-        remove_at(errors, 0);
+        remove_error_at(errors, 0);
     }
     errors->items[errors->n++] = error;
     return true;
@@ -59,12 +64,12 @@ bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, boo
 
 bool kernel_errors_remove(struct kernel_errors *errors, const struct addr *vip, bool is_about_address)
 {
-    int index = index_of(errors, vip, is_about_address);
+    int index = find_error_index(errors, vip, is_about_address);
 
     if (index == NOT_FOUND) {
         return false;
     }
-    remove_at(errors, index);
+    remove_error_at(errors, index);
     return true;
 }
 
@@ -77,7 +82,8 @@ bool kernel_errors_equal(const struct kernel_errors *a, const struct kernel_erro
         const struct kernel_error *one = &a->items[i];
         const struct kernel_error *other = &b->items[i];
 
-        if (!addr_equal(&one->vip, &other->vip) || one->is_about_address != other->is_about_address || !streq(one->text, other->text)) {
+        if (!addr_equal(&one->vip, &other->vip) || one->is_about_address != other->is_about_address ||
+            !streq(one->text, other->text)) {
             return false;
         }
     }

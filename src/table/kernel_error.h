@@ -1,44 +1,52 @@
 #ifndef VIPD_TABLE_KERNEL_ERROR_H
 #define VIPD_TABLE_KERNEL_ERROR_H
 
-/* What the kernel of a node refused to do for a VIP, in the kernel's own words. Each node reports its newest errors, so that
- * every node can show them. They are only shown: no decision about a VIP's owner depends on them. */
+/* This module keeps the error messages with which a node's kernel rejected an address, route or rule of a
+ * VIP. Each node reports its newest errors, so that every node can show them. They are only shown: no
+ * decision about a VIP's owner depends on them. */
 
 #include "base/addr.h"
 
-#define KERNEL_ERRORS_FORMAT 6 /* the first format that has them */
-#define KERNEL_ERRORS_MAX 16   /* of one node */
+#define KERNEL_ERRORS_FORMAT 6 /* the first format that stores kernel errors */
+#define KERNEL_ERRORS_MAX 16   /* the number of errors that are kept for each node */
 #define KERNEL_ERROR_TEXT_SIZE 160
 
 struct kernel_error
 {
     struct addr vip;
-    bool is_about_address;             /* Otherwise the kernel refused a route or a rule of the VIP. */
-    char text[KERNEL_ERROR_TEXT_SIZE]; /* such as "the route to 192.0.2.0/24: Invalid prefsrc address" */
+    bool is_about_address; /* If this is false, the kernel rejected a route or a rule of the VIP. */
+    /* a message such as "the route to 192.0.2.0/24: Invalid prefsrc address" */
+    char text[KERNEL_ERROR_TEXT_SIZE];
 };
 
-/* A VIP has at most one error about its address, and one about its routes and rules. The oldest error is first. */
+/* A VIP has at most one error about its address, and one about its routes and rules. The oldest error is
+ * first. */
 struct kernel_errors
 {
     uint8_t n;
     struct kernel_error items[KERNEL_ERRORS_MAX];
 };
 
-/* Makes a message of the kernel fit for a terminal. It may quote the name of an interface, which can contain nearly any byte. */
+/* Replaces unprintable bytes by '?', so that a kernel message is safe for a terminal. The message may
+ * quote the name of an interface, which can contain nearly any byte. */
 void kernel_error_replace_unprintable(char *text);
 
 /* Returns the text of a VIP's error, or NULL if there is none. */
-const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address);
+const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip,
+                               bool is_about_address);
 
 /* Stores an error as the newest one. Returns whether the list has changed.
  *
- * In a full list, an error about a route or rule displaces the oldest. An error about an address does not: it recurs with every
- * attempt, so that the list would never come to rest, and its errno is in the table anyway. */
-bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, bool is_about_address, const char *text);
+ * In a full list, an error about a route or rule displaces the oldest error. An error about an address is
+ * dropped instead: it recurs with every attempt, so the list would keep changing, and its errno is in the
+ * table anyway. */
+bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, bool is_about_address,
+                       const char *text);
 
 /* Removes a VIP's error. Returns whether there was one. */
 bool kernel_errors_remove(struct kernel_errors *errors, const struct addr *vip, bool is_about_address);
 
+/* Returns whether two lists have the same errors in the same order. */
 bool kernel_errors_equal(const struct kernel_errors *a, const struct kernel_errors *b);
 
 #endif

@@ -1,4 +1,4 @@
-/* Copies the arrays of interfaces that nodes report. */
+/* This file copies the arrays of interfaces that nodes report. */
 
 #include "table/link.h"
 

@@ -1,3 +1,5 @@
+/* This file stores and compares the reasons why a node could not load its eBPF programs. */
+
 #include "table/node_fault.h"
 
 #include "table/kernel_error.h"

@@ -1,18 +1,22 @@
 #ifndef VIPD_TABLE_NODE_FAULT_H
 #define VIPD_TABLE_NODE_FAULT_H
 
-/* The eBPF programs that a node's kernel has refused, and why. Each node reports its own. */
+/* This module records which eBPF programs a node's kernel has rejected, and why. Each node reports its own
+ * faults. */
 
 #include <stdbool.h>
 
-#define NODE_FAULTS_FORMAT 6 /* the first format that has them */
+#define NODE_FAULTS_FORMAT 6 /* the first format that stores node faults */
 #define NODE_FAULT_TEXT_SIZE 256
 
-/* An empty string means that there is no such fault. */
+/* Each member is the reason why an eBPF program could not be loaded, or an empty string if there is no
+ * fault. */
 struct node_faults
 {
-    char fence[NODE_FAULT_TEXT_SIZE];    /* The node votes, but reports no interface as up, and so holds no VIP. */
-    char services[NODE_FAULT_TEXT_SIZE]; /* The node is the last choice for a VIP that has a service. */
+    /* Without the packet fence, the node still votes, but reports no interface as up and so holds no VIP. */
+    char fence[NODE_FAULT_TEXT_SIZE];
+    /* Without the programs for services, the node is the last choice for a VIP that has a service. */
+    char services[NODE_FAULT_TEXT_SIZE];
 };
 
 static inline bool node_faults_have_fence(const struct node_faults *faults)
@@ -28,6 +32,7 @@ static inline bool node_faults_have_services(const struct node_faults *faults)
 /* Copies a reason into a member of struct node_faults. Returns whether that member has changed. */
 bool node_fault_set(char fault[NODE_FAULT_TEXT_SIZE], const char *reason);
 
+/* Returns whether two nodes, or two reports, have the same faults with the same reasons. */
 bool node_faults_equal(const struct node_faults *a, const struct node_faults *b);
 
 #endif

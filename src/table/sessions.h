@@ -1,12 +1,13 @@
-#ifndef VIPD_CORE_SESSIONS_H
-#define VIPD_CORE_SESSIONS_H
+#ifndef VIPD_TABLE_SESSIONS_H
+#define VIPD_TABLE_SESSIONS_H
 
-/* What became of the clients' last changes, so that one which is asked for again is done once and gets the same answer.
+/* Client sessions remember the result of each client's last change, so that a retried request is executed
+ * only once and gets the same response. See docs/design/answers.md.
  *
- * A request's id has the client's session in its upper 48 bits and counts its requests in the lower 16, so a client takes one place
- * however many changes it makes. When there are more than SESSIONS_MAX clients the one that has changed nothing for longest is
- * forgotten, and `forgotten` says up to which entry that is so: a request that was first sent before it, and is not
- * found, may have been done. */
+ * A request id has the client's session id in its upper 48 bits and a sequence number in its lower 16 bits,
+ * so a client needs one slot however many changes it makes. With more than SESSIONS_MAX clients, the session
+ * that has been idle longest is evicted. A request that is not found, and was first sent before the log index
+ * `forgotten`, may therefore have been executed. */
 
 #include "base/base.h"
 #include "table/limits.h"
@@ -18,40 +19,49 @@ enum outcome_code;
 
 struct session
 {
-    uint64_t request; /* the last one; never 0 */
-    uint64_t index;   /* of its outcome */
-    uint64_t at;      /* the entry by which it was decided */
-    uint64_t answer_at; /* in the ring of answers, counted from its beginning ever */
-    uint32_t answer_size;
-    uint16_t older, newer; /* slot + 1; 0 = none */
-    uint8_t code; /* enum outcome_code */
+    uint64_t request;      /* the id of the client's last request, which is never 0 */
+    uint64_t index;        /* the log index that the request's struct outcome contained */
+    uint64_t at;           /* the index of the log entry that decided the request */
+    uint64_t answer_at;    /* the response's offset in the ring `answers`, before wrapping */
+    uint32_t answer_size;  /* the response's size in bytes */
+    uint16_t older, newer; /* the neighbours in the LRU list, as slot + 1, or 0 for none */
+    uint8_t code;          /* the request's result, a value of enum outcome_code */
 };
 
 struct sessions
 {
-    uint64_t forgotten; /* 0 = nobody yet */
-    uint32_t n;         /* slots in use: the first ones */
-    uint16_t oldest, newest; /* slot + 1 */
+    uint64_t forgotten; /* the log index of the last evicted session's request, or 0 if none was evicted */
+    uint32_t n;         /* the number of sessions, which fill `list` from its start */
+    uint16_t oldest, newest; /* the ends of the LRU list, as slot + 1 */
     struct session list[SESSIONS_MAX];
-    uint16_t by_id[SESSIONS_HASH]; /* derived */
-    uint64_t answered; /* bytes of answers ever; the ring keeps the last ones */
-    uint8_t answers[SESSIONS_ANSWERS_BYTES];
+    uint16_t by_id[SESSIONS_HASH];           /* a hash index by session id, derived from `list` */
+    uint64_t answered;                       /* the total number of bytes ever written to `answers` */
+    uint8_t answers[SESSIONS_ANSWERS_BYTES]; /* a ring buffer with the newest responses */
 };
 
 enum session_state
 {
-    SESSION_NEW = 0,  /* as far as is known */
-    SESSION_SAME,     /* this very request was decided before */
-    SESSION_LATER,    /* a later one of the same client was: nobody waits for this one any more */
+    SESSION_NEW = 0, /* The request has not been seen before, as far as is known. */
+    SESSION_SAME,    /* This very request was decided before. */
+    SESSION_LATER,   /* A later request of the client was decided, so nobody waits for this one any more. */
 };
-/* *ret_session is NULL for SESSION_NEW. */
-enum session_state sessions_find(const struct sessions *sessions, uint64_t request, const struct session **ret_session);
-/* The answer's bytes into `ret`, of answer_size; false: there is none, or it had to make room. */
+
+/* Looks up a request, and returns whether it or a later one of its client was decided before. Sets
+ * *ret_session to the client's session, or to NULL if the result is SESSION_NEW. */
+enum session_state sessions_find(const struct sessions *sessions, uint64_t request,
+                                 const struct session **ret_session);
+
+/* Copies a session's stored response, of session->answer_size bytes, to `ret`. Returns false if the session
+ * has no response, or if newer responses have overwritten it. */
 bool sessions_answer(const struct sessions *sessions, const struct session *session, void *ret);
-/* The last request of its client is this one from now on. */
-void sessions_remember(struct sessions *sessions, uint64_t request, int code, uint64_t index, uint64_t at, const void *answer,
-                       uint32_t answer_size);
-/* One more, newer than all others, as it was written down; false: it is there already, or there is no room. */
+
+/* Records a request and its response as the last one of its client. This may evict the oldest session. The
+ * parameters have the meanings of the fields of struct session. */
+void sessions_remember(struct sessions *sessions, uint64_t request, int code, uint64_t index, uint64_t at,
+                       const void *answer, uint32_t answer_size);
+
+/* Adds a session from a snapshot as the newest one. Returns false if its client already has a session, or if
+ * the list is full. */
 bool sessions_restore(struct sessions *sessions, const struct session *session);
 
 #endif

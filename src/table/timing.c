@@ -1,9 +1,16 @@
-#include "base/buffer.h"
+/* This file defines the predefined timings, and validates, compares and combines timings. */
+
 #include "table/timing.h"
 
+#include "base/buffer.h"
 #include "table/attribute.h"
 
-/* lease = promise * 0.99 / 1.01 - margin: about 120 ms, 500 ms and 2.9 s with the profiles. */
+#define STEP_FAST 2
+#define STEP_DEFAULT 4
+#define STEP_WAN 6
+
+/* A lease lasts promise * 0.99 / 1.01 - margin. That is about 120 ms with the profile "fast", 500 ms with
+ * "default" and 2.9 s with "wan". */
 static const struct timing STEPS[TIMING_STEPS_N] = {
     {.interval_ms = 5, .suspect_ms = 20, .promise_ms = 32, .margin_ms = 1, .election_ms = 40},
     {.interval_ms = 10, .suspect_ms = 40, .promise_ms = 63, .margin_ms = 2, .election_ms = 75},
@@ -13,10 +20,10 @@ static const struct timing STEPS[TIMING_STEPS_N] = {
     {.interval_ms = 200, .suspect_ms = 800, .promise_ms = 1050, .margin_ms = 10, .election_ms = 1200},
     {.interval_ms = 500, .suspect_ms = 2000, .promise_ms = 3000, .margin_ms = 20, .election_ms = 3000},
 };
-static const char *const STEP_NAMES[TIMING_STEPS_N] = {"5ms", "10ms", "fast", "50ms", "default", "200ms", "wan"};
-#define STEP_FAST 2
-#define STEP_WAN 6
-static const struct timing *const TIMINGS[TIMING_PROFILES_N] = {&STEPS[STEP_FAST], &STEPS[4], &STEPS[STEP_WAN]};
+static const char *const STEP_NAMES[TIMING_STEPS_N] = {"5ms",     "10ms",  "fast", "50ms",
+                                                       "default", "200ms", "wan"};
+static const struct timing *const PROFILE_TIMINGS[TIMING_PROFILES_N] = {
+    &STEPS[STEP_FAST], &STEPS[STEP_DEFAULT], &STEPS[STEP_WAN]};
 const char *const TIMING_PROFILES[TIMING_PROFILES_N] = {"fast", "default", "wan"};
 
 const struct timing *timing_step(int step)
@@ -58,27 +65,33 @@ struct timing_range timing_range_default(void)
     return (struct timing_range){STEPS[STEP_FAST].interval_ms, STEPS[STEP_WAN].interval_ms};
 }
 
-bool timing_range_is_possible(const struct timing_range *range, char ret_why[192])
+static bool is_predefined_interval(uint32_t interval_ms)
 {
-    bool steps = STEPS[timing_step_of(range->fastest_ms)].interval_ms == range->fastest_ms &&
-                 STEPS[timing_step_of(range->slowest_ms)].interval_ms == range->slowest_ms;
+    return STEPS[timing_step_of(interval_ms)].interval_ms == interval_ms;
+}
 
+bool timing_range_is_possible(const struct timing_range *range, char ret_why[TIMING_ERROR_SIZE])
+{
     ret_why[0] = '\0';
     if (range->fastest_ms == 0 && range->slowest_ms == 0) {
         return true;
     }
-    if (!steps) {
-        snprintf(ret_why, 192, "fastest and slowest are expected to be " TIMING_STEP_NAMES);
-    } else if (range->fastest_ms > range->slowest_ms) {
-        snprintf(ret_why, 192, "fastest is %s, slowest is %s: expected the fastest to be no slower than the slowest",
-                 timing_step_name(range->fastest_ms), timing_step_name(range->slowest_ms));
+    if (!is_predefined_interval(range->fastest_ms) || !is_predefined_interval(range->slowest_ms)) {
+        snprintf(ret_why, TIMING_ERROR_SIZE, "fastest and slowest are expected to be " TIMING_STEP_NAMES);
+        return false;
     }
-    return ret_why[0] == '\0';
+    if (range->fastest_ms > range->slowest_ms) {
+        snprintf(ret_why, TIMING_ERROR_SIZE,
+                 "fastest is %s, slowest is %s: expected the fastest to be no slower than the slowest",
+                 timing_step_name(range->fastest_ms), timing_step_name(range->slowest_ms));
+        return false;
+    }
+    return true;
 }
 
-/* A node is missed after `suspect`, of which one interval passes anyway. */
 uint32_t timing_limit_ms(const struct timing *timing)
 {
+    /* A node is suspected after suspect_ms of silence, of which one heartbeat interval passes in any case. */
     return timing->suspect_ms - timing->interval_ms;
 }
 
@@ -91,7 +104,7 @@ const struct timing *timing_profile(const char *name)
 {
     for (int i = 0; i < TIMING_PROFILES_N; i++) {
         if (streq(TIMING_PROFILES[i], name)) {
-            return TIMINGS[i];
+            return PROFILE_TIMINGS[i];
         }
     }
     return NULL;
@@ -100,37 +113,40 @@ const struct timing *timing_profile(const char *name)
 void timing_text(const struct timing *timing, char ret[TIMING_TEXT_SIZE])
 {
     for (int i = 0; i < TIMING_PROFILES_N; i++) {
-        if (timing_equal(timing, TIMINGS[i])) {
+        if (timing_equal(timing, PROFILE_TIMINGS[i])) {
             snprintf(ret, TIMING_TEXT_SIZE, "%s", TIMING_PROFILES[i]);
             return;
         }
     }
-    snprintf(ret, TIMING_TEXT_SIZE, "interval %ums, suspect %ums, promise %ums", timing->interval_ms, timing->suspect_ms,
-             timing->promise_ms);
+    snprintf(ret, TIMING_TEXT_SIZE, "interval %ums, suspect %ums, promise %ums", timing->interval_ms,
+             timing->suspect_ms, timing->promise_ms);
 }
 
-static uint32_t longer(uint32_t a, uint32_t b)
+bool timing_is_possible(const struct timing *timing, char ret_why[TIMING_ERROR_SIZE])
 {
-    return MAX(a, b);
-}
+    uint32_t longest_ms = MAX(timing->suspect_ms, timing->promise_ms);
 
-bool timing_is_possible(const struct timing *t, char ret_why[192])
-{
-    uint32_t longest = longer(longer(t->suspect_ms, t->promise_ms), t->election_ms);
-
-    if (t->interval_ms < TIMING_INTERVAL_MIN_MS || t->interval_ms > TIMING_INTERVAL_MAX_MS) {
-        snprintf(ret_why, 192, "interval is %ums: expected %ums to %ums", t->interval_ms, TIMING_INTERVAL_MIN_MS, TIMING_INTERVAL_MAX_MS);
-    } else if (longest > TIMING_MAX_MS) {
-        snprintf(ret_why, 192, "%ums is too long: expected at most 10 minutes", longest);
-    } else if (t->suspect_ms < 2 * t->interval_ms) {
-        snprintf(ret_why, 192, "suspect is %ums: expected at least 2 intervals (%ums), so that one lost heartbeat fences nobody",
-                 t->suspect_ms, 2 * t->interval_ms);
-    } else if (t->promise_ms < t->suspect_ms + t->interval_ms) {
-        snprintf(ret_why, 192, "promise is %ums: expected at least suspect + interval (%ums)", t->promise_ms, t->suspect_ms + t->interval_ms);
-    } else if (t->margin_ms < 1 || t->margin_ms > (t->promise_ms - 1) / 2) {
-        snprintf(ret_why, 192, "margin is %ums: expected at least 1ms and less than half of promise (%ums)", t->margin_ms, t->promise_ms);
-    } else if (t->election_ms <= t->suspect_ms) {
-        snprintf(ret_why, 192, "election is %ums: expected more than suspect (%ums)", t->election_ms, t->suspect_ms);
+    longest_ms = MAX(longest_ms, timing->election_ms);
+    if (timing->interval_ms < TIMING_INTERVAL_MIN_MS || timing->interval_ms > TIMING_INTERVAL_MAX_MS) {
+        snprintf(ret_why, TIMING_ERROR_SIZE, "interval is %ums: expected %ums to %ums", timing->interval_ms,
+                 TIMING_INTERVAL_MIN_MS, TIMING_INTERVAL_MAX_MS);
+    } else if (longest_ms > TIMING_MAX_MS) {
+        snprintf(ret_why, TIMING_ERROR_SIZE, "%ums is too long: expected at most 10 minutes", longest_ms);
+    } else if (timing->suspect_ms < 2 * timing->interval_ms) {
+        snprintf(
+            ret_why, TIMING_ERROR_SIZE,
+            "suspect is %ums: expected at least 2 intervals (%ums), so that one lost heartbeat fences nobody",
+            timing->suspect_ms, 2 * timing->interval_ms);
+    } else if (timing->promise_ms < timing->suspect_ms + timing->interval_ms) {
+        snprintf(ret_why, TIMING_ERROR_SIZE, "promise is %ums: expected at least suspect + interval (%ums)",
+                 timing->promise_ms, timing->suspect_ms + timing->interval_ms);
+    } else if (timing->margin_ms < 1 || timing->margin_ms > (timing->promise_ms - 1) / 2) {
+        snprintf(ret_why, TIMING_ERROR_SIZE,
+                 "margin is %ums: expected at least 1ms and less than half of promise (%ums)",
+                 timing->margin_ms, timing->promise_ms);
+    } else if (timing->election_ms <= timing->suspect_ms) {
+        snprintf(ret_why, TIMING_ERROR_SIZE, "election is %ums: expected more than suspect (%ums)",
+                 timing->election_ms, timing->suspect_ms);
     } else {
         ret_why[0] = '\0';
     }
@@ -139,18 +155,18 @@ bool timing_is_possible(const struct timing *t, char ret_why[192])
 
 bool timing_equal(const struct timing *a, const struct timing *b)
 {
-    return a->interval_ms == b->interval_ms && a->suspect_ms == b->suspect_ms && a->promise_ms == b->promise_ms &&
-           a->margin_ms == b->margin_ms && a->election_ms == b->election_ms;
+    return a->interval_ms == b->interval_ms && a->suspect_ms == b->suspect_ms &&
+           a->promise_ms == b->promise_ms && a->margin_ms == b->margin_ms && a->election_ms == b->election_ms;
 }
 
 struct timing timing_lenient(const struct timing *a, const struct timing *b)
 {
     return (struct timing){
         .interval_ms = MIN(a->interval_ms, b->interval_ms),
-        .suspect_ms = longer(a->suspect_ms, b->suspect_ms),
-        .promise_ms = longer(a->promise_ms, b->promise_ms),
-        .margin_ms = longer(a->margin_ms, b->margin_ms),
-        .election_ms = longer(a->election_ms, b->election_ms),
+        .suspect_ms = MAX(a->suspect_ms, b->suspect_ms),
+        .promise_ms = MAX(a->promise_ms, b->promise_ms),
+        .margin_ms = MAX(a->margin_ms, b->margin_ms),
+        .election_ms = MAX(a->election_ms, b->election_ms),
     };
 }
 
@@ -161,11 +177,17 @@ struct timing timing_in_transit(const struct table *table)
 
 bool settings_equal(const struct settings *a, const struct settings *b)
 {
-    bool same = a->range.fastest_ms == b->range.fastest_ms && a->range.slowest_ms == b->range.slowest_ms &&
-                (timing_is_auto(a) || timing_equal(&a->timing, &b->timing));
-
-    FOR_FIRST(setting_attribute, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
-        same &= attribute_number(setting_attribute, a) == attribute_number(setting_attribute, b);
+    if (a->range.fastest_ms != b->range.fastest_ms || a->range.slowest_ms != b->range.slowest_ms) {
+        return false;
     }
-    return same;
+    /* With `timing: auto`, the current timing is the leader's choice and not a setting. */
+    if (!timing_is_auto(a) && !timing_equal(&a->timing, &b->timing)) {
+        return false;
+    }
+    FOR_FIRST(attribute, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
+        if (attribute_number(attribute, a) != attribute_number(attribute, b)) {
+            return false;
+        }
+    }
+    return true;
 }

@@ -1,48 +1,76 @@
 #ifndef VIPD_TABLE_TIMING_H
 #define VIPD_TABLE_TIMING_H
 
-/* The cluster's timing: profiles by name, and what changing it means for the table. */
+/* This module has the predefined timings of heartbeats and leases, and validates and combines timings. See
+ * docs/design/leases.md and docs/design/auto-timing.md. */
 
 #include "table/table.h"
 
 #define TIMING_INTERVAL_MIN_MS 5u
 #define TIMING_INTERVAL_MAX_MS 60000u
-#define TIMING_MAX_MS 600000u /* ten minutes: beyond it a lease is no lease */
-#define TIMING_RESTART_MS 2000u /* how long a daemon that has announced its restart may be away */
-
-#define TIMING_PROFILES_N 3
-extern const char *const TIMING_PROFILES[TIMING_PROFILES_N];
-const struct timing *timing_profile(const char *name); /* NULL: there is none */
-
-/* What the leader chooses from where the timing is `auto`: the profiles, and steps between and below them, the fastest first. */
-#define TIMING_STEPS_N 7
-const struct timing *timing_step(int step);
-int timing_step_of(uint32_t interval_ms); /* the first that is no faster; the slowest where there is none */
-/* The interval of a step by its name, "fast" or "50ms"; 0 = there is none of that name. */
-uint32_t timing_step_named(const char *name);
-#define TIMING_STEP_NAMES "5ms, 10ms, fast, 50ms, default, 200ms or wan"
-const char *timing_step_name(uint32_t interval_ms);
-
-bool timing_is_auto(const struct settings *settings);
-/* What it means where no bounds are given: fast to wan. */
-struct timing_range timing_range_default(void);
-/* Both 0, or intervals of two steps, the faster one first. */
-bool timing_range_is_possible(const struct timing_range *range, char ret_why[192]);
-/* For how long a node, or its messages, may be late so that nobody takes it for dead; and that with as much to spare. */
-uint32_t timing_limit_ms(const struct timing *timing);
-uint32_t timing_bears_ms(const struct timing *timing);
+#define TIMING_MAX_MS 600000u   /* A lease of more than ten minutes would be useless for failover. */
+#define TIMING_RESTART_MS 2000u /* the time for which a daemon may be silent after announcing its restart */
 
 #define TIMING_TEXT_SIZE NAME_SIZE
-/* A profile's name, or "interval 50ms, suspect 200ms, promise 300ms". */
+#define TIMING_ERROR_SIZE 192
+
+/* A profile is a timing that users can select by name. */
+#define TIMING_PROFILES_N 3
+extern const char *const TIMING_PROFILES[TIMING_PROFILES_N];
+
+/* Returns the timing of the profile with this name, or NULL if there is no such profile. */
+const struct timing *timing_profile(const char *name);
+
+/* With `timing: auto`, the leader chooses among TIMING_STEPS_N predefined timings, called steps. They are
+ * numbered from the fastest to the slowest, and include the profiles. */
+#define TIMING_STEPS_N 7
+#define TIMING_STEP_NAMES "5ms, 10ms, fast, 50ms, default, 200ms or wan"
+
+/* Returns the predefined timing with the number `step`, which must be below TIMING_STEPS_N. */
+const struct timing *timing_step(int step);
+
+/* Returns the number of the fastest predefined timing whose heartbeat interval is at least `interval_ms`, or
+ * that of the slowest if there is none. */
+int timing_step_of(uint32_t interval_ms);
+
+/* Returns the heartbeat interval of the predefined timing with a name like "fast" or "50ms", or 0 if the name
+ * is unknown. */
+uint32_t timing_step_named(const char *name);
+
+/* Returns the name of the predefined timing that timing_step_of() finds for a heartbeat interval. */
+const char *timing_step_name(uint32_t interval_ms);
+
+/* Returns whether the leader chooses the timing (`timing: auto`). */
+bool timing_is_auto(const struct settings *settings);
+
+/* Returns the default bounds of `timing: auto`, which are the profiles "fast" and "wan". */
+struct timing_range timing_range_default(void);
+
+/* Validates the bounds of `timing: auto`. Either both are 0, or they are the intervals of two predefined
+ * timings, the faster one first. Returns false, with a message in `ret_why`, if they are invalid. */
+bool timing_range_is_possible(const struct timing_range *range, char ret_why[TIMING_ERROR_SIZE]);
+
+/* Returns how long a node or its heartbeats can be delayed before the node is considered dead. */
+uint32_t timing_limit_ms(const struct timing *timing);
+
+/* Returns the delay that a timing tolerates with a safety factor of two: half of timing_limit_ms(). */
+uint32_t timing_bears_ms(const struct timing *timing);
+
+/* Formats a timing as the name of its profile, or else like "interval 50ms, suspect 200ms, promise 300ms". */
 void timing_text(const struct timing *timing, char ret[TIMING_TEXT_SIZE]);
 
-/* Whether it can be a cluster's timing; if not, the cause and the remedy. */
-bool timing_is_possible(const struct timing *timing, char ret_why[192]);
+/* Validates a timing. Returns false if it is invalid; `ret_why` then names the cause and the remedy. */
+bool timing_is_possible(const struct timing *timing, char ret_why[TIMING_ERROR_SIZE]);
 
+/* Returns whether two timings have the same value in every field. */
 bool timing_equal(const struct timing *a, const struct timing *b);
-/* The shorter interval of both, and the longer of each other time: with that nobody is too early who goes by either. */
+
+/* Combines two timings into the shorter heartbeat interval and the longer of each other duration. A node that
+ * uses the result does not time out too early for nodes that use either of the two. */
 struct timing timing_lenient(const struct timing *a, const struct timing *b);
-/* The table's timing; while it changes, what nodes can go by that expect any of those since. */
+
+/* Returns the timing that nodes must use now. This is the table's timing or, during a timing change, the
+ * timing_lenient() combination of all timings that may still be in use. */
 struct timing timing_in_transit(const struct table *table);
 
 #endif

@@ -1,24 +1,37 @@
+/* This file parses the lists of interfaces that VIPs track, and evaluates them against the nodes' reports. */
+
 #include "table/track.h"
+
 #include "table/vip_texts.h"
 
-bool track_next(const char **at, char ret[DEV_SIZE])
+bool track_next(const char **cursor, char ret[DEV_SIZE])
 {
-    size_t n = **at == '\0' ? 0 : strcspn(*at, ",");
+    size_t len = strcspn(*cursor, ",");
 
-    if (n == 0 || n >= DEV_SIZE) {
+    if (len == 0) {
         return false;
     }
-    text_fill(ret, DEV_SIZE, *at, n);
-    *at += n + ((*at)[n] == ',');
+    if (!text_fill(ret, DEV_SIZE, *cursor, len)) {
+        return false;
+    }
+    *cursor += len;
+    if (**cursor == ',') {
+        (*cursor)++;
+    }
     return true;
 }
 
-static bool is_listed(const char *track, const char *end, const char *name)
+/* Returns whether `name` occurs in a list of interfaces before `end`, which points to the start of an item.
+ */
+static bool is_interface_listed_before(const char *list, const char *end, const char *name)
 {
     char other[DEV_SIZE];
 
-    while (track < end && track_next(&track, other)) {
-        if (track <= end && streq(other, name)) {
+    while (list < end) {
+        if (!track_next(&list, other)) {
+            return false;
+        }
+        if (streq(other, name)) {
             return true;
         }
     }
@@ -27,7 +40,8 @@ static bool is_listed(const char *track, const char *end, const char *name)
 
 bool track_is_list(const char *track)
 {
-    const char *at = track, *before = track;
+    const char *cursor = track;
+    const char *item_start = track;
     char name[DEV_SIZE];
 
     for (const char *c = track; *c != '\0'; c++) {
@@ -35,31 +49,32 @@ bool track_is_list(const char *track)
             return false;
         }
     }
-    while (track_next(&at, name)) {
-        if (is_listed(track, before, name)) {
+    while (track_next(&cursor, name)) {
+        if (is_interface_listed_before(track, item_start, name)) {
             return false;
         }
-        before = at;
+        item_start = cursor;
     }
-    return *at == '\0' && (at == track || at[-1] != ',');
+    return *cursor == '\0' && (cursor == track || cursor[-1] != ',');
 }
 
-/* Puts a name in its place among n, unless it is there; how many there are then. */
-static unsigned insert(char names[TRACKED_MAX][DEV_SIZE], unsigned n, const char name[DEV_SIZE])
+/* Inserts a name into a sorted array of `n` names, unless it is already there. Returns the new number of
+ * names, which is TRACKED_MAX + 1 if the name did not fit. */
+static unsigned insert_sorted_name(char names[TRACKED_MAX][DEV_SIZE], unsigned n, const char name[DEV_SIZE])
 {
-    unsigned at = 0;
+    unsigned index = 0;
 
-    while (at < n && strcmp(names[at], name) < 0) {
-        at++;
+    while (index < n && strcmp(names[index], name) < 0) {
+        index++;
     }
-    if (at < n && streq(names[at], name)) {
+    if (index < n && streq(names[index], name)) {
         return n;
     }
     if (n == TRACKED_MAX) {
         return n + 1;
     }
-    memmove(names[at + 1], names[at], (n - at) * DEV_SIZE);
-    memcpy(names[at], name, DEV_SIZE);
+    memmove(names[index + 1], names[index], (n - index) * DEV_SIZE);
+    memcpy(names[index], name, DEV_SIZE);
     return n + 1;
 }
 
@@ -67,13 +82,15 @@ unsigned track_names(const struct table *table, char ret[TRACKED_MAX][DEV_SIZE])
 {
     unsigned n = 0;
 
-    for (int slot = 0; slot < table->vips_end && n <= TRACKED_MAX; slot++) {
-        const struct vip *vip = &table->vips[slot];
-        const char *at = table_vip_text(table, vip, VIP_SET_TRACK);
+    FOR_VIPS(slot, vip, table) {
+        const char *cursor = table_vip_text(table, vip, VIP_SET_TRACK);
         char name[DEV_SIZE];
 
-        while (vip_is_there(vip) && n <= TRACKED_MAX && track_next(&at, name)) {
-            n = insert(ret, n, name);
+        while (track_next(&cursor, name)) {
+            n = insert_sorted_name(ret, n, name);
+            if (n > TRACKED_MAX) {
+                return n;
+            }
         }
     }
     return n;
@@ -81,15 +98,18 @@ unsigned track_names(const struct table *table, char ret[TRACKED_MAX][DEV_SIZE])
 
 bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct tracked_link *b, unsigned n_b)
 {
-    bool equal = n_a == n_b;
-
-    for (unsigned i = 0; i < n_a && equal; i++) {
-        equal = a[i].up == b[i].up && streq(a[i].name, b[i].name);
+    if (n_a != n_b) {
+        return false;
     }
-    return equal;
+    for (unsigned i = 0; i < n_a; i++) {
+        if (a[i].up != b[i].up || !streq(a[i].name, b[i].name)) {
+            return false;
+        }
+    }
+    return true;
 }
 
-static const struct tracked_link *find(const struct node *node, const char *name)
+static const struct tracked_link *find_tracked_link(const struct node *node, const char *name)
 {
     for (unsigned i = 0; i < node->n_tracked; i++) {
         if (streq(node->tracked[i].name, name)) {
@@ -99,43 +119,49 @@ static const struct tracked_link *find(const struct node *node, const char *name
     return NULL;
 }
 
-bool track_fails(const struct table *table, const struct vip *vip, int node, bool sure, char ret[DEV_SIZE])
+bool track_fails(const struct table *table, const struct vip *vip, int node, bool ignore_unreported,
+                 char ret[DEV_SIZE])
 {
-    const char *at = table_vip_text(table, vip, VIP_SET_TRACK);
+    const char *cursor = table_vip_text(table, vip, VIP_SET_TRACK);
 
-    while (track_next(&at, ret)) {
-        const struct tracked_link *tracked = find(&table->nodes[node], ret);
+    while (track_next(&cursor, ret)) {
+        const struct tracked_link *tracked = find_tracked_link(&table->nodes[node], ret);
 
-        if (tracked == NULL ? !sure : !tracked->up) {
+        if (tracked == NULL && ignore_unreported) {
+            continue;
+        }
+        if (tracked == NULL || !tracked->up) {
             return true;
         }
     }
     return false;
 }
 
-static bool is_nowhere(const struct table *table, const struct vip *vip, const char *name)
+/* Returns whether every node that may hold the VIP has reported the interface as down or missing. Returns
+ * false if there is no such node. */
+static bool is_interface_down_on_all_nodes(const struct table *table, const struct vip *vip, const char *name)
 {
-    bool any = false;
+    bool has_candidate = false;
 
-    FOR_EACH_NODE(node, at, table) {
-        if (at->witness || (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, node))) {
+    FOR_EACH_NODE(slot, node, table) {
+        if (node->witness || (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, slot))) {
             continue;
         }
-        const struct tracked_link *tracked = find(at, name);
+        const struct tracked_link *tracked = find_tracked_link(node, name);
         if (tracked == NULL || tracked->up) {
             return false;
         }
-        any = true;
+        has_candidate = true;
     }
-    return any;
+    return has_candidate;
 }
 
 bool track_is_nowhere(const struct table *table, const struct vip *vip, char ret[DEV_SIZE])
 {
-    const char *at = table_vip_text(table, vip, VIP_SET_TRACK);
+    const char *cursor = table_vip_text(table, vip, VIP_SET_TRACK);
 
-    while (track_next(&at, ret)) {
-        if (is_nowhere(table, vip, ret)) {
+    while (track_next(&cursor, ret)) {
+        if (is_interface_down_on_all_nodes(table, vip, ret)) {
             return true;
         }
     }

@@ -1,30 +1,37 @@
 #ifndef VIPD_TABLE_TRACK_H
 #define VIPD_TABLE_TRACK_H
 
-/* Interfaces that a VIP needs besides its own (`vip set --track`), and how they are on each node: a node where one is down or missing
- * cannot hold the VIP, as if a check that it requires failed there. */
+/* Tracked interfaces are interfaces that a VIP needs in addition to its own (`vip set --track`). A node on
+ * which one of them is down or missing cannot hold the VIP, as if a required health check failed there. */
 
 #include "table/table.h"
 
-/* The next name of a list "eth0,eth1" from *at on, which moves behind it; false at the end. */
-bool track_next(const char **at, char ret[DEV_SIZE]);
+/* Copies the next name of a list like "eth0,eth1" to `ret`, and advances *cursor past it. Returns false at
+ * the end of the list, or if the name is empty or too long. */
+bool track_next(const char **cursor, char ret[DEV_SIZE]);
 
-/* Whether it is a list of names of interfaces, each once, without blanks. */
+/* Returns whether a string is a comma-separated list of interface names, without duplicates or spaces. */
 bool track_is_list(const char *track);
 
+/* Returns whether two reports list the same tracked interfaces, in the same order and the same states. */
 bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct tracked_link *b, unsigned n_b);
 
-/* All that VIPs of the table track, each once, in the order of their names. How many; more than TRACKED_MAX are counted, not filled in. */
+/* Lists the interfaces that any VIP tracks, sorted and without duplicates. Returns their number, or
+ * TRACKED_MAX + 1 if they do not all fit into `ret`. */
 unsigned track_names(const struct table *table, char ret[TRACKED_MAX][DEV_SIZE]);
 
-/* What stands in the way of the VIP on the node: an interface that is down or missing there, or, with `sure` false, one that it has not
- * reported yet. False: nothing. */
-bool track_fails(const struct table *table, const struct vip *vip, int node, bool sure, char ret[DEV_SIZE]);
+/* Returns whether one of the VIP's tracked interfaces is down or missing on a node, and stores its name in
+ * `ret`. An interface that the node has not reported yet counts as down, unless `ignore_unreported` is set.
+ */
+bool track_fails(const struct table *table, const struct vip *vip, int node, bool ignore_unreported,
+                 char ret[DEV_SIZE]);
 
-/* An interface that it tracks and that each node that may hold it has told to be down or missing; false: there is none. */
+/* Returns whether all nodes that may hold the VIP have reported the same tracked interface as down or
+ * missing, and stores that interface's name in `ret`. */
 bool track_is_nowhere(const struct table *table, const struct vip *vip, char ret[DEV_SIZE]);
 
-/* Of the nodes in `nodes`, those that can have the VIP. What is not known is no pass, but for the owner that it has. */
+/* Returns the subset of the bitmap `nodes` on which all of the VIP's tracked interfaces are up. An interface
+ * that has not been reported yet counts as down, except on the VIP's current owner. */
 uint64_t track_passing(const struct table *table, const struct vip *vip, uint64_t nodes);
 
 #endif

@@ -1,4 +1,4 @@
-/* A table that came as a whole is judged by the functions that judge commands. */
+/* This file validates a whole table, with the same functions that validate commands. */
 
 #include "table/valid.h"
 
@@ -6,56 +6,97 @@
 #include "table/track.h"
 #include "table/vip_texts.h"
 
-static bool nodes_valid(const struct apply *apply)
+static bool validate_node_names(const struct apply *apply)
 {
     FOR_FIRST(node, apply->table->nodes, NODES_MAX) {
-        if (node->name[0] != '\0' && !check_name(apply, "node", node->name)) { /* of those that were deleted, too */
+        /* A deleted node keeps its name for the history, so that name is validated too. */
+        if (node->name[0] != '\0' && !check_name(apply, "node", node->name)) {
             return false;
         }
     }
     return true;
 }
 
-static bool groups_valid(const struct apply *apply)
+static bool validate_stored_groups(const struct apply *apply)
 {
     FOR_FIRST(group, apply->table->groups, GROUPS_MAX) {
-        if (group->name[0] != '\0' &&
-            (!check_name(apply, "group", group->name) || !check_hooks(apply, group->hooks) || !check_failback(apply, group->failback))) {
+        if (group->name[0] == '\0') {
+            continue;
+        }
+        if (!check_name(apply, "group", group->name)) {
+            return false;
+        }
+        if (!check_hooks(apply, group->hooks)) {
+            return false;
+        }
+        if (!check_failback(apply, group->failback)) {
             return false;
         }
     }
     return true;
 }
 
-static bool checks_valid(const struct apply *apply)
+static bool validate_stored_health_checks(const struct apply *apply)
 {
     FOR_FIRST(check, apply->table->checks, CHECKS_MAX) {
         const struct check_spec *spec = &check->spec;
 
-        if (spec->name[0] != '\0' && (!check_name(apply, "check", spec->name) || !apply_check_may(apply, spec))) {
+        if (spec->name[0] == '\0') {
+            continue;
+        }
+        if (!check_name(apply, "check", spec->name)) {
+            return false;
+        }
+        if (!apply_check_may(apply, spec)) {
             return false;
         }
     }
     return true;
 }
 
-static bool vips_valid(const struct apply *apply)
+static bool validate_stored_vip(const struct apply *apply, int slot)
 {
-    for (int slot = 0; slot < apply->table->vips_end; slot++) {
-        const struct vip *vip = &apply->table->vips[slot];
-        const struct vip_texts texts = table_vip_texts(apply->table, slot);
+    const struct vip *vip = &apply->table->vips[slot];
+    const struct vip_texts texts = table_vip_texts(apply->table, slot);
 
-        if (vip->used && (!check_name(apply, "VIP", vip->name) || !check_vip_host(apply, &vip->address) || !check_dev(apply, vip->settings.dev) ||
-                          !track_is_list(texts.track) || !check_routes(apply, texts.route) || !check_rules(apply, texts.rule) ||
-                          !check_hooks(apply, table_vip_hooks(apply->table, slot)) || !check_failback(apply, vip->settings.failback) ||
-                          !check_vip_zone(apply, &vip->address.addr, &vip->settings, &vip->settings, 0))) {
+    if (!check_name(apply, "VIP", vip->name)) {
+        return false;
+    }
+    if (!check_vip_host(apply, &vip->address)) {
+        return false;
+    }
+    if (!check_dev(apply, vip->settings.dev)) {
+        return false;
+    }
+    if (!track_is_list(texts.track)) {
+        return false;
+    }
+    if (!check_routes(apply, texts.route)) {
+        return false;
+    }
+    if (!check_rules(apply, texts.rule)) {
+        return false;
+    }
+    if (!check_hooks(apply, table_vip_hooks(apply->table, slot))) {
+        return false;
+    }
+    if (!check_failback(apply, vip->settings.failback)) {
+        return false;
+    }
+    return check_vip_zone(apply, &vip->address.addr, &vip->settings, &vip->settings, 0);
+}
+
+static bool validate_stored_vips(const struct apply *apply)
+{
+    FOR_USED_VIPS(slot, vip, apply->table) {
+        if (!validate_stored_vip(apply, slot)) {
             return false;
         }
     }
     return true;
 }
 
-static bool services_valid(const struct apply *apply)
+static bool validate_stored_services(const struct apply *apply)
 {
     FOR_FIRST(service, apply->table->services, apply->table->services_end) {
         if (service->name[0] != '\0' && !apply_service_may(apply, service)) {
@@ -65,7 +106,7 @@ static bool services_valid(const struct apply *apply)
     return true;
 }
 
-static bool receivers_valid(const struct apply *apply)
+static bool validate_stored_receivers(const struct apply *apply)
 {
     FOR_FIRST(receiver, apply->table->receivers, RECEIVERS_MAX) {
         if (receiver->name[0] != '\0' && !apply_receiver_may(apply, receiver)) {
@@ -75,17 +116,59 @@ static bool receivers_valid(const struct apply *apply)
     return true;
 }
 
-bool table_valid(const struct table *table, char ret_why[192])
+static bool validate_cluster_settings(const struct apply *apply)
+{
+    const struct table *table = apply->table;
+
+    if (!check_name(apply, "cluster", table->cluster)) {
+        return false;
+    }
+    if (!check_timing(apply, &table->timing)) {
+        return false;
+    }
+    if (table->timing_change.open && !check_timing(apply, &table->timing_change.lenient)) {
+        return false;
+    }
+    if (!check_settings(apply, &table->settings)) {
+        return false;
+    }
+    return check_voting(apply, &table->voting);
+}
+
+static bool validate_table_contents(const struct apply *apply)
+{
+    if (apply->table->cluster_id == 0) {
+        return true; /* The cluster has not been bootstrapped yet, so its table is empty. */
+    }
+    if (!validate_cluster_settings(apply)) {
+        return false;
+    }
+    if (!validate_node_names(apply)) {
+        return false;
+    }
+    if (!validate_stored_groups(apply)) {
+        return false;
+    }
+    if (!validate_stored_health_checks(apply)) {
+        return false;
+    }
+    if (!validate_stored_vips(apply)) {
+        return false;
+    }
+    if (!validate_stored_services(apply)) {
+        return false;
+    }
+    return validate_stored_receivers(apply);
+}
+
+bool table_valid(const struct table *table, char ret_why[TABLE_ERROR_SIZE])
 {
     struct outcome outcome = {.code = OUTCOME_DONE};
-    const struct apply apply = {.table = (struct table *)table, .outcome = &outcome}; /* it is only read */
-    bool valid = table->cluster_id == 0 ||
-                 (check_name(&apply, "cluster", table->cluster) && check_timing(&apply, &table->timing) &&
-                  (!table->timing_change.open || check_timing(&apply, &table->timing_change.lenient)) &&
-                  check_settings(&apply, &table->settings) && check_voting(&apply, &table->voting) && nodes_valid(&apply) &&
-                  groups_valid(&apply) && checks_valid(&apply) && vips_valid(&apply) && services_valid(&apply) &&
-                  receivers_valid(&apply));
+    /* Casting away const is safe, because validation only reads the table. */
+    const struct apply apply = {.table = (struct table *)table, .outcome = &outcome};
+    bool is_valid = validate_table_contents(&apply);
 
+    _Static_assert(sizeof outcome.detail == TABLE_ERROR_SIZE, "the message fits");
     memcpy(ret_why, outcome.detail, sizeof outcome.detail);
-    return valid;
+    return is_valid;
 }

@@ -1,10 +1,14 @@
 #ifndef VIPD_TABLE_VALID_H
 #define VIPD_TABLE_VALID_H
 
+/* This module validates a table that was decoded from a snapshot, either from a peer or from the disk. */
+
 #include "table/table.h"
 
-/* Whether everything that people and nodes say in the table is what a command could have brought there: names, interfaces, hooks,
- * checks, timing, settings. For a table that came as a whole, from a peer or from the disk. *ret_why is a sentence, "" when all is valid. */
-bool table_valid(const struct table *table, char ret_why[192]);
+#define TABLE_ERROR_SIZE 192
+
+/* Returns whether commands could have produced the table's names, interfaces, hooks, health checks, timing
+ * and settings. Writes an error message to `ret_why`, or an empty string if the table is valid. */
+bool table_valid(const struct table *table, char ret_why[TABLE_ERROR_SIZE]);
 
 #endif

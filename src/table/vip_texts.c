@@ -1,60 +1,68 @@
-/* A VIP's texts are a record: its slot, then for each text the place of its row, the text and its NUL, then a 0. Records follow one another.
- * One that is replaced stays until there is more of these than of others; then the rest moves together. */
+/* This file packs the string attributes of all VIPs into one buffer, with one record for each VIP that has
+ * any.
+ *
+ * A record begins with the VIP's slot. Each string follows as one tag byte (its row in VIP_ATTRIBUTES plus
+ * 1), its characters and a NUL. A zero tag ends the record. New records are appended. Replaced records
+ * stay in the buffer until they take more space than the live ones, and then the buffer is compacted. */
 
 #include "table/vip_texts.h"
 
-#define FIRST 1u      /* offset of the first record: 0 says that there is none */
-#define SPARE 4096u   /* bytes of replaced records that are worth no moving */
+#define FIRST_RECORD_OFFSET 1u        /* Offset 0 is reserved to mean that a VIP has no record. */
+#define TOLERATED_GARBAGE_BYTES 4096u /* This much garbage is never worth a compaction. */
 
-_Static_assert(VIP_ATTRIBUTES_MAX < 256, "a row's place is a byte");
+_Static_assert(VIP_ATTRIBUTES_MAX < 256, "a row's tag fits into a byte");
 
-/* The bytes of the record at `at`. */
-static uint32_t length(const struct text_store *store, uint32_t at)
+/* Returns the size in bytes of the record that begins at `offset`. */
+static uint32_t get_record_size(const struct text_store *store, uint32_t offset)
 {
-    uint32_t end = at + VIP_TEXTS_HEAD;
+    uint32_t end = offset + VIP_TEXTS_HEAD;
 
     while (store->bytes[end] != '\0') {
         end += (uint32_t)strlen(&store->bytes[end]) + 1;
     }
-    return end + 1 - at;
+    return end + 1 - offset;
 }
 
-static int slot_of(const struct text_store *store, uint32_t at)
+static int get_record_vip_slot(const struct text_store *store, uint32_t offset)
 {
     uint16_t slot;
 
-    memcpy(&slot, &store->bytes[at], sizeof slot);
+    memcpy(&slot, &store->bytes[offset], sizeof slot);
     return slot;
 }
 
-static void compact(struct text_store *store)
+/* Moves the live records to the start of the buffer, and discards the replaced ones. */
+static void compact_records(struct text_store *store)
 {
-    uint32_t to = FIRST;
+    uint32_t to = FIRST_RECORD_OFFSET;
+    uint32_t offset = FIRST_RECORD_OFFSET;
 
-    for (uint32_t at = FIRST, n = 0; at < store->end; at += n) {
-        int slot = slot_of(store, at);
-
-        n = length(store, at);
-        if (store->at[slot] == at) {
-            memmove(&store->bytes[to], &store->bytes[at], n);
+    while (offset < store->end) {
+        int slot = get_record_vip_slot(store, offset);
+        uint32_t size = get_record_size(store, offset);
+        if (store->at[slot] == offset) {
+            memmove(&store->bytes[to], &store->bytes[offset], size);
             store->at[slot] = to;
-            to += n;
+            to += size;
         }
+        offset += size;
     }
     store->end = to;
     store->replaced = 0;
 }
 
-static const char *text_at(const struct text_store *store, int slot, int row)
+/* Returns the string that a VIP has for a row of VIP_ATTRIBUTES, or "" if it has none. */
+static const char *find_vip_string(const struct text_store *store, int slot, int row)
 {
-    uint32_t at = store->at[slot];
+    uint32_t offset = store->at[slot];
 
-    if (at == 0) {
+    if (offset == 0) {
         return "";
     }
-    for (at += VIP_TEXTS_HEAD; store->bytes[at] != '\0'; at += (uint32_t)strlen(&store->bytes[at]) + 1) {
-        if (store->bytes[at] == row + 1) {
-            return &store->bytes[at + 1];
+    for (offset += VIP_TEXTS_HEAD; store->bytes[offset] != '\0';
+         offset += (uint32_t)strlen(&store->bytes[offset]) + 1) {
+        if (store->bytes[offset] == row + 1) {
+            return &store->bytes[offset + 1];
         }
     }
     return "";
@@ -62,21 +70,27 @@ static const char *text_at(const struct text_store *store, int slot, int row)
 
 const char *table_vip_text(const struct table *table, const struct vip *vip, uint32_t bit)
 {
-    bool ours = vip >= table->vips && vip < table->vips + VIPS_MAX;
-
-    if (!ours || table->texts.at[vip - table->vips] == 0) { /* most have none, and each plan asks for all */
+    if (vip < table->vips || vip >= table->vips + VIPS_MAX) {
         return "";
     }
-    return text_at(&table->texts, (int)(vip - table->vips), (int)(attribute_by_bit(bit) - VIP_ATTRIBUTES));
+    int slot = (int)(vip - table->vips);
+    /* This shortcut matters, because most VIPs have no record and the planner queries every VIP. */
+    if (table->texts.at[slot] == 0) {
+        return "";
+    }
+    return find_vip_string(&table->texts, slot, (int)(attribute_by_bit(bit) - VIP_ATTRIBUTES));
 }
 
 struct vip_texts table_vip_texts(const struct table *table, int slot)
 {
     struct vip_texts ret = {.route = ""};
 
-    for (int row = 0; table->texts.at[slot] != 0 && row < VIP_ATTRIBUTES_N; row++) {
+    if (table->texts.at[slot] == 0) {
+        return ret;
+    }
+    for (int row = 0; row < VIP_ATTRIBUTES_N; row++) {
         if (attribute_is_text(&VIP_ATTRIBUTES[row])) {
-            const char *text = text_at(&table->texts, slot, row);
+            const char *text = find_vip_string(&table->texts, slot, row);
 
             memcpy((char *)&ret + VIP_ATTRIBUTES[row].offset, text, strlen(text));
         }
@@ -84,43 +98,69 @@ struct vip_texts table_vip_texts(const struct table *table, int slot)
     return ret;
 }
 
+/* Builds a VIP's new record from the strings that `set` selects in `texts`, and its other current strings.
+ * Returns the record's size, or 0 if all strings are empty and the VIP needs no record. */
+static uint32_t build_record(const struct text_store *store, int slot, const struct vip_texts *texts,
+                             uint32_t set, char ret[VIP_TEXTS_RECORD])
+{
+    const uint16_t header = (uint16_t)slot;
+    uint32_t size = VIP_TEXTS_HEAD;
+
+    memcpy(ret, &header, sizeof header);
+    for (int row = 0; row < VIP_ATTRIBUTES_N; row++) {
+        const struct attribute *attribute = &VIP_ATTRIBUTES[row];
+        const char *text = NULL;
+
+        if (!attribute_is_text(attribute)) {
+            continue;
+        }
+        if ((set & attribute->bit) != 0) {
+            text = (const char *)texts + attribute->offset;
+        } else {
+            text = find_vip_string(store, slot, row);
+        }
+        if (text[0] == '\0') {
+            continue;
+        }
+        uint32_t text_size = (uint32_t)strlen(text) + 1;
+        ret[size] = (char)(row + 1);
+        memcpy(&ret[size + 1], text, text_size);
+        size += 1 + text_size;
+    }
+    if (size == VIP_TEXTS_HEAD) {
+        return 0;
+    }
+    ret[size] = '\0';
+    return size + 1;
+}
+
 bool table_set_vip_texts(struct table *table, int slot, const struct vip_texts *texts, uint32_t set)
 {
     struct text_store *store = &table->texts;
     char record[VIP_TEXTS_RECORD];
-    const uint16_t of = (uint16_t)slot;
-    uint32_t n = VIP_TEXTS_HEAD, was = store->at[slot], n_was = was != 0 ? length(store, was) : 0;
+    uint32_t size = build_record(store, slot, texts, set, record);
+    uint32_t old_offset = store->at[slot];
+    uint32_t old_size = 0;
 
-    memcpy(record, &of, sizeof of);
-    for (int row = 0; row < VIP_ATTRIBUTES_N; row++) {
-        const struct attribute *attribute = &VIP_ATTRIBUTES[row];
-        if (!attribute_is_text(attribute)) {
-            continue;
-        }
-        const char *text = (set & attribute->bit) != 0 ? (const char *)texts + attribute->offset : text_at(store, slot, row);
-        if (text[0] != '\0') {
-            record[n++] = (char)(row + 1);
-            memcpy(&record[n], text, strlen(text) + 1);
-            n += (uint32_t)strlen(text) + 1;
-        }
+    if (old_offset != 0) {
+        old_size = get_record_size(store, old_offset);
     }
-    record[n++] = '\0';
-    if (n == VIP_TEXTS_HEAD + 1) {
-        n = 0; /* a VIP without any has no record */
-    }
-    if (n == n_was && memcmp(record, &store->bytes[was], n) == 0) {
+    if (size == old_size && memcmp(record, &store->bytes[old_offset], size) == 0) {
         return false;
     }
-    store->end = store->end != 0 ? store->end : FIRST;
-    store->at[slot] = 0;
-    store->replaced += n_was;
-    if (store->replaced > SPARE + store->end / 2 || n > sizeof store->bytes - store->end) {
-        compact(store);
+    if (store->end == 0) {
+        store->end = FIRST_RECORD_OFFSET;
     }
-    if (n > 0) {
-        memcpy(&store->bytes[store->end], record, n);
+    store->at[slot] = 0;
+    store->replaced += old_size;
+    if (store->replaced > TOLERATED_GARBAGE_BYTES + store->end / 2 ||
+        size > sizeof store->bytes - store->end) {
+        compact_records(store);
+    }
+    if (size > 0) {
+        memcpy(&store->bytes[store->end], record, size);
         store->at[slot] = store->end;
-        store->end += n;
+        store->end += size;
     }
     return true;
 }
@@ -128,7 +168,7 @@ bool table_set_vip_texts(struct table *table, int slot, const struct vip_texts *
 void table_copy_texts(struct table *to, const struct table *from)
 {
     if (from->texts.end == 0 && to->texts.end == 0) {
-        return; /* neither is touched */
+        return; /* Both stores are empty, and memory that is never written takes no space. */
     }
     to->texts.end = from->texts.end;
     to->texts.replaced = from->texts.replaced;

@@ -1,20 +1,26 @@
 #ifndef VIPD_TABLE_VIP_TEXTS_H
 #define VIPD_TABLE_VIP_TEXTS_H
 
-/* Routes, rules and tracked interfaces of the table's VIPs. Few have any, so they lie apart from struct vip, each with the bytes that it
- * has, in one place (docs/design/process.md). They are found by offsets: a copy of the whole table has them, too. */
+/* This module stores the string attributes of VIPs: their routes, rules and tracked interfaces.
+ *
+ * Few VIPs have any, so the strings are packed into one buffer outside struct vip
+ * (docs/design/process.md). They are addressed by offsets, which stay valid in a copy of the whole table. */
 
 #include "table/attribute.h"
 
-/* A text of the VIP, by its row's bit: VIP_SET_TRACK, ...; "" where it has none, and for a VIP that is not the table's. It is there until
- * the next change of the table. */
+/* Returns the string attribute of a VIP that `bit` selects, such as VIP_SET_TRACK. Returns "" if the
+ * attribute is not set, or if `vip` does not point into the table. The string is valid until the table
+ * changes. */
 const char *table_vip_text(const struct table *table, const struct vip *vip, uint32_t bit);
-/* A copy of all of them. */
+
+/* Returns a copy of all string attributes of the VIP in `slot`. */
 struct vip_texts table_vip_texts(const struct table *table, int slot);
 
-/* Sets those that `set` names; whether they are others than before. */
+/* Sets the string attributes of a VIP that `set`, a bitmap of enum vip_set, selects. Returns whether any
+ * of them has changed. */
 bool table_set_vip_texts(struct table *table, int slot, const struct vip_texts *texts, uint32_t set);
-/* Those of all VIPs, in place of those that `to` has. */
+
+/* Replaces the string attributes of all VIPs in `to` by those in `from`. */
 void table_copy_texts(struct table *to, const struct table *from);
 
 #endif

@@ -1,47 +1,80 @@
-#include "base/buffer.h"
+/* This file parses, computes and compares the virtual MAC addresses of VIPs. */
+
 #include "table/vmac.h"
 
 #include <strings.h>
 
-static const char *const PREFIXES[] = {"00:00:5e:00:01:", "00:00:5e:00:02:"};
-#define PREFIX_LEN 15
+#include "base/buffer.h"
 
-static bool is_one_of(const char *text, const char *const words[])
+#define VRRP_IPV4_PREFIX "00:00:5e:00:01:"
+#define VRRP_IPV6_PREFIX "00:00:5e:00:02:"
+#define VRRP_PREFIX_LEN (sizeof VRRP_IPV4_PREFIX - 1)
+#define MAC_BYTE_DIGITS 2
+#define ROUTER_ID_DIGITS_MAX 3
+
+/* Returns whether `text` equals one of `n` keywords, ignoring case. */
+static bool matches_any_keyword(const char *text, const char *const keywords[], size_t n)
 {
-    while (*words != NULL && strcasecmp(text, *words) != 0) {
-        words++;
+    FOR_FIRST(keyword, keywords, n) {
+        if (strcasecmp(text, *keyword) == 0) {
+            return true;
+        }
     }
-    return *words != NULL;
+    return false;
+}
+
+/* Parses a virtual router id, given in decimal or as a VRRP MAC address. Returns 0 if the syntax is wrong. */
+static unsigned long parse_virtual_router_id(const char *text)
+{
+    if (strncasecmp(text, VRRP_IPV4_PREFIX, VRRP_PREFIX_LEN) == 0 ||
+        strncasecmp(text, VRRP_IPV6_PREFIX, VRRP_PREFIX_LEN) == 0) {
+        const char *last_byte = text + VRRP_PREFIX_LEN;
+
+        if (strlen(last_byte) != MAC_BYTE_DIGITS) {
+            return 0;
+        }
+        if (strspn(last_byte, "0123456789abcdefABCDEF") != MAC_BYTE_DIGITS) {
+            return 0;
+        }
+        return strtoul(last_byte, NULL, 16);
+    }
+    size_t len = strlen(text);
+    if (len > ROUTER_ID_DIGITS_MAX) {
+        return 0;
+    }
+    if (strspn(text, "0123456789") != len) {
+        return 0;
+    }
+    return strtoul(text, NULL, 10);
 }
 
 bool vmac_parse(const char *text, uint16_t *ret)
 {
-    bool mac = strncasecmp(text, PREFIXES[0], PREFIX_LEN) == 0 || strncasecmp(text, PREFIXES[1], PREFIX_LEN) == 0;
-    const char *digits = mac ? text + PREFIX_LEN : text;
-    char *end = NULL;
+    static const char *const OFF[] = {"", "no", "false", "off", "none"};
+    static const char *const ON[] = {"yes", "true", "on"};
 
-    if (text[0] == '\0' || is_one_of(text, (const char *const[]){"no", "false", "off", "none", NULL})) {
+    if (matches_any_keyword(text, OFF, LENGTH(OFF))) {
         *ret = 0;
         return true;
     }
-    if (is_one_of(text, (const char *const[]){"yes", "true", "on", NULL})) {
+    if (matches_any_keyword(text, ON, LENGTH(ON))) {
         *ret = VMAC_OF_ADDRESS;
         return true;
     }
-    if (strspn(digits, mac ? "0123456789abcdefABCDEF" : "0123456789") != strlen(digits) || strlen(digits) > 3 || (mac && strlen(digits) != 2)) {
+    unsigned long router_id = parse_virtual_router_id(text);
+    if (router_id == 0 || router_id > VMAC_MAX) {
         return false;
     }
-    unsigned long number = strtoul(digits, &end, mac ? 16 : 10);
-    if (number == 0 || number > VMAC_MAX) {
-        return false;
-    }
-    *ret = (uint16_t)number;
+    *ret = (uint16_t)router_id;
     return true;
 }
 
 uint8_t vmac_number(const struct addr *addr, uint16_t vmac)
 {
-    return vmac == VMAC_OF_ADDRESS ? addr->bytes[addr->family == 4 ? 3 : 15] : (uint8_t)vmac;
+    if (vmac != VMAC_OF_ADDRESS) {
+        return (uint8_t)vmac;
+    }
+    return addr->family == 4 ? addr->bytes[3] : addr->bytes[15];
 }
 
 void vmac_make(const struct addr *addr, uint16_t vmac, uint8_t ret[MAC_SIZE])
@@ -53,19 +86,31 @@ void vmac_make(const struct addr *addr, uint16_t vmac, uint8_t ret[MAC_SIZE])
 
 const char *vmac_format(const struct addr *addr, uint16_t vmac, char ret[VMAC_TEXT_SIZE])
 {
-    return text_format(ret, VMAC_TEXT_SIZE, "%s%02x", PREFIXES[addr->family != 4], vmac_number(addr, vmac));
+    const char *prefix = addr->family == 4 ? VRRP_IPV4_PREFIX : VRRP_IPV6_PREFIX;
+
+    return text_format(ret, VMAC_TEXT_SIZE, "%s%02x", prefix, vmac_number(addr, vmac));
 }
 
-bool vmac_clash(const struct addr *a, const struct vip_settings *of_a, const struct addr *b, const struct vip_settings *of_b)
+bool vmac_clash(const struct addr *a, const struct vip_settings *settings_a, const struct addr *b,
+                const struct vip_settings *settings_b)
 {
-    bool apart = of_a->dev[0] != '\0' && of_b->dev[0] != '\0' && !streq(of_a->dev, of_b->dev);
-
-    return of_a->vmac != 0 && of_b->vmac != 0 && a->family == b->family && !apart && vmac_number(a, of_a->vmac) == vmac_number(b, of_b->vmac);
+    if (settings_a->vmac == 0 || settings_b->vmac == 0 || a->family != b->family) {
+        return false;
+    }
+    if (settings_a->dev[0] != '\0' && settings_b->dev[0] != '\0' &&
+        !streq(settings_a->dev, settings_b->dev)) {
+        return false;
+    }
+    return vmac_number(a, settings_a->vmac) == vmac_number(b, settings_b->vmac);
 }
 
-int vmac_taken(const struct table *table, int slot, const struct addr *addr, const struct vip_settings *settings)
+int vmac_taken(const struct table *table, int slot, const struct addr *addr,
+               const struct vip_settings *settings)
 {
-    for (int i = 0; settings->vmac != 0 && i < table->vips_end; i++) {
+    if (settings->vmac == 0) {
+        return SLOT_NONE;
+    }
+    for (int i = 0; i < table->vips_end; i++) {
         const struct vip *other = &table->vips[i];
 
         if (i != slot && other->used && vmac_clash(addr, settings, &other->address.addr, &other->settings)) {

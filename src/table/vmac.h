@@ -1,30 +1,43 @@
 #ifndef VIPD_TABLE_VMAC_H
 #define VIPD_TABLE_VMAC_H
 
-/* The virtual MAC address of a VIP (`vip set --vmac`): 00:00:5e:00:01:NN for IPv4, 00:00:5e:00:02:NN for IPv6 (RFC 9568, 7.3), NN being the
- * number of a virtual router. It moves with the VIP, and is that VIP's alone. */
+/* A VIP can have a virtual MAC address (`vip set --vmac`), which moves with the VIP and belongs to it
+ * alone. As in VRRP (RFC 9568, 7.3), the address is 00:00:5e:00:01:NN for IPv4 and 00:00:5e:00:02:NN for
+ * IPv6, where NN is the virtual router id.
+ *
+ * A VIP's `vmac` setting is 0 for no virtual MAC address, a virtual router id, or VMAC_OF_ADDRESS. */
 
 #include "table/table.h"
 
 #define VMAC_MAX 255
-#define VMAC_OF_ADDRESS 256 /* the number is the last byte of the VIP's address */
+/* With this setting, the virtual router id is the last byte of the VIP's address. */
+#define VMAC_OF_ADDRESS 256
 #define VMAC_TEXT_SIZE 18
 
-/* "" and "no": none; "yes", a number of 1 to 255, or such a MAC address. False: it is none of these. */
+/* Parses a `vmac` setting: "no" or an empty string, "yes", a number from 1 to 255, or a VRRP MAC address.
+ * Returns false if the string is invalid. */
 bool vmac_parse(const char *text, uint16_t *ret);
 
-/* The number of the VIP's virtual router; 0: it has none. */
+/* Returns the virtual router id of a VIP with this address and `vmac` setting, or 0 if it has none. */
 uint8_t vmac_number(const struct addr *addr, uint16_t vmac);
+
+/* Computes the virtual MAC address of a VIP with this address and `vmac` setting. */
 void vmac_make(const struct addr *addr, uint16_t vmac, uint8_t ret[MAC_SIZE]);
+
+/* Formats the virtual MAC address of a VIP with this address and `vmac` setting. Returns `ret`. */
 const char *vmac_format(const struct addr *addr, uint16_t vmac, char ret[VMAC_TEXT_SIZE]);
 
-/* Whether two VIPs with these would have one MAC address in one network: those that name different interfaces are in different ones. */
-bool vmac_clash(const struct addr *a, const struct vip_settings *of_a, const struct addr *b, const struct vip_settings *of_b);
+/* Returns whether two VIPs would have the same virtual MAC address in the same network. VIPs that name
+ * different interfaces are assumed to be in different networks. */
+bool vmac_clash(const struct addr *a, const struct vip_settings *settings_a, const struct addr *b,
+                const struct vip_settings *settings_b);
 
-/* Another VIP of the table that has it, or SLOT_NONE. */
-int vmac_taken(const struct table *table, int slot, const struct addr *addr, const struct vip_settings *settings);
+/* Returns the slot of a VIP, other than `slot`, whose virtual MAC address conflicts with the one that
+ * `addr` and `settings` would give. Returns SLOT_NONE if there is no conflict. */
+int vmac_taken(const struct table *table, int slot, const struct addr *addr,
+               const struct vip_settings *settings);
 
-/* Whether the VIP has a virtual MAC address, and it is that one. */
+/* Returns whether the VIP has a virtual MAC address that equals `mac`. */
 bool vmac_is(const struct vip *vip, const uint8_t mac[MAC_SIZE]);
 
 #endif

@@ -1,6 +1,8 @@
-#include "base/fnv.h"
+/* This file derives the zones of link-local VIPs, validates their settings, and finds them by address. */
+
 #include "table/zone.h"
 
+#include "base/fnv.h"
 #include "table/lookup.h"
 
 uint32_t zone_of_interface(const char *name)
@@ -13,7 +15,8 @@ uint32_t zone_of_interface(const char *name)
 
 bool zone_can_be_vip(const struct prefix *prefix)
 {
-    static const struct addr ANYCAST = {.family = 6, .bytes = {0xfe, 0x80}}; /* belongs to all routers: RFC 4291, 2.6.1 */
+    /* The subnet-router anycast address belongs to all routers (RFC 4291, 2.6.1). */
+    static const struct addr ANYCAST = {.family = 6, .bytes = {0xfe, 0x80}};
 
     return addr_needs_zone(&prefix->addr) && prefix->len > 0 && !addr_equal(&prefix->addr, &ANYCAST);
 }
@@ -24,7 +27,8 @@ const char *zone_check_settings(const struct addr *addr, const struct vip_settin
         return NULL;
     }
     if (settings->dev[0] == '\0' || addr_zone(addr) != zone_of_interface(settings->dev)) {
-        return "the interface of a link-local VIP cannot be changed: add a VIP on the other interface, and delete this one";
+        return "the interface of a link-local VIP cannot be changed: add a VIP on the other interface, and "
+               "delete this one";
     }
     if (settings->bgp) {
         return "a link-local VIP cannot be announced by BGP, because routers do not forward to it";
@@ -40,7 +44,8 @@ const char *zone_check_settings(const struct addr *addr, const struct vip_settin
 
 void zone_default_name(const struct addr *addr, const char *dev, char ret[NAME_SIZE])
 {
-    static const char NAME_CHARACTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-";
+    static const char NAME_CHARACTERS[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-";
 
     memset(ret, 0, NAME_SIZE);
     snprintf(ret, NAME_SIZE, "%s-%s", ADDR_TEXT(addr), dev);
@@ -51,7 +56,8 @@ void zone_default_name(const struct addr *addr, const char *dev, char ret[NAME_S
     }
 }
 
-/* Parses "ADDRESS[%INTERFACE][/LENGTH]" for an address in fe80::/64. ret_dev is empty if the string names no interface. */
+/* Parses "ADDRESS[%INTERFACE][/LENGTH]" for an address in fe80::/64. ret_dev is empty if the string names no
+ * interface. */
 static bool parse_zoned_address(const char *text, struct addr *ret_addr, char ret_dev[DEV_SIZE])
 {
     char without_zone[PREFIX_TEXT_MAX];
@@ -62,7 +68,10 @@ static bool parse_zoned_address(const char *text, struct addr *ret_addr, char re
     ret_dev[0] = '\0';
     if (*rest == '%') {
         size_t dev_len = strcspn(rest + 1, "/");
-        if (dev_len == 0 || !text_fill(ret_dev, DEV_SIZE, rest + 1, dev_len)) {
+        if (dev_len == 0) {
+            return false;
+        }
+        if (!text_fill(ret_dev, DEV_SIZE, rest + 1, dev_len)) {
             return false;
         }
         rest += 1 + dev_len;
@@ -72,15 +81,19 @@ static bool parse_zoned_address(const char *text, struct addr *ret_addr, char re
     }
     memcpy(without_zone, text, address_len);
     memcpy(without_zone + address_len, rest, strlen(rest) + 1);
-    if (prefix_parse(without_zone, &prefix, NULL) < 0 || !addr_needs_zone(&prefix.addr)) {
+    if (prefix_parse(without_zone, &prefix, NULL) < 0) {
+        return false;
+    }
+    if (!addr_needs_zone(&prefix.addr)) {
         return false;
     }
     *ret_addr = prefix.addr;
     return true;
 }
 
-/* Returns the VIP that has the address in any zone. A VIP that is not deleted takes precedence. */
-static int find_in_any_zone(const struct table *table, const struct addr *addr, bool *ret_ambiguous)
+/* Returns the slot of the VIP that has the address in any zone, or SLOT_NONE. A VIP that is not deleted
+ * takes precedence. If several such VIPs match, sets *ret_ambiguous and returns SLOT_NONE. */
+static int find_vip_in_any_zone(const struct table *table, const struct addr *addr, bool *ret_ambiguous)
 {
     int found = SLOT_NONE;
 
@@ -110,7 +123,7 @@ int zone_find_vip(const struct table *table, const char *text, bool *ret_ambiguo
 
     bool is_link_local = parse_zoned_address(text, &addr, dev);
     if (is_link_local && dev[0] == '\0') {
-        slot = find_in_any_zone(table, &addr, &ambiguous);
+        slot = find_vip_in_any_zone(table, &addr, &ambiguous);
     } else if (is_link_local) {
         const struct addr zoned = addr_with_zone(&addr, zone_of_interface(dev));
         slot = table_vip_by_addr(table, &zoned);

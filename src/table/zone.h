@@ -1,8 +1,9 @@
 #ifndef VIPD_TABLE_ZONE_H
 #define VIPD_TABLE_ZONE_H
 
-/* Link-local IPv6 VIPs. The same address can be a VIP on several interfaces, so the address of such a VIP has a zone
- * (base/addr.h), which is derived from the name of its interface. See docs/design/addresses.md. */
+/* This module supports link-local IPv6 VIPs. The same address can be a VIP on several interfaces, so the
+ * address of such a VIP has a zone (base/addr.h), which is derived from the name of its interface. See
+ * docs/design/addresses.md. */
 
 #include "table/table.h"
 
@@ -20,8 +21,8 @@ const char *zone_check_settings(const struct addr *addr, const struct vip_settin
 /* Writes the name of a link-local VIP that the user has not named, such as "fe80::1-eth0". */
 void zone_default_name(const struct addr *addr, const char *dev, char ret[NAME_SIZE]);
 
-/* Finds a link-local VIP by a string like "fe80::1%eth0", or "fe80::1" if only one VIP has that address. A prefix length
- * may follow. A deleted VIP that is still being released is found only if no other VIP matches.
+/* Finds a link-local VIP by a string like "fe80::1%eth0", or "fe80::1" if only one VIP has that address. A
+ * prefix length may follow. A deleted VIP that is still being released is found only if no other VIP matches.
  *
  * Returns the slot, or SLOT_NONE. Sets *ret_ambiguous, unless it is NULL, to whether several VIPs match. */
 int zone_find_vip(const struct table *table, const char *text, bool *ret_ambiguous);
