@@ -1,4 +1,4 @@
-/* The list of the kernel's errors that a node reports. */
+/* These tests cover the list of kernel errors that a node reports. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +9,7 @@
 
 #include "table/kernel_error.h"
 
-static struct addr vip_number(int number)
+static struct addr make_vip_address(int number)
 {
     return (struct addr){.family = 4, .bytes = {10, 0, 0, (uint8_t)number}};
 }
@@ -17,7 +17,7 @@ static struct addr vip_number(int number)
 static void test_repeated_error_changes_nothing(void **state)
 {
     struct kernel_errors errors = {0};
-    const struct addr vip = vip_number(1);
+    const struct addr vip = make_vip_address(1);
 
     assert_true(kernel_errors_put(&errors, &vip, false, "bad \033[31m name"));
     assert_false(kernel_errors_put(&errors, &vip, false, "bad \033[31m name"));
@@ -31,11 +31,11 @@ static void test_repeated_error_changes_nothing(void **state)
 static void test_only_route_errors_displace_others(void **state)
 {
     struct kernel_errors errors = {0};
-    const struct addr oldest = vip_number(0);
-    const struct addr newest = vip_number(KERNEL_ERRORS_MAX);
+    const struct addr oldest = make_vip_address(0);
+    const struct addr newest = make_vip_address(KERNEL_ERRORS_MAX);
 
     for (int i = 0; i < KERNEL_ERRORS_MAX; i++) {
-        const struct addr vip = vip_number(i);
+        const struct addr vip = make_vip_address(i);
         assert_true(kernel_errors_put(&errors, &vip, true, "refused"));
     }
     assert_false(kernel_errors_put(&errors, &newest, true, "refused"));

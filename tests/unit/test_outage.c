@@ -1,4 +1,5 @@
-/* How long VIPs are without a holder, as node a measures it of those that it takes (ownership/outage.c). */
+/* These tests cover how a node measures the time for which the VIPs that it acquires had no holder
+ * (ownership/outage.c). The cluster has the nodes a, b and c, and the core under test runs on node a. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,28 +12,32 @@
 #include "table/format.h"
 #include "table/history.h"
 
+/* The leader cannot place a VIP that is restricted to this set of nodes. */
+#define ONLY_A_MISSING_NODE (1ull << 5)
+
 static struct cluster *cluster;
 
-static int setup(void **state)
+static int open_test_cluster(void **state)
 {
     cluster = cluster_open();
     return 0;
 }
 
-static int teardown(void **state)
+static int close_test_cluster(void **state)
 {
     cluster_close(cluster);
     return 0;
 }
 
-static void add(const char *name, const char *address, int node)
+/* Adds a VIP on the given node, and then allows it to move to any node. */
+static void add_movable_vip(const char *name, const char *address, int node)
 {
     cluster_add_vip(cluster, name, address, node);
     cluster_pass(cluster, 100);
     cluster->table->vips[table_vip_by_name(cluster->table, name)].settings.nodes = 0;
 }
 
-static uint64_t outages(void)
+static uint64_t count_outages(void)
 {
     uint64_t n = 0;
 
@@ -42,60 +47,69 @@ static uint64_t outages(void)
     return n;
 }
 
-static uint64_t sum_ms(void)
+static uint64_t get_total_outage_ms(void)
 {
     return core_outages(cluster->core)->sum_us / 1000;
 }
 
-static void a_new_vip_was_not_missed(void **state)
+static void test_adding_a_vip_is_not_an_outage(void **state)
 {
-    add("web", "10.0.0.50/24", 0);
-    assert_int_equal(outages(), 0);
+    add_movable_vip("web", "10.0.0.50/24", 0);
+    assert_int_equal(count_outages(), 0);
 }
 
-static void a_planned_move_takes_a_moment(void **state)
+static void test_planned_move_counts_as_short_outage(void **state)
 {
-    add("web", "10.0.0.50/24", 1);
+    add_movable_vip("web", "10.0.0.50/24", 1);
     cluster_move_vip(cluster, "web", 0, REASON_MANUAL);
     cluster_pass(cluster, 200);
-    assert_int_equal(outages(), 1);
-    assert_in_range(sum_ms(), 0, 30);
-    cluster_move_vip(cluster, "web", 2, REASON_MANUAL); /* whoever takes it counts it */
+    assert_int_equal(count_outages(), 1);
+    assert_in_range(get_total_outage_ms(), 0, 30);
+    /* An outage is counted by the node that acquires the VIP, which is now node c. */
+    cluster_move_vip(cluster, "web", 2, REASON_MANUAL);
     cluster_pass(cluster, 200);
-    assert_int_equal(outages(), 1);
+    assert_int_equal(count_outages(), 1);
 }
 
-static void lose_b(void)
+/* Silences node b until the leader has fenced it, and then commits that its lease has ended. */
+static void simulate_crash_of_node_b(void)
 {
     cluster->silent[1] = true;
     for (int i = 0; i < 30 && cluster->table->nodes[1].status == NODE_ADMITTED; i++) {
         cluster_pass(cluster, 100);
     }
-    struct command clear = {.type = COMMAND_CLEAR, .node = {.node = 1, .since = cluster->table->nodes[1].since}};
-    cluster_commit(cluster, &clear); /* c does not tell what it promised */
+    struct command clear = {.type = COMMAND_CLEAR,
+                            .node = {.node = 1, .since = cluster->table->nodes[1].since}};
+    /* The simulated node c does not report its promises, so the test clears node b itself. */
+    cluster_commit(cluster, &clear);
     cluster_pass(cluster, 300);
 }
 
-static void a_dead_owner_is_missed_since_its_last_word(void **state)
+static void test_crash_outage_starts_at_last_heartbeat(void **state)
 {
-    add("web", "10.0.0.50/24", 1);
-    cluster->table->vips[0].settings.nodes = 3; /* a takes it */
-    lose_b();
-    assert_int_equal(outages(), 1);
-    assert_in_range(sum_ms(), 400, 1500);
+    add_movable_vip("web", "10.0.0.50/24", 1);
+    /* Only nodes a and b may hold the VIP, so it will move to a. */
+    cluster->table->vips[0].settings.nodes = 3;
+    simulate_crash_of_node_b();
+    assert_int_equal(count_outages(), 1);
+    assert_in_range(get_total_outage_ms(), 400, 1500);
 }
 
-/* Which the history tells in few entries. */
-static void each_of_many_vips_counts(void **state)
+/* The history packs the moves of many VIPs into few entries, but every VIP must be counted. */
+static void test_outage_is_counted_for_each_of_many_vips(void **state)
 {
-    enum { MANY = 100 };
-    static struct vip_spec specs[MANY];
-    struct command command = {.type = COMMAND_VIP_ADD, .vip_add = {.n_vips = MANY, .vips = specs}};
+    enum
+    {
+        N_VIPS = 100
+    };
+    static struct vip_spec specs[N_VIPS];
+    struct command command = {.type = COMMAND_VIP_ADD, .vip_add = {.n_vips = N_VIPS, .vips = specs}};
     struct api_metrics *metrics = calloc(1, sizeof *metrics);
 
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < N_VIPS; i++) {
         char address[32];
-        specs[i] = (struct vip_spec){.settings = {.enabled = true, .pinned = SLOT_NONE, .no_probe = true, .nodes = 2}};
+        specs[i] = (struct vip_spec){
+            .settings = {.enabled = true, .pinned = SLOT_NONE, .no_probe = true, .nodes = 2}};
         snprintf(specs[i].name, sizeof specs[i].name, "vip%d", i);
         snprintf(address, sizeof address, "10.0.0.%d/24", 100 + i);
         assert_int_equal(prefix_parse(address, &specs[i].address, NULL), 0);
@@ -103,68 +117,71 @@ static void each_of_many_vips_counts(void **state)
     cluster_commit(cluster, &command);
     cluster_step(cluster, (struct event){.type = EV_APPLIED});
     cluster_pass(cluster, 500);
-    for (int i = 0; i < MANY; i++) {
+    for (int i = 0; i < N_VIPS; i++) {
         assert_int_equal(cluster->table->vips[i].owner, 1);
         cluster->table->vips[i].settings.nodes = 3;
     }
     uint64_t before = history_end(cluster->table);
-    lose_b();
-    assert_int_equal(outages(), MANY);
-    assert_in_range(sum_ms(), 400 * MANY, 1500 * MANY);
+    simulate_crash_of_node_b();
+    assert_int_equal(count_outages(), N_VIPS);
+    assert_in_range(get_total_outage_ms(), 400 * N_VIPS, 1500 * N_VIPS);
     api_metrics_history(metrics, cluster->table, before, 0, true);
-    assert_int_equal(metrics->moves[REASON_CRASH], MANY);
+    assert_int_equal(metrics->moves[REASON_CRASH], N_VIPS);
     free(metrics);
 }
 
-static void an_own_lease_that_ends_is_an_outage(void **state)
+static void test_expiry_of_own_lease_counts_as_outage(void **state)
 {
-    add("web", "10.0.0.50/24", 0);
+    add_movable_vip("web", "10.0.0.50/24", 0);
     cluster->silent[1] = cluster->silent[2] = true;
     cluster_pass(cluster, 3000);
-    assert_int_equal(outages(), 0); /* it is not over */
+    assert_int_equal(count_outages(), 0); /* An outage is counted only when it has ended. */
     cluster->silent[1] = cluster->silent[2] = false;
     cluster_pass(cluster, 1000);
-    assert_int_equal(outages(), 1);
-    assert_in_range(sum_ms(), 2000, 3000);
+    assert_int_equal(count_outages(), 1);
+    assert_in_range(get_total_outage_ms(), 2000, 3000);
 }
 
-static void what_is_disabled_is_not_missed(void **state)
+static void test_disabled_vip_has_no_outage(void **state)
 {
-    add("web", "10.0.0.50/24", 0);
+    add_movable_vip("web", "10.0.0.50/24", 0);
     cluster->table->vips[0].settings.enabled = false;
     cluster_move_vip(cluster, "web", SLOT_NONE, REASON_DISABLED);
     cluster_pass(cluster, 2000);
     cluster->table->vips[0].settings.enabled = true;
     cluster_move_vip(cluster, "web", 0, REASON_NEW);
     cluster_pass(cluster, 200);
-    assert_int_equal(outages(), 0);
+    assert_int_equal(count_outages(), 0);
 }
 
-static void what_nobody_could_hold_was_missed(void **state)
+static void test_vip_without_eligible_node_has_outage(void **state)
 {
-    add("web", "10.0.0.50/24", 0);
-    cluster->table->vips[0].settings.nodes = 1ull << 5; /* so that the leader leaves it alone */
+    add_movable_vip("web", "10.0.0.50/24", 0);
+    cluster->table->vips[0].settings.nodes = ONLY_A_MISSING_NODE;
     cluster_move_vip(cluster, "web", SLOT_NONE, REASON_HEALTH);
     cluster_pass(cluster, 2000);
     cluster->table->vips[0].settings.nodes = 0;
     cluster_move_vip(cluster, "web", 0, REASON_NEW);
     cluster_pass(cluster, 200);
-    assert_int_equal(outages(), 1);
-    assert_in_range(sum_ms(), 1900, 2200);
+    assert_int_equal(count_outages(), 1);
+    assert_in_range(get_total_outage_ms(), 1900, 2200);
 }
 
-/* The entry that tells of the outage cannot give a deleted VIP its time. */
-static void a_vip_that_is_deleted_after_an_outage_is_not_told_for_ever(void **state)
+/* The command that records an outage has no effect on a deleted VIP. The leader must not keep proposing
+ * it. */
+static void test_outage_of_deleted_vip_is_not_proposed_forever(void **state)
 {
-    add("web", "10.0.0.50/24", 0);
+    add_movable_vip("web", "10.0.0.50/24", 0);
     cluster->table->format = FORMAT_LAST;
     cluster_pass(cluster, 500);
-    cluster->table->vips[0].settings.nodes = 1ull << 5; /* so that the leader leaves it alone */
+    cluster->table->vips[0].settings.nodes = ONLY_A_MISSING_NODE;
     cluster_move_vip(cluster, "web", SLOT_NONE, REASON_HEALTH);
     cluster_pass(cluster, 5000);
     cluster->table->vips[0].settings.nodes = 0;
     cluster_move_vip(cluster, "web", 0, REASON_NEW);
-    cluster_pass(cluster, 600); /* it is held again, and more may come back in the same second */
+    /* The VIP is held again, but the leader still waits for other VIPs that may recover in the same
+     * second. */
+    cluster_pass(cluster, 600);
     cluster->table->vips[0].deleted = true;
     cluster_pass(cluster, 2000);
     uint64_t applied = cluster->table->applied;
@@ -172,7 +189,7 @@ static void a_vip_that_is_deleted_after_an_outage_is_not_told_for_ever(void **st
     assert_int_equal(cluster->table->applied, applied);
 }
 
-static void buckets(void **state)
+static void test_histogram_sorts_values_into_buckets(void **state)
 {
     struct histogram histogram = {.sum_us = 0};
 
@@ -188,21 +205,30 @@ static void buckets(void **state)
     }
 }
 
-/* Each move and each fence is counted by one node of the cluster. */
-static void one_node_counts_what_happened(void **state)
+static void test_each_move_and_fencing_is_counted_by_one_node(void **state)
 {
-    uint64_t moves = 0, fences = 0, before = history_end(cluster->table), entries = cluster->table->n_history;
+    uint64_t moves = 0;
+    uint64_t fences = 0;
+    uint64_t expected_moves = 0;
+    uint64_t expected_fences = 0;
+    uint64_t before = history_end(cluster->table);
+    uint64_t entries = cluster->table->n_history;
 
-    add("web", "10.0.0.50/24", 1);
+    add_movable_vip("web", "10.0.0.50/24", 1);
     cluster_move_vip(cluster, "web", 2, REASON_MANUAL);
     cluster_pass(cluster, 200);
     cluster_move_vip(cluster, "web", SLOT_NONE, REASON_DISABLED);
     cluster->silent[1] = true;
     cluster_pass(cluster, 2500);
-    uint64_t wanted[2] = {0, 0};
     for (uint64_t i = entries; i < cluster->table->n_history; i++) {
-        wanted[0] += cluster->table->history[i % HISTORY_MAX].kind == HISTORY_MOVE;
-        wanted[1] += cluster->table->history[i % HISTORY_MAX].kind == HISTORY_FENCE;
+        enum history_kind kind = history_entry(cluster->table, i)->kind;
+
+        if (kind == HISTORY_MOVE) {
+            expected_moves++;
+        }
+        if (kind == HISTORY_FENCE) {
+            expected_fences++;
+        }
     }
     for (int self = 0; self < CLUSTER_NODES; self++) {
         struct api_metrics *metrics = calloc(1, sizeof *metrics);
@@ -215,24 +241,33 @@ static void one_node_counts_what_happened(void **state)
         }
         free(metrics);
     }
-    assert_true(wanted[0] >= 3 && wanted[1] == 1);
-    assert_int_equal(moves, wanted[0]);
-    assert_int_equal(fences, wanted[1]);
+    assert_true(expected_moves >= 3 && expected_fences == 1);
+    assert_int_equal(moves, expected_moves);
+    assert_int_equal(fences, expected_fences);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_new_vip_was_not_missed, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_planned_move_takes_a_moment, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_dead_owner_is_missed_since_its_last_word, setup, teardown),
-        cmocka_unit_test_setup_teardown(each_of_many_vips_counts, setup, teardown),
-        cmocka_unit_test_setup_teardown(an_own_lease_that_ends_is_an_outage, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_is_disabled_is_not_missed, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_nobody_could_hold_was_missed, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_vip_that_is_deleted_after_an_outage_is_not_told_for_ever, setup, teardown),
-        cmocka_unit_test(buckets),
-        cmocka_unit_test_setup_teardown(one_node_counts_what_happened, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_adding_a_vip_is_not_an_outage, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_planned_move_counts_as_short_outage, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_crash_outage_starts_at_last_heartbeat, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_outage_is_counted_for_each_of_many_vips, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_expiry_of_own_lease_counts_as_outage, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_disabled_vip_has_no_outage, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_vip_without_eligible_node_has_outage, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_outage_of_deleted_vip_is_not_proposed_forever, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test(test_histogram_sorts_values_into_buckets),
+        cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
+                                        close_test_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,10 @@
-/* The planner: why a VIP is not on a node. */
+/* These tests cover the planner's explanations of why a VIP is not placed on a node. */
 
 #include "plan_bed.h"
 #include "table/vip_texts.h"
 
-static enum plan_step step_for(int vip, int node)
+/* Returns the reason that plan_explain() gives for placing, or not placing, a VIP on a node. */
+static enum plan_step explain_placement(int vip, int node)
 {
     struct plan_candidate ret[NODES_MAX];
     int n = plan_explain(&input, &scratch, vip, ret);
@@ -17,38 +18,40 @@ static enum plan_step step_for(int vip, int node)
     return PLAN_CHOSEN;
 }
 
-#define assert_step(vip, node, step) assert_string_equal(plan_step_text(step_for(vip, node)), plan_step_text(step))
+#define assert_step(vip, node, step)                                                                         \
+    assert_string_equal(plan_step_text(explain_placement(vip, node)), plan_step_text(step))
 
-/* A VIP goes on until every kernel has refused it. From then on it is as well with any node: it moves before another one does. */
-static void refused_by_kernels(void **state)
+/* A VIP moves on until the kernel of every node has rejected its address. After that all nodes are equally
+ * bad for it, so rebalancing moves it in preference to other VIPs. */
+static void test_vip_moves_on_until_every_kernel_rejects_it(void **state)
 {
     cluster(3);
     vip_at(0);
     vip_at(1);
     vip_at(2);
-    struct vip *bad = vip_at(0);
+    struct vip *rejected_vip = vip_at(0);
 
-    bad->refused = 1;
+    rejected_vip->refused = 1;
     assert_int_equal(plan(), 1);
     assert_move(0, 3, 1, REASON_HEALTH);
-    bad->owner = 1;
-    bad->refused = 3;
+    rejected_vip->owner = 1;
+    rejected_vip->refused = 3;
     assert_int_equal(plan(), 1);
     assert_move(0, 3, 2, REASON_HEALTH);
-    assert_int_equal(step_for(3, 0), PLAN_REFUSED);
-    bad->owner = 2;
-    bad->refused = 7;
+    assert_int_equal(explain_placement(3, 0), PLAN_REFUSED);
+    rejected_vip->owner = 2;
+    rejected_vip->refused = 7;
     assert_int_equal(plan(), 0);
-    input.drained = 4; /* nor does it hold up a drain */
+    input.drained = 4; /* A VIP that every kernel rejects does not block a drain. */
     assert_int_equal(plan(), 2);
     assert_int_equal(plan_stranded(&input, moves, 2, unsettled), 0);
     input.drained = 0;
-    table.vips[0].owner = 2; /* 0 1 3 */
+    table.vips[0].owner = 2; /* The three nodes now have 0, 1 and 3 VIPs. */
     assert_int_equal(plan(), 1);
     assert_move(0, 3, 0, REASON_REBALANCE);
 }
 
-static void explain_names_the_step(void **state)
+static void test_explanation_names_reason_for_each_node(void **state)
 {
     struct plan_candidate ret[NODES_MAX];
 
@@ -88,14 +91,14 @@ static void explain_names_the_step(void **state)
     assert_int_equal(plan_explain(&input, &scratch, 0, ret), 10);
     assert_int_equal(ret[9].node, 9);
     assert_int_equal(ret[9].weight, 5);
-    assert_int_equal(ret[9].load, 1); /* v2 makes room */
+    assert_int_equal(ret[9].load, 1); /* The plan moves VIP 2 away from node 9. */
     table.vips[0].settings.enabled = false;
     assert_int_equal(plan_explain(&input, &scratch, 0, ret), 0);
     assert_int_equal(plan_explain(&input, &scratch, 5000, ret), 0);
     assert_int_equal(plan_explain(&input, &scratch, -1, ret), 0);
 }
 
-static void explain_names_the_group(void **state)
+static void test_explanation_names_group_constraints(void **state)
 {
     cluster(3);
     vip_at(1);
@@ -109,50 +112,50 @@ static void explain_names_the_group(void **state)
     assert_step(2, 0, PLAN_GROUP_UNABLE);
 }
 
-/* ------------------------------------------------------------------ what is asked for by hand */
-
-static void assert_barred(int vip, int node, enum plan_step step, int who)
+/* Asserts the result of plan_barred() for a manual move, and which VIP it names as the obstacle. */
+static void assert_manual_move_obstacle(int vip, int node, enum plan_step step, int blocking_vip)
 {
     int ret = SLOT_NONE;
 
     assert_string_equal(plan_step_text(plan_barred(&input, &scratch, vip, node, &ret)), plan_step_text(step));
-    assert_int_equal(ret, who);
+    assert_int_equal(ret, blocking_vip);
 }
 
-/* What plan_barred() lets pass happens, and nothing else. */
-static void assert_pin(int vip, int node, enum plan_step step, int who)
+/* Asserts the result of plan_barred(), and that pinning the VIP moves it exactly if plan_barred() allows
+ * that. */
+static void assert_pinned_move_result(int vip, int node, enum plan_step step, int blocking_vip)
 {
-    assert_barred(vip, node, step, who);
+    assert_manual_move_obstacle(vip, node, step, blocking_vip);
     table.vips[vip].settings.pinned = (int8_t)node;
     assert_int_equal(owner_after(plan(), vip) == node, step == PLAN_CHOSEN);
     table.vips[vip].settings.pinned = SLOT_NONE;
 }
 
-static void asked_to_where_it_cannot_be(void **state)
+static void test_manual_move_to_ineligible_node_is_rejected(void **state)
 {
     cluster(4);
     input.rebalance = false;
     vip_at(0);
-    assert_pin(0, 0, PLAN_CHOSEN, 0);
-    assert_pin(0, 1, PLAN_CHOSEN, 0);
+    assert_pinned_move_result(0, 0, PLAN_CHOSEN, 0);
+    assert_pinned_move_result(0, 1, PLAN_CHOSEN, 0);
     table_set_vip_texts(&table, 0, &(struct vip_texts){.track = "eth1"}, VIP_SET_TRACK);
     for (int i = 0; i < 4; i++) {
         table.nodes[i].n_tracked = 1;
         strcpy(table.nodes[i].tracked[0].name, "eth1");
         table.nodes[i].tracked[0].up = i != 1;
     }
-    assert_pin(0, 1, PLAN_TRACK_DOWN, 0);
+    assert_pinned_move_result(0, 1, PLAN_TRACK_DOWN, 0);
     table.nodes[2].draining = true;
-    assert_pin(0, 2, PLAN_DRAINING, 0);
+    assert_pinned_move_result(0, 2, PLAN_DRAINING, 0);
     input.usable &= ~8ull;
-    assert_pin(0, 3, PLAN_NOT_USABLE, 0);
-    assert_barred(0, 40, PLAN_NOT_A_MEMBER, 0);
-    table.vips[0].unreached = 8; /* what had failed there is tried again */
+    assert_pinned_move_result(0, 3, PLAN_NOT_USABLE, 0);
+    assert_manual_move_obstacle(0, 40, PLAN_NOT_A_MEMBER, 0);
+    table.vips[0].unreached = 8; /* A manual move may retry a node on which the VIP was unreachable. */
     input.usable |= 8;
-    assert_barred(0, 3, PLAN_CHOSEN, 0);
+    assert_manual_move_obstacle(0, 3, PLAN_CHOSEN, 0);
 }
 
-static void asked_to_where_its_group_cannot_be(void **state)
+static void test_manual_move_respects_other_vips_of_group(void **state)
 {
     cluster(3);
     input.rebalance = false;
@@ -160,27 +163,28 @@ static void asked_to_where_its_group_cannot_be(void **state)
         vip_at(i == 3 ? 1 : 0);
     }
     group("web", 3, 0, 1, 2);
-    assert_pin(0, 1, PLAN_CHOSEN, 0);
+    assert_pinned_move_result(0, 1, PLAN_CHOSEN, 0);
     table.vips[1].settings.nodes = 5;
-    assert_pin(0, 1, PLAN_NOT_IN_SET, 1);
-    assert_pin(0, 2, PLAN_CHOSEN, 0);
+    assert_pinned_move_result(0, 1, PLAN_NOT_IN_SET, 1);
+    assert_pinned_move_result(0, 2, PLAN_CHOSEN, 0);
     table.vips[1].settings.nodes = 0;
     apart(2, 3);
-    assert_pin(0, 1, PLAN_APART, 0);
-    table.vips[2].settings.nodes = 1; /* no node can have all: each goes its own way */
+    assert_pinned_move_result(0, 1, PLAN_APART, 0);
+    /* No node can hold the whole group, so its VIPs are placed separately. */
+    table.vips[2].settings.nodes = 1;
     table.vips[1].settings.nodes = 4;
     table.vips[1].owner = 2;
-    assert_pin(0, 1, PLAN_CHOSEN, 0);
+    assert_pinned_move_result(0, 1, PLAN_CHOSEN, 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(refused_by_kernels),
-        cmocka_unit_test(explain_names_the_step),
-        cmocka_unit_test(explain_names_the_group),
-        cmocka_unit_test(asked_to_where_it_cannot_be),
-        cmocka_unit_test(asked_to_where_its_group_cannot_be),
+        cmocka_unit_test(test_vip_moves_on_until_every_kernel_rejects_it),
+        cmocka_unit_test(test_explanation_names_reason_for_each_node),
+        cmocka_unit_test(test_explanation_names_group_constraints),
+        cmocka_unit_test(test_manual_move_to_ineligible_node_is_rejected),
+        cmocka_unit_test(test_manual_move_respects_other_vips_of_group),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,8 +1,8 @@
-/* The planner: what moves together. */
+/* These tests cover how the planner keeps the VIPs of a group on one node. */
 
 #include "plan_bed.h"
 
-static void a_group_is_together(void **state)
+static void test_vips_of_a_group_move_together(void **state)
 {
     cluster(3);
     for (int i = 0; i < 6; i++) {
@@ -14,15 +14,18 @@ static void a_group_is_together(void **state)
     assert_move(2, 2, 0, REASON_NEW);
     assert_move(4, 4, 0, REASON_NEW);
     apply(6);
-    assert_int_equal(plan(), 0); /* 3 2 1: more even only without the group */
+    /* The loads are 3, 2 and 1; only splitting the group would make them more even. */
+    assert_int_equal(plan(), 0);
     table.nodes[0].draining = true;
-    assert_int_equal(plan(), 4); /* to c, which has fewer; what c has makes it even */
+    /* The group goes to node c, which has fewer VIPs, and c's own VIP moves away to even out the loads. */
+    assert_int_equal(plan(), 4);
     assert_move(0, 0, 2, REASON_DRAIN);
     assert_move(1, 2, 2, REASON_DRAIN);
     assert_move(2, 3, 1, REASON_REBALANCE);
     assert_move(3, 4, 2, REASON_DRAIN);
     table.nodes[0].draining = false;
-    table.vips[4].settings.pinned = 1; /* vipctl vip move of one of them */
+    /* This is the effect of `vipctl vip move` on one VIP of the group. */
+    table.vips[4].settings.pinned = 1;
     uint32_t n = plan();
     for (int i = 0; i < 6; i += 2) {
         assert_int_equal(owner_after(n, i), 1);
@@ -30,7 +33,7 @@ static void a_group_is_together(void **state)
     assert_move(0, 0, 1, REASON_MANUAL);
 }
 
-static void a_scattered_group_gathers(void **state)
+static void test_scattered_group_gathers_on_one_node(void **state)
 {
     cluster(3);
     vip_at(0);
@@ -42,7 +45,8 @@ static void a_scattered_group_gathers(void **state)
     table.groups[0].n_prefers = 2;
     table.groups[0].prefers[0] = (struct prefer){.node = 0, .weight = 1};
     table.groups[0].prefers[1] = (struct prefer){.node = 2, .weight = 2};
-    assert_int_equal(plan(), 2); /* to a, which has one, not to c, which has none */
+    /* The group gathers on node a, which has one of its VIPs, and not on c, which has none. */
+    assert_int_equal(plan(), 2);
     assert_move(0, 1, 0, REASON_PREFER);
     assert_move(1, 2, 0, REASON_PREFER);
     unsettled[0] = 4;
@@ -51,7 +55,7 @@ static void a_scattered_group_gathers(void **state)
     assert_move(0, 1, 0, REASON_PREFER);
 }
 
-static void groups_are_evened_out_whole(void **state)
+static void test_rebalancing_moves_whole_groups(void **state)
 {
     cluster(2);
     for (int i = 0; i < 4; i++) {
@@ -64,8 +68,8 @@ static void groups_are_evened_out_whole(void **state)
     assert_move(1, 1, 1, REASON_REBALANCE);
 }
 
-/* No node can have both: each goes where it can be held. */
-static void a_group_that_cannot_be_together(void **state)
+/* If no node can hold both VIPs of a group, each VIP goes to a node that can hold it. */
+static void test_group_splits_if_no_node_can_hold_all_vips(void **state)
 {
     cluster(2);
     vip_at(SLOT_NONE);
@@ -83,8 +87,8 @@ static void a_group_that_cannot_be_together(void **state)
     assert_move(0, 0, 1, REASON_PREFER);
 }
 
-/* The rest of its group is together all the same, and stays. */
-static void refused_in_a_group(void **state)
+/* If every kernel rejects one VIP of a group, the group still stays together and does not move. */
+static void test_vip_rejected_by_kernels_does_not_split_its_group(void **state)
 {
     cluster(3);
     for (int i = 0; i < 3; i++) {
@@ -103,11 +107,11 @@ static void refused_in_a_group(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_group_is_together),
-        cmocka_unit_test(a_scattered_group_gathers),
-        cmocka_unit_test(groups_are_evened_out_whole),
-        cmocka_unit_test(a_group_that_cannot_be_together),
-        cmocka_unit_test(refused_in_a_group),
+        cmocka_unit_test(test_vips_of_a_group_move_together),
+        cmocka_unit_test(test_scattered_group_gathers_on_one_node),
+        cmocka_unit_test(test_rebalancing_moves_whole_groups),
+        cmocka_unit_test(test_group_splits_if_no_node_can_hold_all_vips),
+        cmocka_unit_test(test_vip_rejected_by_kernels_does_not_split_its_group),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,13 +1,15 @@
-/* The planner does not ask step by step about VIPs that are plainly well where they are. Here it has to: each VIP gets a rule that comes to
- * nothing, to be apart from one that is disabled. What it decides must be the same. */
+/* The planner has a fast path for VIPs that have no constraints and can stay where they are. This test
+ * disables the fast path by giving every VIP a rule without effect: to stay apart from a disabled VIP. The
+ * planned moves must be the same as with the fast path. */
 
 #include "plan_bed.h"
 
 static uint64_t seed;
 static int8_t homes[VIPS_MAX];
-static struct move before[VIPS_MAX];
+static struct move fast_path_moves[VIPS_MAX];
 
-static uint32_t below(uint32_t n)
+/* Returns a pseudo-random number from 0 to n - 1, using the xorshift64 generator. */
+static uint32_t draw_random_below(uint32_t n)
 {
     seed ^= seed << 13;
     seed ^= seed >> 7;
@@ -15,35 +17,59 @@ static uint32_t below(uint32_t n)
     return (uint32_t)(seed >> 11) % n;
 }
 
-static bool once_in(uint32_t n)
+/* Returns true with a probability of 1/n. */
+static bool draw_one_in_n_chance(uint32_t n)
 {
-    return below(n) == 0;
+    return draw_random_below(n) == 0;
 }
 
-static void random_nodes(int n)
+/* Returns a random number below `limit` with a probability of 1/rarity, and otherwise 0. */
+static uint32_t draw_number_or_zero(uint32_t rarity, uint32_t limit)
+{
+    if (!draw_one_in_n_chance(rarity)) {
+        return 0;
+    }
+    return draw_random_below(limit);
+}
+
+/* Returns the slot of a random node with a probability of 1/rarity, and otherwise SLOT_NONE. */
+static int8_t draw_node_or_none(uint32_t rarity, uint32_t n_nodes)
+{
+    if (!draw_one_in_n_chance(rarity)) {
+        return SLOT_NONE;
+    }
+    return (int8_t)draw_random_below(n_nodes);
+}
+
+static void create_random_nodes(int n)
 {
     cluster(n);
-    input.rebalance = once_in(3);
-    input.patient = once_in(2);
-    table.settings.failback_ms = below(3) * 10000;
+    input.rebalance = draw_one_in_n_chance(3);
+    input.patient = draw_one_in_n_chance(2);
+    table.settings.failback_ms = draw_random_below(3) * 10000;
     for (int i = 0; i < n; i++) {
         struct node *node = &table.nodes[i];
 
-        node->status = once_in(20) ? NODE_FENCED : NODE_ADMITTED;
-        node->draining = once_in(20);
-        node->links[0].up = !once_in(20);
-        input.usable &= ~((uint64_t)once_in(20) << i);
-        input.excluded |= (uint64_t)once_in(20) << i;
-        input.steady_ms[i] = below(30000);
+        bool is_fenced = draw_one_in_n_chance(20);
+        node->status = is_fenced ? NODE_FENCED : NODE_ADMITTED;
+        node->draining = draw_one_in_n_chance(20);
+        node->links[0].up = !draw_one_in_n_chance(20);
+        if (draw_one_in_n_chance(20)) {
+            input.usable &= ~(1ull << i);
+        }
+        if (draw_one_in_n_chance(20)) {
+            input.excluded |= 1ull << i;
+        }
+        input.steady_ms[i] = draw_random_below(30000);
     }
 }
 
-static void random_checks(void)
+static void create_random_health_checks(void)
 {
     for (int i = 0; i < 2; i++) {
         struct check *check = &table.checks[i];
 
-        *check = (struct check){.spec = check_spec_default(), .changed = 1, .passing = below(64)};
+        *check = (struct check){.spec = check_spec_default(), .changed = 1, .passing = draw_random_below(64)};
         snprintf(check->spec.name, NAME_SIZE, "c%d", i);
         check->spec.weight = (uint16_t)(i * 10);
         check->failing = ~check->passing;
@@ -52,32 +78,45 @@ static void random_checks(void)
     table_index(&table);
 }
 
-static void random_vip(int slot, uint32_t n_nodes, uint32_t rare)
+/* Adds a VIP with a random owner. Each of its special properties is set with a probability of 1/rarity. */
+static void add_random_vip(int slot, uint32_t n_nodes, uint32_t rarity)
 {
-    struct vip *vip = vip_at(once_in(rare) ? SLOT_NONE : (int)below(n_nodes));
+    int owner = SLOT_NONE;
 
-    vip->settings.enabled = !once_in(rare);
-    vip->settings.nodes = once_in(rare) ? below(1u << n_nodes) : 0;
-    vip->settings.checks = once_in(rare) ? below(4) : 0;
-    vip->settings.pinned = (int8_t)(once_in(rare) ? (int)below(n_nodes) : SLOT_NONE);
-    vip->settings.failback = once_in(rare) ? OWN_FAILBACK_NEVER : 0;
-    vip->refused = once_in(rare) ? below(1u << n_nodes) : 0;
-    vip->home = (uint8_t)(once_in(rare) ? below(n_nodes + 1) : 0);
-    homes[slot] = (int8_t)(once_in(rare) ? (int)below(n_nodes) : SLOT_NONE);
-    unsettled[slot / 64] |= (uint64_t)once_in(rare) << slot % 64;
-    if (once_in(rare)) {
-        vip->settings.prefers[vip->settings.n_prefers++] = (struct prefer){.node = (int8_t)below(n_nodes), .weight = 10};
+    if (!draw_one_in_n_chance(rarity)) {
+        owner = (int)draw_random_below(n_nodes);
     }
-    if (slot > 0 && once_in(rare)) {
-        apart(slot, (int)below((uint32_t)slot));
+    struct vip *vip = vip_at(owner);
+
+    vip->settings.enabled = !draw_one_in_n_chance(rarity);
+    vip->settings.nodes = draw_number_or_zero(rarity, 1u << n_nodes);
+    vip->settings.checks = draw_number_or_zero(rarity, 4);
+    vip->settings.pinned = draw_node_or_none(rarity, n_nodes);
+    vip->settings.failback = 0;
+    if (draw_one_in_n_chance(rarity)) {
+        vip->settings.failback = OWN_FAILBACK_NEVER;
     }
-    if (once_in(rare)) {
+    vip->refused = draw_number_or_zero(rarity, 1u << n_nodes);
+    vip->home = (uint8_t)draw_number_or_zero(rarity, n_nodes + 1);
+    homes[slot] = draw_node_or_none(rarity, n_nodes);
+    if (draw_one_in_n_chance(rarity)) {
+        bits_put(unsettled, slot, true);
+    }
+
+    if (draw_one_in_n_chance(rarity)) {
+        vip->settings.prefers[vip->settings.n_prefers++] =
+            (struct prefer){.node = (int8_t)draw_random_below(n_nodes), .weight = 10};
+    }
+    if (slot > 0 && draw_one_in_n_chance(rarity)) {
+        apart(slot, (int)draw_random_below((uint32_t)slot));
+    }
+    if (draw_one_in_n_chance(rarity)) {
         vip->group = 0;
         strcpy(table.groups[0].name, "g");
     }
 }
 
-static void with_a_rule_that_comes_to_nothing(void)
+static void add_ineffective_apart_rules(void)
 {
     int disabled = table.vips_end;
 
@@ -87,42 +126,48 @@ static void with_a_rule_that_comes_to_nothing(void)
     }
 }
 
-static void decided_the_same(void **state)
+static void test_fast_path_plans_same_moves_as_full_planner(void **state)
 {
-    unsigned moved = 0;
+    unsigned n_mixed_cases = 0;
 
     for (int i = 0; i < 3000; i++) {
         seed = 0x9e3779b97f4a7c15ull * ((uint64_t)i + 1);
-        int n_nodes = 2 + (int)below(5), n_vips = 1 + (int)below(70);
-        uint32_t rare = 5 + below(60);
+        int n_nodes = 2 + (int)draw_random_below(5);
+        int n_vips = 1 + (int)draw_random_below(70);
+        uint32_t rarity = 5 + draw_random_below(60);
 
-        random_nodes(n_nodes);
+        create_random_nodes(n_nodes);
         for (int slot = 0; slot < n_vips; slot++) {
-            random_vip(slot, (uint32_t)n_nodes, rare);
+            add_random_vip(slot, (uint32_t)n_nodes, rarity);
         }
-        random_checks();
+        create_random_health_checks();
         input.unsettled = unsettled;
-        input.homes = once_in(2) ? homes : NULL;
+        bool has_homes = draw_one_in_n_chance(2);
+        input.homes = has_homes ? homes : NULL;
 
-        uint32_t n = plan(), ripe_ms = scratch.ripe_ms;
+        uint32_t n = plan();
+        uint32_t ripe_ms = scratch.ripe_ms;
         bool awaits = scratch.awaits;
-        memcpy(before, moves, n * sizeof *moves);
-        with_a_rule_that_comes_to_nothing();
+        memcpy(fast_path_moves, moves, n * sizeof *moves);
+        add_ineffective_apart_rules();
         assert_int_equal(plan(), n);
         for (uint32_t k = 0; k < n; k++) {
-            assert_move(k, before[k].vip, before[k].to, before[k].reason);
+            assert_move(k, fast_path_moves[k].vip, fast_path_moves[k].to, fast_path_moves[k].reason);
         }
         assert_int_equal(scratch.ripe_ms, ripe_ms);
         assert_int_equal(scratch.awaits, awaits);
-        moved += n > 0 && n < (uint32_t)n_vips / 2;
+        if (n > 0 && n < (uint32_t)n_vips / 2) {
+            n_mixed_cases++;
+        }
     }
-    assert_in_range(moved, 1000, 3000); /* the cases are worth something */
+    /* The test is meaningful only if many cases move some VIPs and leave most in place. */
+    assert_in_range(n_mixed_cases, 1000, 3000);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(decided_the_same),
+        cmocka_unit_test(test_fast_path_plans_same_moves_as_full_planner),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,8 +1,8 @@
-/* The planner: which moves are made first. */
+/* These tests cover how the planner splits a large plan into batches, and which moves go first. */
 
 #include "plan_bed.h"
 
-static void a_drain_goes_in_portions(void **state)
+static void test_drain_moves_vips_in_batches(void **state)
 {
     cluster(3);
     for (int i = 0; i < 2 * PORTION + 2; i++) {
@@ -18,14 +18,17 @@ static void a_drain_goes_in_portions(void **state)
     assert_int_equal(plan(), 0);
 }
 
-/* What nobody holds, or a node that is gone, goes at once, however many that are; then what is out, what somebody waits for, and in
- * the end what merely evens out. */
-static void those_without_an_owner_are_not_parted(void **state)
+/* VIPs without an owner, or whose owner is fenced, all move in the first batch. Then come moves caused by
+ * failed health checks, then manual moves, and finally moves that only rebalance. */
+static void test_ownerless_vips_all_move_in_first_batch(void **state)
 {
-    enum { GONE = 2 * PORTION };
+    enum
+    {
+        N_OWNERLESS = 2 * PORTION
+    };
 
     cluster(4);
-    for (int i = 0; i < GONE; i++) {
+    for (int i = 0; i < N_OWNERLESS; i++) {
         vip_at(i % 2 == 0 ? 3 : SLOT_NONE);
     }
     for (int i = 0; i < PORTION + 2; i++) {
@@ -36,15 +39,15 @@ static void those_without_an_owner_are_not_parted(void **state)
     n_left = plan();
     moves[n_left - 1].reason = REASON_MANUAL;
     moves[n_left - 2].reason = REASON_HEALTH;
-    moves[GONE].reason = REASON_REBALANCE;
-    assert_int_equal(portion(), GONE + PORTION);
-    assert_int_equal(now[GONE + PORTION - 1].reason, REASON_MANUAL);
-    assert_int_equal(now[GONE + PORTION - 2].reason, REASON_HEALTH);
+    moves[N_OWNERLESS].reason = REASON_REBALANCE;
+    assert_int_equal(portion(), N_OWNERLESS + PORTION);
+    assert_int_equal(now[N_OWNERLESS + PORTION - 1].reason, REASON_MANUAL);
+    assert_int_equal(now[N_OWNERLESS + PORTION - 2].reason, REASON_HEALTH);
     assert_int_equal(n_left, 2);
     assert_int_equal(moves[0].reason, REASON_REBALANCE);
 }
 
-static void a_group_is_not_torn(void **state)
+static void test_group_is_not_split_across_batches(void **state)
 {
     int last = PORTION + 1;
 
@@ -58,7 +61,8 @@ static void a_group_is_not_torn(void **state)
     assert_int_equal(portion(), PORTION);
     assert_int_equal(table.vips[3].owner, 1);
     assert_int_equal(table.vips[last].owner, 1);
-    for (int i = 0; i <= last; i++) { /* one that is larger than a portion is one all the same */
+    /* A group that is larger than a batch still moves as a whole. */
+    for (int i = 0; i <= last; i++) {
         table.vips[i].owner = 0;
         table.vips[i].group = 0;
     }
@@ -66,18 +70,20 @@ static void a_group_is_not_torn(void **state)
     assert_int_equal(portion(), last + 1);
 }
 
-/* The first one goes where the last one is, from which it must be apart: that one makes way in the same entry. */
-static void who_makes_way_goes_along(void **state)
+/* The first VIP moves to the node of the last VIP, from which it must be apart. The last VIP must
+ * therefore leave in the same batch. */
+static void test_displaced_vip_moves_in_same_batch(void **state)
 {
     int last = PORTION + 1;
 
-    for (int other = 0; other <= 1; other++) { /* whichever of the two has the rule */
+    /* The result must be the same whichever of the two VIPs has the apart-from rule. */
+    for (int last_has_rule = 0; last_has_rule <= 1; last_has_rule++) {
         cluster(3);
         for (int i = 0; i < last; i++) {
             vip_at(0)->settings.nodes = 3;
         }
         vip_at(1);
-        apart(other ? last : 0, other ? 0 : last);
+        apart(last_has_rule ? last : 0, last_has_rule ? 0 : last);
         table.nodes[0].draining = true;
         n_left = plan();
         assert_int_equal(n_left, last + 1);
@@ -90,10 +96,10 @@ static void who_makes_way_goes_along(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_drain_goes_in_portions),
-        cmocka_unit_test(those_without_an_owner_are_not_parted),
-        cmocka_unit_test(a_group_is_not_torn),
-        cmocka_unit_test(who_makes_way_goes_along),
+        cmocka_unit_test(test_drain_moves_vips_in_batches),
+        cmocka_unit_test(test_ownerless_vips_all_move_in_first_batch),
+        cmocka_unit_test(test_group_is_not_split_across_batches),
+        cmocka_unit_test(test_displaced_vip_moves_in_same_batch),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

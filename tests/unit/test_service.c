@@ -1,4 +1,5 @@
-/* Services: as text, and which backends are used. */
+/* These tests cover the selection of a service's backends, and the parsing and formatting of its
+ * attributes. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,7 +16,8 @@
 #include "table/service_text.h"
 #include "table/table.h"
 
-static struct service service_of(uint8_t n)
+/* Returns a service with `n` backends, which were all added when the service was created. */
+static struct service make_service(uint8_t n)
 {
     struct service service = {.name = "web", .created = 5, .n_backends = n};
 
@@ -25,45 +27,41 @@ static struct service service_of(uint8_t n)
     return service;
 }
 
-static void backends_of_a_new_service_are_used_before_they_are_checked(void **state)
+static void test_backends_of_new_service_are_used_before_first_check(void **state)
 {
-    struct service service = service_of(3);
+    struct service service = make_service(3);
     bool all_failed = true;
 
-    (void)state;
     assert_int_equal(service_used(&service, &(struct service_health){.fresh = true}, &all_failed), 7);
     assert_false(all_failed);
     assert_int_equal(service_used(&service, &(struct service_health){.fresh = true, .failing = 2}, NULL), 5);
 }
 
-static void one_that_was_added_later_waits_for_its_first_success(void **state)
+static void test_backend_added_later_waits_for_first_passed_check(void **state)
 {
-    struct service service = service_of(3);
+    struct service service = make_service(3);
 
-    (void)state;
     service.backends[1].added = 9;
     assert_int_equal(service_used(&service, &(struct service_health){.fresh = true}, NULL), 5);
     assert_int_equal(service_used(&service, &(struct service_health){.fresh = true, .passing = 2}, NULL), 7);
 }
 
-static void after_a_restart_all_wait_but_as_long_as_none_passes_all_are_used(void **state)
+static void test_after_restart_all_backends_are_used_until_one_passes(void **state)
 {
-    struct service service = service_of(3);
+    struct service service = make_service(3);
     bool all_failed = true;
 
-    (void)state;
     assert_int_equal(service_used(&service, &(struct service_health){0}, &all_failed), 7);
     assert_false(all_failed);
     assert_int_equal(service_used(&service, &(struct service_health){.passing = 4}, NULL), 4);
 }
 
-static void if_all_fail_all_are_used_and_it_is_said(void **state)
+static void test_all_backends_are_used_and_reported_if_all_fail(void **state)
 {
-    struct service service = service_of(3);
+    struct service service = make_service(3);
     struct service_health health = {.failing = 7, .fresh = true};
     bool all_failed = false;
 
-    (void)state;
     assert_int_equal(service_used(&service, &health, &all_failed), 7);
     assert_true(all_failed);
     assert_int_equal(service_kept(&service, &health), 7);
@@ -72,12 +70,11 @@ static void if_all_fail_all_are_used_and_it_is_said(void **state)
     assert_true(all_failed);
 }
 
-static void a_draining_one_keeps_its_flows_and_gets_no_new_ones(void **state)
+static void test_draining_backend_keeps_flows_but_gets_no_new_ones(void **state)
 {
-    struct service service = service_of(BACKENDS_MAX);
+    struct service service = make_service(BACKENDS_MAX);
     struct service_health health = {.passing = UINT32_MAX, .fresh = true};
 
-    (void)state;
     service.backends[31].draining = true;
     assert_int_equal(service_used(&service, &health, NULL), UINT32_MAX >> 1);
     assert_int_equal(service_kept(&service, &health), UINT32_MAX);
@@ -87,13 +84,12 @@ static void a_draining_one_keeps_its_flows_and_gets_no_new_ones(void **state)
     assert_int_equal(service_kept(&service, &health), UINT32_MAX);
 }
 
-/* A sender may never pause: nobody could wait for its end. */
-static void a_draining_udp_server_gets_nothing_more(void **state)
+/* A UDP client may never pause, so a drain cannot wait for its flow to end. */
+static void test_draining_udp_backend_loses_its_flows(void **state)
 {
-    struct service service = service_of(3);
+    struct service service = make_service(3);
     struct service_health health = {.passing = 7};
 
-    (void)state;
     service.protocol = SERVICE_UDP;
     assert_int_equal(service_kept(&service, &health), 7);
     service.backends[0].draining = true;
@@ -102,24 +98,28 @@ static void a_draining_udp_server_gets_nothing_more(void **state)
     assert_int_equal(service_kept(&service, &health), 7);
     service.keep = false;
     service.backends[1].draining = service.backends[2].draining = true;
-    assert_int_equal(service_kept(&service, &health), 7); /* there is nobody else */
+    /* All backends are draining, so the flows have nowhere to go. */
+    assert_int_equal(service_kept(&service, &health), 7);
 }
 
-/* HTTP/2 and HTTP/3, or SIP by TCP and UDP: a client has its session on one server, in whatever order the services name them. */
-static void sticky_services_with_the_same_servers_choose_alike(void **state)
+/* With HTTP/2 and HTTP/3, or SIP over TCP and UDP, a client's session must stay on one server, in whatever
+ * order the two services list their backends. */
+static void test_sticky_services_with_same_backends_hash_alike(void **state)
 {
     static struct table table;
-    struct service *first = &table.services[0], *second = &table.services[1];
+    struct service *first = &table.services[0];
+    struct service *second = &table.services[1];
 
-    (void)state;
-    *first = service_of(2);
-    *second = service_of(2);
+    *first = make_service(2);
+    *second = make_service(2);
     table.services_end = 2;
     second->created = 9;
     first->sticky = second->sticky = true;
     for (int i = 0; i < 2; i++) {
-        first->backends[i].at = (struct endpoint){.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(1 + i)}}, .port = 443};
-        second->backends[i].at = (struct endpoint){.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(2 - i)}}, .port = 8443};
+        first->backends[i].at =
+            (struct endpoint){.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(1 + i)}}, .port = 443};
+        second->backends[i].at =
+            (struct endpoint){.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(2 - i)}}, .port = 8443};
         first->backends[i].place = second->backends[i].place = (uint8_t)i;
     }
     assert_ptr_equal(service_chooser(&table, first), first);
@@ -133,46 +133,44 @@ static void sticky_services_with_the_same_servers_choose_alike(void **state)
     assert_ptr_equal(service_chooser(&table, second), second);
 }
 
-/* Those of the other address family are of no use to its clients. */
-static void each_address_family_is_judged_by_itself(void **state)
+/* Clients cannot use backends of the other address family, so each family falls back separately. */
+static void test_backends_are_selected_per_address_family(void **state)
 {
-    struct service service = service_of(4);
+    struct service service = make_service(4);
     struct service_health health = {.passing = 3, .failing = 12};
     bool all_failed = false;
 
-    (void)state;
     for (int i = 0; i < 4; i++) {
         service.backends[i].at.addr.family = i < 2 ? 4 : 6;
     }
     assert_int_equal(service_used(&service, &health, &all_failed), 15);
-    assert_true(all_failed && service_all_failed(&service, &health, 6) && !service_all_failed(&service, &health, 4));
+    assert_true(all_failed && service_all_failed(&service, &health, 6) &&
+                !service_all_failed(&service, &health, 4));
     assert_int_equal(service_kept(&service, &health), 15);
     health = (struct service_health){.passing = 11, .failing = 4};
     assert_int_equal(service_used(&service, &health, &all_failed), 11);
     assert_false(all_failed);
     service.backends[0].draining = service.backends[1].draining = true;
-    assert_int_equal(service_used(&service, &health, NULL), 8); /* nobody for IPv4 */
+    assert_int_equal(service_used(&service, &health, NULL), 8); /* No backend is left for IPv4 clients. */
 }
 
-static void if_all_are_draining_none_is_used(void **state)
+static void test_no_backend_is_used_if_all_are_draining(void **state)
 {
-    struct service service = service_of(1);
+    struct service service = make_service(1);
     bool all_failed = true;
 
-    (void)state;
     service.backends[0].draining = true;
     assert_int_equal(service_used(&service, &(struct service_health){.failing = 1}, &all_failed), 0);
     assert_false(all_failed);
 }
 
-/* ------------------------------------------------------------------ text */
-
-static void what_is_read_is_written_again(void **state)
+static void test_attributes_are_parsed_and_formatted_canonically(void **state)
 {
     static const struct
     {
         int attribute;
-        const char *text, *written; /* "": the default; NULL: refused */
+        const char *text;
+        const char *written; /* the formatted value, "" for the default, or NULL if `text` is invalid */
     } cases[] = {
         {SERVICE_PORTS, "443", "[443]"},
         {SERVICE_PORTS, "587,25", "[25, 587]"},
@@ -199,7 +197,8 @@ static void what_is_read_is_written_again(void **state)
         {SERVICE_PORTS, "http", NULL},
         {SERVICE_PORTS, "99999999999999999999", NULL},
         {SERVICE_TO, "10.0.0.12,10.0.0.11:8443=50", "{\"10.0.0.11:8443\": {weight: 50}, 10.0.0.12: {}}"},
-        {SERVICE_TO, "[2001:db8::1]:80,2001:DB8::2,[2001:db8::3]", "{\"[2001:db8::1]:80\": {}, \"2001:db8::2\": {}, \"2001:db8::3\": {}}"},
+        {SERVICE_TO, "[2001:db8::1]:80,2001:DB8::2,[2001:db8::3]",
+         "{\"[2001:db8::1]:80\": {}, \"2001:db8::2\": {}, \"2001:db8::3\": {}}"},
         {SERVICE_TO, "10.0.0.11, 10.0.0.12", "{10.0.0.11: {}, 10.0.0.12: {}}"},
         {SERVICE_TO, "10.0.0.11,10.0.0.11", NULL},
         {SERVICE_TO, "10.0.0.11=0", NULL},
@@ -225,38 +224,36 @@ static void what_is_read_is_written_again(void **state)
     };
     char text[SERVICE_VALUE_SIZE];
 
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct service service;
 
         service_default(&service);
-        const char *wrong = service_read(&service, cases[i].attribute, cases[i].text);
-        if ((wrong == NULL) != (cases[i].written != NULL)) {
-            fail_msg("%s: %s", cases[i].text, wrong != NULL ? wrong : "was taken");
+        const char *err = service_read(&service, cases[i].attribute, cases[i].text);
+        if ((err == NULL) != (cases[i].written != NULL)) {
+            fail_msg("%s: %s", cases[i].text, err != NULL ? err : "was taken");
         }
-        if (wrong == NULL) {
+        if (err == NULL) {
             service_write(&service, cases[i].attribute, text);
             assert_string_equal(text, cases[i].written);
         }
     }
 }
 
-/* Not the list, or its first item. */
-static void the_item_that_is_wrong_is_named(void **state)
+/* An error must point to the invalid item, not to the start of the list. */
+static void test_error_points_to_invalid_list_item(void **state)
 {
     static const struct
     {
         int attribute;
         const char *text, *item;
     } cases[] = {
-        { SERVICE_TO, "10.0.0.11,10.0.0.12,10.0.0.11", "10.0.0.11" },
-        { SERVICE_TO, "10.0.0.11,web2,10.0.0.13", "web2,10.0.0.13" },
-        { SERVICE_PORTS, "25,587,0", "0" },
-        { SERVICE_ALLOW, "10.0.0.0/8,all", "all" },
-        { SERVICE_MODE, "dsr", "dsr" },
+        {SERVICE_TO, "10.0.0.11,10.0.0.12,10.0.0.11", "10.0.0.11"},
+        {SERVICE_TO, "10.0.0.11,web2,10.0.0.13", "web2,10.0.0.13"},
+        {SERVICE_PORTS, "25,587,0", "0"},
+        {SERVICE_ALLOW, "10.0.0.0/8,all", "all"},
+        {SERVICE_MODE, "dsr", "dsr"},
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct service service;
         const char *item;
@@ -268,12 +265,11 @@ static void the_item_that_is_wrong_is_named(void **state)
     }
 }
 
-static void a_list_has_an_end(void **state)
+static void test_lists_reject_items_beyond_their_limit(void **state)
 {
     struct service service;
     char text[16];
 
-    (void)state;
     service_default(&service);
     for (int i = 0; i < BACKENDS_MAX + 1; i++) {
         snprintf(text, sizeof text, "10.0.0.%d", 200 - i);
@@ -287,18 +283,25 @@ static void a_list_has_an_end(void **state)
     assert_int_equal(service.ports[SERVICE_PORTS_MAX - 1], 100);
 }
 
-static void an_address_that_seems_to_have_a_port(void **state)
+static void test_ipv6_port_without_brackets_is_detected(void **state)
 {
     static const struct
     {
         const char *backend, *meant;
     } cases[] = {
-        {"fd77::201:80", "[fd77::201]:80"}, {"fd77::201:8080", "[fd77::201]:8080"}, {"2001:db8::1:443", "[2001:db8::1]:443"},
-        {"fd77::201", ""}, {"fd77::80", ""}, {"[fd77::201]:80", ""}, {"fd77::192:168:0:11", ""}, {"fd77::201:8a", ""}, {"10.0.0.80", ""},
-        {"fd77:1:2:3:4:5:6:80", ""}, {"::", ""},
+        {"fd77::201:80", "[fd77::201]:80"},
+        {"fd77::201:8080", "[fd77::201]:8080"},
+        {"2001:db8::1:443", "[2001:db8::1]:443"},
+        {"fd77::201", ""},
+        {"fd77::80", ""},
+        {"[fd77::201]:80", ""},
+        {"fd77::192:168:0:11", ""},
+        {"fd77::201:8a", ""},
+        {"10.0.0.80", ""},
+        {"fd77:1:2:3:4:5:6:80", ""},
+        {"::", ""},
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct service service = {.n_ports = 1, .ports = {80}};
         struct endpoint meant;
@@ -315,19 +318,19 @@ static void an_address_that_seems_to_have_a_port(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(backends_of_a_new_service_are_used_before_they_are_checked),
-        cmocka_unit_test(one_that_was_added_later_waits_for_its_first_success),
-        cmocka_unit_test(after_a_restart_all_wait_but_as_long_as_none_passes_all_are_used),
-        cmocka_unit_test(if_all_fail_all_are_used_and_it_is_said),
-        cmocka_unit_test(a_draining_one_keeps_its_flows_and_gets_no_new_ones),
-        cmocka_unit_test(a_draining_udp_server_gets_nothing_more),
-        cmocka_unit_test(sticky_services_with_the_same_servers_choose_alike),
-        cmocka_unit_test(each_address_family_is_judged_by_itself),
-        cmocka_unit_test(if_all_are_draining_none_is_used),
-        cmocka_unit_test(what_is_read_is_written_again),
-        cmocka_unit_test(a_list_has_an_end),
-        cmocka_unit_test(the_item_that_is_wrong_is_named),
-        cmocka_unit_test(an_address_that_seems_to_have_a_port),
+        cmocka_unit_test(test_backends_of_new_service_are_used_before_first_check),
+        cmocka_unit_test(test_backend_added_later_waits_for_first_passed_check),
+        cmocka_unit_test(test_after_restart_all_backends_are_used_until_one_passes),
+        cmocka_unit_test(test_all_backends_are_used_and_reported_if_all_fail),
+        cmocka_unit_test(test_draining_backend_keeps_flows_but_gets_no_new_ones),
+        cmocka_unit_test(test_draining_udp_backend_loses_its_flows),
+        cmocka_unit_test(test_sticky_services_with_same_backends_hash_alike),
+        cmocka_unit_test(test_backends_are_selected_per_address_family),
+        cmocka_unit_test(test_no_backend_is_used_if_all_are_draining),
+        cmocka_unit_test(test_attributes_are_parsed_and_formatted_canonically),
+        cmocka_unit_test(test_lists_reject_items_beyond_their_limit),
+        cmocka_unit_test(test_error_points_to_invalid_list_item),
+        cmocka_unit_test(test_ipv6_port_without_brackets_is_detected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* placement/slots: shares, and who moves when the backends change. */
+/* These tests cover the assignment of hash slots to backends (placement/slots.c): the shares of the
+ * backends, and which clients move when the backends change. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,16 +10,20 @@
 
 #include <cmocka.h>
 
+#include "base/fnv.h"
 #include "placement/slots.h"
 
-static void make(struct slots_backend *ret, unsigned n, uint16_t weight)
+static void make_backends(struct slots_backend *ret, unsigned n, uint16_t weight)
 {
     for (unsigned i = 0; i < n; i++) {
-        ret[i] = (struct slots_backend){.at = {.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(i + 11)}}, .port = 8080}, .weight = weight, .place = (uint8_t)i};
+        ret[i] = (struct slots_backend){
+            .at = {.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(i + 11)}}, .port = 8080},
+            .weight = weight,
+            .place = (uint8_t)i};
     }
 }
 
-static void count(const uint8_t *slots, unsigned *ret, unsigned n)
+static void count_slots_per_backend(const uint8_t *slots, unsigned *ret, unsigned n)
 {
     memset(ret, 0, n * sizeof *ret);
     for (unsigned i = 0; i < SLOTS_N; i++) {
@@ -27,98 +32,103 @@ static void count(const uint8_t *slots, unsigned *ret, unsigned n)
     }
 }
 
-/* By how many percent the fullest one is above its share. */
-static double above_percent(const struct slots_backend *backends, unsigned n)
+/* Returns the percentage by which the backend with the most slots exceeds an equal share. */
+static double measure_max_overload_percent(const struct slots_backend *backends, unsigned n)
 {
     uint8_t slots[SLOTS_N];
-    unsigned counts[SLOTS_BACKENDS_MAX], most = 0;
+    unsigned counts[SLOTS_BACKENDS_MAX];
+    unsigned max_count = 0;
     slots_fill(backends, n, slots);
-    count(slots, counts, n);
+    count_slots_per_backend(slots, counts, n);
     for (unsigned i = 0; i < n; i++) {
-        most = counts[i] > most ? counts[i] : most;
+        max_count = MAX(max_count, counts[i]);
     }
-    return 100.0 * most * n / SLOTS_N - 100;
+    return 100.0 * max_count * n / SLOTS_N - 100;
 }
 
-static void shares_are_even(void **state)
+static void test_backends_get_even_shares(void **state)
 {
     struct slots_backend backends[SLOTS_BACKENDS_MAX];
-    make(backends, SLOTS_BACKENDS_MAX, 100);
+    make_backends(backends, SLOTS_BACKENDS_MAX, 100);
     for (unsigned n = 1; n <= SLOTS_BACKENDS_MAX; n++) {
-        assert_true(above_percent(backends, n) < (n <= 10 ? 0.6 : 3));
+        assert_true(measure_max_overload_percent(backends, n) < (n <= 10 ? 0.6 : 3));
     }
 }
 
-/* Each two of ten; and ten of those that a large pool had, every third one from each of its places on. */
-static void shares_stay_even_when_backends_leave(void **state)
+/* The first loop removes every one or two of ten backends. The second loop keeps ten backends of a full
+ * pool: every third one, starting at each position in turn. */
+static void test_shares_stay_even_when_backends_are_removed(void **state)
 {
     struct slots_backend all[SLOTS_BACKENDS_MAX], left[10];
-    make(all, SLOTS_BACKENDS_MAX, 100);
+    make_backends(all, SLOTS_BACKENDS_MAX, 100);
     for (unsigned gone = 0; gone < 10; gone++) {
         for (unsigned other = 0; other < 10; other++) {
             unsigned n = 0;
             for (unsigned i = 0; i < 10; i++) {
-                left[n] = all[i];
-                n += i != gone && i != other;
+                if (i != gone && i != other) {
+                    left[n++] = all[i];
+                }
             }
-            assert_true(above_percent(left, n) < 3);
+            assert_true(measure_max_overload_percent(left, n) < 3);
         }
     }
     for (unsigned first = 0; first < SLOTS_BACKENDS_MAX; first++) {
         for (unsigned i = 0; i < 10; i++) {
             left[i] = all[(first + 3 * i) % SLOTS_BACKENDS_MAX];
         }
-        assert_true(above_percent(left, 10) < 6);
+        assert_true(measure_max_overload_percent(left, 10) < 6);
     }
 }
 
-static void shares_follow_the_weights(void **state)
+static void test_shares_are_proportional_to_weights(void **state)
 {
     struct slots_backend backends[3];
     uint8_t slots[SLOTS_N];
     unsigned counts[3];
-    make(backends, 3, 100);
+    make_backends(backends, 3, 100);
     backends[1].weight = 50;
     backends[2].weight = 1000;
     slots_fill(backends, 3, slots);
-    count(slots, counts, 3);
+    count_slots_per_backend(slots, counts, 3);
     for (int i = 0; i < 3; i++) {
-        double share = (double)counts[i] / SLOTS_N, wanted = backends[i].weight / 1150.0;
+        double share = (double)counts[i] / SLOTS_N;
+        double wanted = backends[i].weight / 1150.0;
         assert_true(share > wanted * 0.95 && share < wanted * 1.05);
     }
 }
 
-/* Each of them leaves once, weights being uneven, and the rest is given in another order. */
-static void only_the_clients_of_a_backend_that_leaves_move(void **state)
+/* Each backend is removed in turn. The weights are uneven, and the remaining backends are passed in
+ * reverse order. */
+static void test_only_clients_of_removed_backend_move(void **state)
 {
     struct slots_backend backends[10], rest[10];
     uint8_t before[SLOTS_N], after[SLOTS_N];
-    make(backends, 10, 100);
+    make_backends(backends, 10, 100);
     backends[3].weight = 7;
     backends[4].weight = 1000;
     slots_fill(backends, 10, before);
     for (unsigned gone = 0; gone < 10; gone++) {
         unsigned n = 0;
-        for (unsigned i = 10; i-- > 0;) {
-            if (i != gone) {
+        for (int i = 9; i >= 0; i--) {
+            if (i != (int)gone) {
                 rest[n++] = backends[i];
             }
         }
         slots_fill(rest, n, after);
         for (unsigned slot = 0; slot < SLOTS_N; slot++) {
             if (before[slot] != gone) {
-                assert_memory_equal(&rest[after[slot]].at, &backends[before[slot]].at, sizeof(struct endpoint));
+                assert_memory_equal(&rest[after[slot]].at, &backends[before[slot]].at,
+                                    sizeof(struct endpoint));
             }
         }
     }
 }
 
-/* More weight takes clients from others and gives none away. */
-static void a_weight_moves_clients_one_way_only(void **state)
+static void test_higher_weight_only_attracts_clients(void **state)
 {
     struct slots_backend backends[5];
     uint8_t before[SLOTS_N], after[SLOTS_N];
-    make(backends, 5, 100);
+    make_backends(backends, 5, 100);
     slots_fill(backends, 5, before);
     backends[2].weight = 150;
     slots_fill(backends, 5, after);
@@ -127,62 +137,60 @@ static void a_weight_moves_clients_one_way_only(void **state)
     }
 }
 
-static void one_slot_is_found_as_all_are(void **state)
+static void test_single_slot_lookup_matches_full_table(void **state)
 {
     struct slots_backend backends[7];
     uint8_t slots[SLOTS_N];
-    make(backends, 7, 3);
+    make_backends(backends, 7, 3);
     slots_fill(backends, 7, slots);
     for (unsigned slot = 0; slot < SLOTS_N; slot += 31) {
         assert_int_equal(slots_find(backends, 7, slot), slots[slot]);
     }
 }
 
-/* Ports of one client, and clients with one port, go everywhere; nodes of other versions have to find the same. */
-static void clients_are_spread_over_the_slots(void **state)
+/* The ports of a few clients must reach every slot. The exact slots are asserted too, because nodes of
+ * other versions must compute the same ones. */
+static void test_clients_are_spread_over_all_slots(void **state)
 {
     static unsigned hits[SLOTS_N];
     struct addr client = {.family = 4, .bytes = {192, 0, 2, 7}};
-    for (unsigned i = 4 * 65536; i-- > 0;) {
+    for (int i = 4 * 65536 - 1; i >= 0; i--) {
         client.bytes[3] = (uint8_t)(7 + i / 65536);
         unsigned slot = slot_of(&client, (uint16_t)i, 7);
         assert_true(slot < SLOTS_N);
         hits[slot]++;
     }
     for (unsigned i = 0; i < SLOTS_N; i++) {
-        assert_in_range(hits[i], 1, 45); /* 16 are its share */
+        assert_in_range(hits[i], 1, 45); /* The average is 16 hits for each slot. */
     }
     assert_int_equal(slot_of(&client, 50000, 7), 0x144d);
     assert_int_equal(slot_of(&client, 0, 7), 0x15c0);
-    assert_int_equal(slot_of(&(struct addr){.family = 6, .bytes = {0x20, 1, 0xd, 0xb8, [15] = 9}}, 443, 1), 0x4d1);
+    assert_int_equal(slot_of(&(struct addr){.family = 6, .bytes = {0x20, 1, 0xd, 0xb8, [15] = 9}}, 443, 1),
+                     0x4d1);
 }
 
-/* The table of an early version: a node of another one must find the same. */
-static void the_choice_is_the_same_for_ever(void **state)
+/* The checksum comes from an early release. Nodes of different versions must assign slots identically. */
+static void test_slot_assignment_is_stable_across_versions(void **state)
 {
     struct slots_backend backends[4];
     uint8_t slots[SLOTS_N];
-    uint32_t sum = 2166136261u;
-    make(backends, 4, 100);
+    make_backends(backends, 4, 100);
     backends[1].weight = 50;
     slots_fill(backends, 4, slots);
-    for (unsigned i = 0; i < SLOTS_N; i++) {
-        sum = (sum ^ slots[i]) * 16777619u;
-    }
-    assert_int_equal(sum, 0x4bd1d07a);
+    assert_int_equal(fnv32_hash(slots, sizeof slots), 0x4bd1d07a);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(shares_are_even),
-        cmocka_unit_test(shares_stay_even_when_backends_leave),
-        cmocka_unit_test(shares_follow_the_weights),
-        cmocka_unit_test(only_the_clients_of_a_backend_that_leaves_move),
-        cmocka_unit_test(a_weight_moves_clients_one_way_only),
-        cmocka_unit_test(one_slot_is_found_as_all_are),
-        cmocka_unit_test(clients_are_spread_over_the_slots),
-        cmocka_unit_test(the_choice_is_the_same_for_ever),
+        cmocka_unit_test(test_backends_get_even_shares),
+        cmocka_unit_test(test_shares_stay_even_when_backends_are_removed),
+        cmocka_unit_test(test_shares_are_proportional_to_weights),
+        cmocka_unit_test(test_only_clients_of_removed_backend_move),
+        cmocka_unit_test(test_higher_weight_only_attracts_clients),
+        cmocka_unit_test(test_single_slot_lookup_matches_full_table),
+        cmocka_unit_test(test_clients_are_spread_over_all_slots),
+        cmocka_unit_test(test_slot_assignment_is_stable_across_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* The texts of VIPs that the table keeps apart from them: each VIP's own stay what they are, whatever becomes of the others'. */
+/* These tests cover the packed store of the VIPs' string attributes. Changing the strings of one VIP must
+ * never affect those of another. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,50 +15,51 @@
 
 static struct table *table;
 
-static int set_up(void **state)
+static int allocate_table(void **state)
 {
-    (void)state;
     table = calloc(1, sizeof *table);
     assert_non_null(table);
     return 0;
 }
 
-static int tear_down(void **state)
+static int free_table(void **state)
 {
-    (void)state;
     free(table);
     return 0;
 }
 
-static const char *text(const struct table *of, int slot, uint32_t bit)
+static const char *get_vip_string(const struct table *source, int slot, uint32_t bit)
 {
-    return table_vip_text(of, &of->vips[slot], bit);
+    return table_vip_text(source, &source->vips[slot], bit);
 }
 
-static void each_is_set_by_itself(void **state)
+static void test_each_string_attribute_is_set_independently(void **state)
 {
-    const struct vip_texts first = {.route = "default via 10.0.0.1", .track = "eth1"}, rule = {.rule = "from 10.0.0.50 table 100"}, none = {.route = ""};
+    const struct vip_texts first = {.route = "default via 10.0.0.1", .track = "eth1"};
+    const struct vip_texts rule = {.rule = "from 10.0.0.50 table 100"};
+    const struct vip_texts none = {.route = ""};
     const struct vip elsewhere = {.used = true};
 
-    (void)state;
-    assert_string_equal(text(table, 7, VIP_SET_ROUTE), "");
+    assert_string_equal(get_vip_string(table, 7, VIP_SET_ROUTE), "");
     assert_string_equal(table_vip_text(table, &elsewhere, VIP_SET_ROUTE), "");
     assert_false(table_set_vip_texts(table, 7, &none, UINT32_MAX));
     assert_true(table_set_vip_texts(table, 7, &first, VIP_SET_ROUTE | VIP_SET_TRACK));
     assert_false(table_set_vip_texts(table, 7, &first, UINT32_MAX));
     assert_true(table_set_vip_texts(table, 7, &rule, VIP_SET_RULE));
-    assert_string_equal(text(table, 7, VIP_SET_ROUTE), "default via 10.0.0.1");
-    assert_string_equal(text(table, 7, VIP_SET_RULE), "from 10.0.0.50 table 100");
-    assert_string_equal(text(table, 7, VIP_SET_TRACK), "eth1");
-    assert_string_equal(text(table, 8, VIP_SET_TRACK), "");
+    assert_string_equal(get_vip_string(table, 7, VIP_SET_ROUTE), "default via 10.0.0.1");
+    assert_string_equal(get_vip_string(table, 7, VIP_SET_RULE), "from 10.0.0.50 table 100");
+    assert_string_equal(get_vip_string(table, 7, VIP_SET_TRACK), "eth1");
+    assert_string_equal(get_vip_string(table, 8, VIP_SET_TRACK), "");
     assert_true(table_set_vip_texts(table, 7, &none, VIP_SET_ROUTE));
     struct vip_texts left = table_vip_texts(table, 7);
-    assert_true(left.route[0] == '\0' && strcmp(left.rule, rule.rule) == 0 && strcmp(left.track, "eth1") == 0);
+    assert_true(left.route[0] == '\0' && strcmp(left.rule, rule.rule) == 0 &&
+                strcmp(left.track, "eth1") == 0);
     assert_true(table_set_vip_texts(table, 7, &none, UINT32_MAX));
     assert_int_equal(table->texts.at[7], 0);
 }
 
-static struct vip_texts longest(int slot, int round)
+/* Returns strings of the maximum length, whose letters depend on the slot and the round. */
+static struct vip_texts make_longest_strings(int slot, int round)
 {
     struct vip_texts ret;
 
@@ -68,66 +70,69 @@ static struct vip_texts longest(int slot, int round)
     return ret;
 }
 
-/* As many as there can be, as long as they can be, each of them replaced. */
-static void all_have_room(void **state)
+/* The store must hold strings of the maximum length for the maximum number of VIPs, even while they are
+ * replaced. */
+static void test_store_fits_longest_strings_of_all_vips(void **state)
 {
-    (void)state;
     for (int round = 0; round < 3; round++) {
         for (int slot = 0; slot < VIPS_MAX; slot++) {
-            const struct vip_texts texts = longest(slot, round);
+            const struct vip_texts texts = make_longest_strings(slot, round);
 
             assert_true(table_set_vip_texts(table, slot, &texts, UINT32_MAX));
         }
         assert_true(table->texts.end <= sizeof table->texts.bytes);
     }
     for (int slot = 0; slot < VIPS_MAX; slot++) {
-        const struct vip_texts wanted = longest(slot, 2), got = table_vip_texts(table, slot);
+        const struct vip_texts wanted = make_longest_strings(slot, 2);
+        const struct vip_texts got = table_vip_texts(table, slot);
 
         assert_memory_equal(&wanted, &got, sizeof got);
     }
 }
 
-/* What was replaced does not add up: the memory is that of what there is. */
-static void what_is_replaced_takes_no_room(void **state)
+/* Replaced records must not accumulate: the store's size depends only on the live records. */
+static void test_replaced_strings_are_reclaimed(void **state)
 {
     struct vip_texts texts = {.track = "eth0"};
 
-    (void)state;
     assert_true(table_set_vip_texts(table, 1, &texts, VIP_SET_TRACK));
     for (int i = 0; i < 100000; i++) {
         snprintf(texts.route, sizeof texts.route, "default via 10.0.0.%d", i % 250);
         assert_true(table_set_vip_texts(table, 2, &texts, VIP_SET_ROUTE));
     }
     assert_true(table->texts.end < 16384);
-    assert_string_equal(text(table, 1, VIP_SET_TRACK), "eth0");
-    assert_string_equal(text(table, 2, VIP_SET_ROUTE), texts.route);
+    assert_string_equal(get_vip_string(table, 1, VIP_SET_TRACK), "eth0");
+    assert_string_equal(get_vip_string(table, 2, VIP_SET_ROUTE), texts.route);
 }
 
-static void a_copy_has_its_own(void **state)
+static void test_table_copy_has_independent_strings(void **state)
 {
-    const struct vip_texts texts = {.track = "eth0"}, other = {.track = "eth1,eth2"};
+    const struct vip_texts texts = {.track = "eth0"};
+    const struct vip_texts other = {.track = "eth1,eth2"};
     struct table *copy = calloc(1, sizeof *copy);
 
-    (void)state;
     assert_non_null(copy);
     table->vips_end = 4;
     assert_true(table_set_vip_texts(table, 3, &texts, UINT32_MAX));
     table_copy(copy, table);
     assert_true(table_set_vip_texts(table, 3, &other, UINT32_MAX));
-    assert_string_equal(text(copy, 3, VIP_SET_TRACK), "eth0");
+    assert_string_equal(get_vip_string(copy, 3, VIP_SET_TRACK), "eth0");
     assert_true(table_set_vip_texts(table, 3, &(struct vip_texts){.route = ""}, UINT32_MAX));
-    table_copy_texts(copy, table); /* over what is there, as a plan does that is made again */
-    assert_string_equal(text(copy, 3, VIP_SET_TRACK), "");
+    /* The copy overwrites older contents, as happens when a plan is computed again. */
+    table_copy_texts(copy, table);
+    assert_string_equal(get_vip_string(copy, 3, VIP_SET_TRACK), "");
     free(copy);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(each_is_set_by_itself, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(all_have_room, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(what_is_replaced_takes_no_room, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_copy_has_its_own, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_each_string_attribute_is_set_independently, allocate_table,
+                                        free_table),
+        cmocka_unit_test_setup_teardown(test_store_fits_longest_strings_of_all_vips, allocate_table,
+                                        free_table),
+        cmocka_unit_test_setup_teardown(test_replaced_strings_are_reclaimed, allocate_table, free_table),
+        cmocka_unit_test_setup_teardown(test_table_copy_has_independent_strings, allocate_table, free_table),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,10 +1,10 @@
-/* Link-local VIPs in the table, and the zones of their addresses. */
+/* These tests cover link-local VIPs in the table, and the zones of their addresses. */
 
 #include "table_bed.h"
 
 #include "table/zone.h"
 
-static struct vip_spec link_local_spec(const char *dev)
+static struct vip_spec make_link_local_spec(const char *dev)
 {
     struct vip_spec spec = spec_of("fe80::1/64");
 
@@ -14,7 +14,7 @@ static struct vip_spec link_local_spec(const char *dev)
     return spec;
 }
 
-/* Stored tables contain these zones, so the function must never change. */
+/* Stored tables contain zones, so zone_of_interface() must never change its results. */
 static void test_zone_of_an_interface_is_stable(void **state)
 {
     assert_int_equal(zone_of_interface("eth0"), 0xbe3e5364);
@@ -22,7 +22,7 @@ static void test_zone_of_an_interface_is_stable(void **state)
 
 static void test_zone_is_neither_printed_nor_parsed(void **state)
 {
-    const struct vip_spec spec = link_local_spec("br@lan");
+    const struct vip_spec spec = make_link_local_spec("br@lan");
     struct addr parsed;
 
     assert_string_equal(PREFIX_TEXT(&spec.address), "fe80::1/64");
@@ -32,17 +32,17 @@ static void test_zone_is_neither_printed_nor_parsed(void **state)
 
 static void test_older_format_has_no_link_local_vips(void **state)
 {
-    struct vip_spec spec = link_local_spec("eth0");
+    struct vip_spec spec = make_link_local_spec("eth0");
 
     table.format = ZONE_FORMAT - 1;
     assert_void(add_spec(&spec), OUTCOME_INVALID);
 }
 
-static void test_address_is_unique_on_each_interface(void **state)
+static void test_link_local_address_is_unique_per_interface(void **state)
 {
-    struct vip_spec first = link_local_spec("eth0");
-    struct vip_spec second = link_local_spec("eth1");
-    struct vip_spec mismatched = link_local_spec("eth2");
+    struct vip_spec first = make_link_local_spec("eth0");
+    struct vip_spec second = make_link_local_spec("eth1");
+    struct vip_spec mismatched = make_link_local_spec("eth2");
     bool ambiguous = false;
 
     table.format = ZONE_FORMAT;
@@ -66,7 +66,7 @@ int main(void)
         T(test_zone_of_an_interface_is_stable),
         T(test_zone_is_neither_printed_nor_parsed),
         T(test_older_format_has_no_link_local_vips),
-        T(test_address_is_unique_on_each_interface),
+        T(test_link_local_address_is_unique_per_interface),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
