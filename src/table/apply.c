@@ -85,13 +85,13 @@ static void apply_body(const struct apply *apply)
     case COMMAND_SERVICE_DRAIN:
         return apply_service_drain(apply);
     case COMMAND_REACHED:
-        return apply_reached(apply);
+        return apply_reachability_report(apply);
     case COMMAND_TIMING_DONE:
-        return apply_timing_done(apply);
+        return apply_end_of_timing_change(apply);
     case COMMAND_TUNE:
-        return apply_tune(apply);
+        return apply_auto_timing_change(apply);
     case COMMAND_RESTART:
-        return apply_restart(apply);
+        return apply_restart_announcement(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_NOTIFY_SET:
@@ -101,11 +101,11 @@ static void apply_body(const struct apply *apply)
     case COMMAND_NOTIFY_TEST:
         return apply_notify_test(apply);
     case COMMAND_DELIVERY:
-        return apply_delivery(apply);
+        return apply_delivery_progress(apply);
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
         memcpy(apply->table->mark, apply->command->mark, sizeof apply->table->mark);
-        apply_changed(apply);
+        apply_mark_table_changed(apply);
         return;
 #endif
     }
@@ -123,7 +123,7 @@ void table_apply(struct table *table, uint64_t index, const struct command *comm
         if (outcome.code == OUTCOME_DONE && table->changed != index) {
             outcome.index = 0;
         }
-        apply_remember(&apply);
+        apply_store_request_result(&apply);
     }
     *ret = outcome;
 }

@@ -26,26 +26,26 @@ struct apply
 void apply_history(const struct apply *apply, enum history_kind kind, enum reason reason, int from, int to,
                    const char *subject);
 /* ... for one without nodes or a reason; for one of a node, which has changed. */
-void apply_note(const struct apply *apply, enum history_kind kind, const char *subject);
-void apply_node_changed(const struct apply *apply, enum history_kind kind, enum reason reason, int slot);
+void apply_add_simple_history_event(const struct apply *apply, enum history_kind kind, const char *subject);
+void apply_record_node_change(const struct apply *apply, enum history_kind kind, enum reason reason, int slot);
 /* The same for an event that ends a stage which began at `since_ms`. */
-void apply_history_took(const struct apply *apply, enum history_kind kind, int node, const char *subject, int64_t since_ms);
+void apply_add_timed_history_event(const struct apply *apply, enum history_kind kind, int node, const char *subject, int64_t since_ms);
 /* HISTORY_VIP_SET of a VIP of which `set` (enum vip_set) was given. */
-void apply_history_set(const struct apply *apply, enum reason reason, const struct vip *vip, const char *was,
-                       uint32_t set);
+void apply_record_vip_attribute_change(const struct apply *apply, enum reason reason, const struct vip *vip, const char *was,
+                                       uint32_t set);
 /* Gives the entry that was made last the text that history_has_was(). */
-void apply_history_of(const struct apply *apply, const char *text);
-void apply_changed(const struct apply *apply);
+void apply_set_history_detail(const struct apply *apply, const char *text);
+void apply_mark_table_changed(const struct apply *apply);
 /* What became of the command's request, for when it comes again. */
-void apply_remember(const struct apply *apply);
+void apply_store_request_result(const struct apply *apply);
 /* With format 2: what format 1 remembered. */
-void apply_take_over_requests(const struct apply *apply);
+void apply_migrate_requests_to_sessions(const struct apply *apply);
 /* The same for what a cluster document says: a new revision. */
-void apply_revised(const struct apply *apply);
+void apply_mark_new_revision(const struct apply *apply);
 /* What a move does to the VIP, history aside: owner, prev, moved, reason. */
-void apply_new_owner(const struct apply *apply, struct vip *vip, int to, enum reason reason);
+void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enum reason reason);
 /* Since when the node is drained, and by whom, once its `draining` is set. */
-void apply_drained(const struct apply *apply, struct node *node);
+void apply_record_drain_time_and_user(const struct apply *apply, struct node *node);
 
 /* apply_node.c */
 void apply_found(const struct apply *apply);
@@ -60,10 +60,10 @@ void apply_format(const struct apply *apply);
 /* apply_settings.c */
 void apply_settings(const struct apply *apply);
 /* Checked ones, a new timing included; whether anything but that is another one than before. */
-bool apply_settings_put(const struct apply *apply, const struct settings *settings);
-void apply_tune(const struct apply *apply);
-void apply_timing_done(const struct apply *apply);
-void apply_restart(const struct apply *apply);
+bool apply_store_settings(const struct apply *apply, const struct settings *settings);
+void apply_auto_timing_change(const struct apply *apply);
+void apply_end_of_timing_change(const struct apply *apply);
+void apply_restart_announcement(const struct apply *apply);
 
 /* apply_roster.c */
 void apply_node_add(const struct apply *apply);
@@ -80,7 +80,7 @@ void apply_role(struct table *table, int node); /* after whatever its role follo
 uint32_t apply_moves(const struct apply *apply, const struct move *moves, uint32_t n);
 void apply_move(const struct apply *apply);
 void apply_rebalance(const struct apply *apply);
-void apply_reached(const struct apply *apply);
+void apply_reachability_report(const struct apply *apply);
 
 /* apply_vip.c */
 void apply_vip_add(const struct apply *apply);
@@ -123,25 +123,25 @@ void apply_health(const struct apply *apply);
 void apply_service_set(const struct apply *apply);
 void apply_service_delete(const struct apply *apply);
 void apply_service_drain(const struct apply *apply);
-bool apply_service_may(const struct apply *apply, const struct service *service); /* by itself; false: the outcome says why */
+bool apply_validate_service(const struct apply *apply, const struct service *service); /* by itself; false: the outcome says why */
 /* Whether no service needs the VIP, which is to be deleted. */
-bool apply_vip_unserved(const struct apply *apply, int vip);
+bool apply_validate_vip_has_no_service(const struct apply *apply, int vip);
 /* ... the parts that apply_document.c shares: whether the document's services may be, once its VIPs are there; making them so. */
-bool apply_services_may(const struct apply *apply);
-void apply_services_put(const struct apply *apply);
+bool apply_validate_document_services(const struct apply *apply);
+void apply_store_document_services(const struct apply *apply);
 
-/* apply_reached.c */
+/* apply_reachability_report.c */
 void apply_outage(const struct apply *apply);
 
 /* apply_receiver.c */
 void apply_notify_set(const struct apply *apply);
 void apply_notify_delete(const struct apply *apply);
 void apply_notify_test(const struct apply *apply);
-void apply_delivery(const struct apply *apply);
-bool apply_receiver_may(const struct apply *apply, const struct receiver *receiver); /* false: the outcome says why */
+void apply_delivery_progress(const struct apply *apply);
+bool apply_validate_receiver(const struct apply *apply, const struct receiver *receiver); /* false: the outcome says why */
 /* ... the parts that apply_document.c shares. */
-bool apply_receivers_may(const struct apply *apply);
-void apply_receivers_put(const struct apply *apply);
+bool apply_validate_document_receivers(const struct apply *apply);
+void apply_store_document_receivers(const struct apply *apply);
 
 /* apply_maintenance.c */
 void apply_maintenance(const struct apply *apply);

@@ -47,7 +47,7 @@ static void note_refusal(const struct apply *apply, struct vip *vip, const struc
     } else {
         vip->refused &= ~owner;
     }
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
 void apply_forget_refusal(struct vip *vip, uint64_t nodes)

@@ -257,9 +257,9 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
             is_changed = apply_vip_change(apply, item);
         }
         if (is_new) {
-            apply_note(apply, HISTORY_VIP_ADD, vip->name);
+            apply_add_simple_history_event(apply, HISTORY_VIP_ADD, vip->name);
         } else if (is_changed) {
-            apply_history_set(apply, REASON_NEW, vip, was, item->set);
+            apply_record_vip_attribute_change(apply, REASON_NEW, vip, was, item->set);
         }
     }
 }
@@ -274,10 +274,10 @@ static bool add_tentatively(const struct apply *apply, uint64_t *ret_added)
     if (!add_vips(apply, ret_added)) {
         return false;
     }
-    if (!apply_services_may(apply)) {
+    if (!apply_validate_document_services(apply)) {
         return false;
     }
-    return apply_receivers_may(apply);
+    return apply_validate_document_receivers(apply);
 }
 
 /* `apply` knows the checks that come and go. */
@@ -299,10 +299,10 @@ static void apply_with_checks(const struct apply *apply)
     }
     keep(apply);
     if (wanted->source[0] != '\0' || apply->command->format < 2) {
-        apply_note(apply, HISTORY_APPLY, wanted->source);
+        apply_add_simple_history_event(apply, HISTORY_APPLY, wanted->source);
     }
     if (wanted->has_settings) {
-        (void)apply_settings_put(apply, &wanted->settings);
+        (void)apply_store_settings(apply, &wanted->settings);
     }
     if (wanted->has_voting) {
         table->voting = wanted->voting;
@@ -318,8 +318,8 @@ static void apply_with_checks(const struct apply *apply)
         table->nodes[node->node].capacity = node->capacity;
     }
     change_vips(apply, added);
-    apply_services_put(apply);
-    apply_receivers_put(apply);
+    apply_store_document_services(apply);
+    apply_store_document_receivers(apply);
     for (uint32_t i = 0; i < wanted->n_deletes; i++) {
         apply_vip_remove(apply, wanted->deletes[i].vip);
     }
@@ -328,9 +328,9 @@ static void apply_with_checks(const struct apply *apply)
     }
     apply_groups_forget(apply);
     if (wanted->n_vips > 0 && wanted->vips[0].set == VIP_SET_PINNED) {
-        apply_changed(apply); /* many were moved by hand, which is no configuration */
+        apply_mark_table_changed(apply); /* many were moved by hand, which is no configuration */
     } else {
-        apply_revised(apply);
+        apply_mark_new_revision(apply);
     }
 }
 

@@ -71,7 +71,7 @@ void apply_group_set(const struct apply *apply)
         return;
     }
     apply_group_put(apply, wanted);
-    apply_note(apply, HISTORY_SETTINGS, wanted->name);
+    apply_add_simple_history_event(apply, HISTORY_SETTINGS, wanted->name);
     apply_groups_forget(apply);
-    apply_revised(apply);
+    apply_mark_new_revision(apply);
 }

@@ -50,8 +50,8 @@ static void changed(const struct apply *apply, enum history_kind kind, const cha
 {
     lookup_checks(apply->table);
     apply->table->checks_index = apply->index;
-    apply_note(apply, kind, name);
-    apply_revised(apply);
+    apply_add_simple_history_event(apply, kind, name);
+    apply_mark_new_revision(apply);
 }
 
 void apply_check_put(const struct apply *apply, int slot, const struct check_spec *spec)
@@ -178,6 +178,6 @@ void apply_health(const struct apply *apply)
         any |= judge(apply, slot, node);
     }
     if (any) {
-        apply_changed(apply);
+        apply_mark_table_changed(apply);
     }
 }

@@ -63,7 +63,7 @@ static void note(const struct apply *apply, enum history_kind kind, int64_t sinc
 {
     char name[NAME_SIZE];
 
-    apply_history_took(apply, kind, SLOT_NONE, subject(apply, name), since_ms);
+    apply_add_timed_history_event(apply, kind, SLOT_NONE, subject(apply, name), since_ms);
 }
 
 static bool conflict(const struct apply *apply, const char *sentence)
@@ -77,10 +77,10 @@ static void set_draining(const struct apply *apply, struct node *node, bool on)
 {
     if (node->draining != on && !node->removing) {
         node->draining = on;
-        apply_drained(apply, node);
+        apply_record_drain_time_and_user(apply, node);
         apply_history(apply, on ? HISTORY_DRAIN : HISTORY_UNDRAIN, REASON_DRAIN, SLOT_NONE,
                       (int)(node - apply->table->nodes), node->name);
-        apply_changed(apply);
+        apply_mark_table_changed(apply);
     }
 }
 
@@ -122,7 +122,7 @@ static void end_if_last(const struct apply *apply)
 /* Adds an event to the history, with the time that the step has spent in its current state. */
 static void record_stage_end(const struct apply *apply, enum history_kind kind, const struct maintenance_step *step)
 {
-    apply_history_took(apply, kind, step->node, step->name, step->at_ms[step->state]);
+    apply_add_timed_history_event(apply, kind, step->node, step->name, step->at_ms[step->state]);
 }
 
 /* The one place where the state of a step changes. */

@@ -33,7 +33,7 @@ static void follow_pin(const struct apply *apply, struct vip *vip, const struct 
     }
     if (pinned != vip->settings.pinned) {
         vip->settings.pinned = pinned;
-        apply_changed(apply);
+        apply_mark_table_changed(apply);
     }
 }
 
@@ -63,7 +63,7 @@ uint32_t apply_moves(const struct apply *apply, const struct move *moves, uint32
         if (vip->owner != move->to) {
             apply_history(apply, HISTORY_MOVE, move->reason, vip->owner, move->to, vip->name);
             vip->home = vip_home_after(vip, move, apply->table->format >= 2 && maintenance_has(&apply->table->maintenance, vip->owner));
-            apply_new_owner(apply, vip, move->to, move->reason);
+            apply_set_vip_owner(apply, vip, move->to, move->reason);
         }
         done++;
     }
@@ -89,5 +89,5 @@ void apply_rebalance(const struct apply *apply)
     if (table->rebalance != 0) {
         apply_history(apply, HISTORY_REBALANCE, REASON_REBALANCE, SLOT_NONE, SLOT_NONE, "");
     }
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }

@@ -96,8 +96,8 @@ void apply_found(const struct apply *apply)
     table->voters_told = table->voters;
     table->voting = (struct voting){.count = voters_wanted(table->voters), .replace_ms = VOTER_REPLACE_MS};
     table->next_slot = (int8_t)(command->found.n_nodes % NODES_MAX);
-    apply_note(apply, HISTORY_FOUND, table->cluster);
-    apply_changed(apply);
+    apply_add_simple_history_event(apply, HISTORY_FOUND, table->cluster);
+    apply_mark_table_changed(apply);
 }
 
 /* ------------------------------------------------------------------ fence, clear, admit */
@@ -110,7 +110,7 @@ static void set_status(const struct apply *apply, int slot, enum node_status sta
     node->since = apply->index;
     node->since_ms = apply->command->at_ms;
     apply_role(apply->table, slot);
-    apply_node_changed(apply, kind, REASON_NEW, slot);
+    apply_record_node_change(apply, kind, REASON_NEW, slot);
 }
 
 static void stale_node(const struct apply *apply, int slot)
@@ -187,7 +187,7 @@ static void report_tracked(const struct apply *apply, int slot)
     memset(node->tracked, 0, sizeof node->tracked);
     memcpy(node->tracked, command->report.tracked, n * sizeof node->tracked[0]);
     node->n_tracked = (uint8_t)n;
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
 /* What failed there may work now. That the node is answered for the first time, or no more, is no reason to think so. */
@@ -235,7 +235,7 @@ static void report_neighbors(const struct apply *apply, int slot)
     memset(node->neighbors, 0, sizeof node->neighbors);
     memcpy(node->neighbors, command->report.neighbors, command->report.n_neighbors * sizeof node->neighbors[0]);
     node->n_neighbors = command->report.n_neighbors;
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
 static bool loses_routers(const struct node *node, const struct link *now, unsigned n)
@@ -271,7 +271,7 @@ static void report_links(const struct apply *apply, int slot)
     if (is_reason) {
         apply_forget_refusals(apply, slot);
     }
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
 static void report_faults(const struct apply *apply, int slot)
@@ -291,7 +291,7 @@ static void report_faults(const struct apply *apply, int slot)
         apply_history(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
     }
     node->faults = *reported;
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
 void apply_report(const struct apply *apply)
@@ -317,7 +317,7 @@ void apply_report(const struct apply *apply)
     }
     if (node->links_full != command->report.links_full) {
         node->links_full = command->report.links_full;
-        apply_changed(apply);
+        apply_mark_table_changed(apply);
     }
     node->kernel_errors = command->report.kernel_errors; /* They are only shown, so no plan becomes outdated. */
     report_links(apply, slot);
@@ -334,12 +334,12 @@ void apply_report(const struct apply *apply)
         node->identity = command->report.identity;
         node->witness = command->report.witness;
         memcpy(node->version, command->report.version, sizeof node->version);
-        apply_changed(apply);
+        apply_mark_table_changed(apply);
     }
     if (node->leaving && node->leaving_run != command->report.run) {
         node->leaving = false;
         node->leaving_run = 0;
-        apply_node_changed(apply, HISTORY_RETURN, REASON_NEW, slot);
+        apply_record_node_change(apply, HISTORY_RETURN, REASON_NEW, slot);
     }
 }
 
@@ -360,8 +360,8 @@ void apply_drain(const struct apply *apply)
     }
     if (node->draining != on) {
         node->draining = on;
-        apply_drained(apply, node);
-        apply_node_changed(apply, on ? HISTORY_DRAIN : HISTORY_UNDRAIN, REASON_DRAIN, slot);
+        apply_record_drain_time_and_user(apply, node);
+        apply_record_node_change(apply, on ? HISTORY_DRAIN : HISTORY_UNDRAIN, REASON_DRAIN, slot);
     }
 }
 
@@ -376,7 +376,7 @@ void apply_leave(const struct apply *apply)
     if (!node->leaving || node->leaving_run != apply->command->leave.run) {
         node->leaving = true;
         node->leaving_run = apply->command->leave.run;
-        apply_node_changed(apply, HISTORY_LEAVE, REASON_DRAIN, slot);
+        apply_record_node_change(apply, HISTORY_LEAVE, REASON_DRAIN, slot);
     }
 }
 
@@ -396,8 +396,8 @@ void apply_format(const struct apply *apply)
     }
     table->format = format;
     if (format >= 2) {
-        apply_take_over_requests(apply);
+        apply_migrate_requests_to_sessions(apply);
     }
-    apply_note(apply, HISTORY_FORMAT, PHRASE("%u", format));
-    apply_changed(apply);
+    apply_add_simple_history_event(apply, HISTORY_FORMAT, PHRASE("%u", format));
+    apply_mark_table_changed(apply);
 }

@@ -17,7 +17,7 @@ static bool is_report_stale(const struct table *table, const struct reached_item
     return !vip_is_there(vip) || vip->owner == SLOT_NONE || vip->moved != item->moved;
 }
 
-void apply_reached(const struct apply *apply)
+void apply_reachability_report(const struct apply *apply)
 {
     const struct command *command = apply->command;
     uint32_t n_applied = 0;
@@ -38,7 +38,7 @@ void apply_reached(const struct apply *apply)
         vip->silence = item->silence;
         if (vip->unreached != item->unreached) {
             vip->unreached = item->unreached;
-            apply_changed(apply);
+            apply_mark_table_changed(apply);
         }
         n_applied++;
     }
@@ -77,5 +77,5 @@ void apply_outage(const struct apply *apply)
     entry->took_ms = (uint32_t)MIN(took_ms, UINT32_MAX);
     entry->missed = n_vips;
     entry->no_majority = command->outage.no_majority;
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }

@@ -6,7 +6,7 @@
 #include "table/lookup.h"
 #include "table/upgrade.h"
 
-bool apply_receiver_may(const struct apply *apply, const struct receiver *receiver)
+bool apply_validate_receiver(const struct apply *apply, const struct receiver *receiver)
 {
     const char *err = receiver_wrong(receiver);
 
@@ -30,7 +30,7 @@ static void store_receiver(const struct apply *apply, int slot, const struct rec
     if (!is_new && streq(stored->name, wanted->name) && receiver_equal(stored, wanted)) {
         return;
     }
-    apply_note(apply, is_new ? HISTORY_NOTIFY_ADD : HISTORY_NOTIFY_SET, wanted->name);
+    apply_add_simple_history_event(apply, is_new ? HISTORY_NOTIFY_ADD : HISTORY_NOTIFY_SET, wanted->name);
     receiver.created = is_new ? apply->index : stored->created;
     receiver.changed = apply->index;
     receiver.told = is_new ? apply->table->n_history : stored->told;
@@ -44,14 +44,14 @@ static void store_receiver(const struct apply *apply, int slot, const struct rec
     receiver.lost_ms = stored->lost_ms;
     memcpy(receiver.why, stored->why, sizeof receiver.why);
     *stored = receiver;
-    apply_revised(apply);
+    apply_mark_new_revision(apply);
 }
 
 static void delete_receiver(const struct apply *apply, int slot)
 {
-    apply_note(apply, HISTORY_NOTIFY_DELETE, apply->table->receivers[slot].name);
+    apply_add_simple_history_event(apply, HISTORY_NOTIFY_DELETE, apply->table->receivers[slot].name);
     memset(&apply->table->receivers[slot], 0, sizeof apply->table->receivers[slot]);
-    apply_revised(apply);
+    apply_mark_new_revision(apply);
 }
 
 /* Returns the slot of the receiver that the command names, or SLOT_NONE. Sets the outcome to OUTCOME_STALE
@@ -75,7 +75,7 @@ void apply_notify_set(const struct apply *apply)
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
     }
-    if (!apply_receiver_may(apply, wanted)) {
+    if (!apply_validate_receiver(apply, wanted)) {
         return;
     }
     int slot_with_name = table_receiver_by_name(apply->table, wanted->name);
@@ -116,8 +116,8 @@ void apply_notify_test(const struct apply *apply)
         refuse(apply, OUTCOME_NOT_FOUND, "there is no notification %s", apply->command->notify.name);
         return;
     }
-    apply_note(apply, HISTORY_NOTIFY_TEST, apply->table->receivers[slot].name);
-    apply_changed(apply);
+    apply_add_simple_history_event(apply, HISTORY_NOTIFY_TEST, apply->table->receivers[slot].name);
+    apply_mark_table_changed(apply);
 }
 
 static void begin_delivery(const struct apply *apply, struct receiver *receiver,
@@ -183,7 +183,7 @@ static void update_delivery_state(const struct apply *apply, struct receiver *re
             receiver->lost++;
             receiver->lost_ms = apply->command->at_ms;
             memcpy(receiver->why, item->why, sizeof receiver->why);
-            apply_note(apply, HISTORY_NOTIFY_LOST, receiver->name);
+            apply_add_simple_history_event(apply, HISTORY_NOTIFY_LOST, receiver->name);
         }
         break;
     }
@@ -191,7 +191,7 @@ static void update_delivery_state(const struct apply *apply, struct receiver *re
 
 /* Records the leader's progress in delivering notifications. An item that does not match its receiver's
  * state was based on an older table, and is ignored. */
-void apply_delivery(const struct apply *apply)
+void apply_delivery_progress(const struct apply *apply)
 {
     FOR_FIRST(item, apply->command->delivery.items, apply->command->delivery.n_items) {
         int slot = table_receiver_by_name(apply->table, item->name);
@@ -204,7 +204,7 @@ void apply_delivery(const struct apply *apply)
 
 /* Validates the receivers that a cluster document adds, changes or deletes. Returns false after setting
  * the outcome. */
-bool apply_receivers_may(const struct apply *apply)
+bool apply_validate_document_receivers(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
     int n_after = 0;
@@ -229,7 +229,7 @@ bool apply_receivers_may(const struct apply *apply)
             n_after--;
             continue;
         }
-        if (!apply_receiver_may(apply, &item->spec)) {
+        if (!apply_validate_receiver(apply, &item->spec)) {
             return false;
         }
         if (slot == SLOT_NONE) {
@@ -244,7 +244,7 @@ bool apply_receivers_may(const struct apply *apply)
 
 /* Stores the validated receivers of a cluster document. Deletions come first, to free slots for new
  * receivers. */
-void apply_receivers_put(const struct apply *apply)
+void apply_store_document_receivers(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
 

@@ -5,12 +5,12 @@
 
 #include "table/history.h"
 
-void apply_changed(const struct apply *apply)
+void apply_mark_table_changed(const struct apply *apply)
 {
     apply->table->changed = apply->index;
 }
 
-void apply_revised(const struct apply *apply)
+void apply_mark_new_revision(const struct apply *apply)
 {
     apply->table->changed = apply->index;
     apply->table->revision = apply->index;
@@ -35,13 +35,13 @@ static bool try_pack_event(const struct apply *apply, enum history_kind kind, en
                             .set = set,
                             .enabled = enabled};
 
-    return history_join(apply->table, &event, subject);
+    return history_try_pack_event(apply->table, &event, subject);
 }
 
 void apply_history(const struct apply *apply, enum history_kind kind, enum reason reason, int from, int to,
                    const char *subject)
 {
-    /* For HISTORY_VIP_SET, apply_history_set() has already tried to pack the event. */
+    /* For HISTORY_VIP_SET, apply_record_vip_attribute_change() has already tried to pack the event. */
     if (kind != HISTORY_VIP_SET) {
         if (try_pack_event(apply, kind, reason, from, to, subject, 0, false)) {
             return;
@@ -69,19 +69,19 @@ void apply_history(const struct apply *apply, enum history_kind kind, enum reaso
     TEXT_COPY(entry->who, apply->command->who);
 }
 
-void apply_note(const struct apply *apply, enum history_kind kind, const char *subject)
+void apply_add_simple_history_event(const struct apply *apply, enum history_kind kind, const char *subject)
 {
     apply_history(apply, kind, REASON_NEW, SLOT_NONE, SLOT_NONE, subject);
 }
 
-void apply_node_changed(const struct apply *apply, enum history_kind kind, enum reason reason, int slot)
+void apply_record_node_change(const struct apply *apply, enum history_kind kind, enum reason reason, int slot)
 {
     apply_history(apply, kind, reason, SLOT_NONE, slot, apply->table->nodes[slot].name);
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
-void apply_history_set(const struct apply *apply, enum reason reason, const struct vip *vip,
-                       const char *old_name, uint32_t set)
+void apply_record_vip_attribute_change(const struct apply *apply, enum reason reason, const struct vip *vip,
+                                       const char *old_name, uint32_t set)
 {
     bool renamed = !streq(old_name, vip->name);
     bool enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
@@ -102,15 +102,15 @@ void apply_history_set(const struct apply *apply, enum reason reason, const stru
     }
 }
 
-void apply_history_of(const struct apply *apply, const char *text)
+void apply_set_history_detail(const struct apply *apply, const char *text)
 {
     uint64_t position = get_newest_history_position(apply->table);
 
     TEXT_COPY(apply->table->history_was[position], text);
 }
 
-void apply_history_took(const struct apply *apply, enum history_kind kind, int node, const char *subject,
-                        int64_t since_ms)
+void apply_add_timed_history_event(const struct apply *apply, enum history_kind kind, int node,
+                                   const char *subject, int64_t since_ms)
 {
     int64_t took_ms = 0;
 
@@ -124,7 +124,7 @@ void apply_history_took(const struct apply *apply, enum history_kind kind, int n
     entry->took_ms = (uint32_t)MIN(took_ms, UINT32_MAX);
 }
 
-void apply_new_owner(const struct apply *apply, struct vip *vip, int to, enum reason reason)
+void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enum reason reason)
 {
     int8_t from = vip->owner;
 
@@ -141,10 +141,10 @@ void apply_new_owner(const struct apply *apply, struct vip *vip, int to, enum re
     vip->fresh = from == SLOT_NONE && to != SLOT_NONE;
     memset(&vip->conflict, 0, sizeof vip->conflict);
     vip->silence = 0;
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
-void apply_drained(const struct apply *apply, struct node *node)
+void apply_record_drain_time_and_user(const struct apply *apply, struct node *node)
 {
     bool should_record = node->draining && apply->table->format >= 3;
 

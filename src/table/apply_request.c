@@ -32,7 +32,7 @@ static void store_result_in_session(const struct apply *apply)
                       apply->index, response, size);
 }
 
-void apply_remember(const struct apply *apply)
+void apply_store_request_result(const struct apply *apply)
 {
     struct table *table = apply->table;
     const struct command *command = apply->command;
@@ -52,7 +52,7 @@ void apply_remember(const struct apply *apply)
     entry->index = apply->outcome->index;
 }
 
-void apply_take_over_requests(const struct apply *apply)
+void apply_migrate_requests_to_sessions(const struct apply *apply)
 {
     struct table *table = apply->table;
     uint64_t oldest = table->n_dedup < DEDUP_MAX ? 0 : table->n_dedup - DEDUP_MAX;
@@ -96,7 +96,7 @@ bool table_done_before(const struct table *table, uint64_t request, struct outco
     switch (sessions_find(&table->sessions, request, &session)) {
     case SESSION_NEW:
         return false;
-    case SESSION_LATER:
+    case SESSION_SUPERSEDED:
         detail_say(ret, OUTCOME_FAILED, "a later request of the same client was decided before");
         ret->index = 0;
         return true;

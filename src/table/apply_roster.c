@@ -79,7 +79,7 @@ void apply_voters(const struct apply *apply)
     if (leader != SLOT_NONE && leads_anew(table, leader)) {
         apply_history(apply, HISTORY_LEADER, REASON_NEW, SLOT_NONE, leader, table->nodes[leader].name);
         if (news == 0) {
-            apply_changed(apply);
+            apply_mark_table_changed(apply);
             return;
         }
     }
@@ -93,7 +93,7 @@ void apply_voters(const struct apply *apply)
                       table->nodes[slot].name);
     }
     table->voters_told = table->voters;
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
 void apply_voting(const struct apply *apply)
@@ -103,8 +103,8 @@ void apply_voting(const struct apply *apply)
 
     if (check_voting(apply, voting) && (now->count != voting->count || now->replace_ms != voting->replace_ms)) {
         *now = *voting;
-        apply_note(apply, HISTORY_SETTINGS, "settings");
-        apply_revised(apply);
+        apply_add_simple_history_event(apply, HISTORY_SETTINGS, "settings");
+        apply_mark_new_revision(apply);
     }
 }
 
@@ -178,7 +178,7 @@ void apply_node_add(const struct apply *apply)
     node->since_ms = apply->command->at_ms;
     table->next_slot = (int8_t)((slot + 1) % NODES_MAX);
     apply_role(table, slot);
-    apply_node_changed(apply, HISTORY_NODE_ADD, REASON_NEW, slot);
+    apply_record_node_change(apply, HISTORY_NODE_ADD, REASON_NEW, slot);
 }
 
 static bool may_be_called(const struct apply *apply, int slot, const char *name)
@@ -230,7 +230,7 @@ void apply_node_set(const struct apply *apply)
         node->wish = command->node_set.wish;
         apply_role(apply->table, slot);
     }
-    apply_node_changed(apply, HISTORY_NODE_SET, REASON_NEW, slot);
+    apply_record_node_change(apply, HISTORY_NODE_SET, REASON_NEW, slot);
 }
 
 /* ------------------------------------------------------------------ a node goes */
@@ -271,9 +271,9 @@ void apply_node_remove(const struct apply *apply)
     struct node *node = &apply->table->nodes[slot];
     if (!node->removing) {
         node->removing = node->draining = true;
-        apply_drained(apply, node);
+        apply_record_drain_time_and_user(apply, node);
         apply_role(apply->table, slot);
-        apply_node_changed(apply, HISTORY_NODE_REMOVE, REASON_DRAIN, slot);
+        apply_record_node_change(apply, HISTORY_NODE_REMOVE, REASON_DRAIN, slot);
     }
 }
 
@@ -304,7 +304,7 @@ void apply_forget_node(const struct apply *apply, int node)
         }
         if (vip->owner == node) {
             apply_history(apply, HISTORY_MOVE, REASON_DRAIN, node, SLOT_NONE, vip->name);
-            apply_new_owner(apply, vip, SLOT_NONE, REASON_DRAIN);
+            apply_set_vip_owner(apply, vip, SLOT_NONE, REASON_DRAIN);
         }
         if (vip->prev == node) {
             vip->prev = SLOT_NONE; /* The node is cleared, so the new owner need not wait for it. */
@@ -353,7 +353,7 @@ void apply_node_delete(const struct apply *apply)
     node_clear(node);
     memcpy(node->name, name, sizeof name);
     table->voters_told &= ~(1ull << slot);
-    apply_revised(apply); /* preferences and sets of nodes are part of a document */
+    apply_mark_new_revision(apply); /* preferences and sets of nodes are part of a document */
 }
 
 const char *table_name_at(const struct table *table, int slot, uint64_t index)

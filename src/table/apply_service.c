@@ -29,7 +29,7 @@ static bool look_up_service_vips(const struct apply *apply, const struct service
     return true;
 }
 
-bool apply_service_may(const struct apply *apply, const struct service *service)
+bool apply_validate_service(const struct apply *apply, const struct service *service)
 {
     struct service_vip vips[SERVICE_VIPS_MAX];
 
@@ -49,7 +49,7 @@ static bool validate_no_service_chain(const struct apply *apply, const struct se
 {
     for (int i = 0; i < to->n_vips; i++) {
         const struct vip *vip = &apply->table->vips[to->vips[i]];
-        const struct backend *backend = service_leads_to(from, to, &vip->address.addr);
+        const struct backend *backend = service_find_chained_backend(from, to, &vip->address.addr);
         char text[ENDPOINT_TEXT_MAX];
 
         if (backend != NULL) {
@@ -98,7 +98,7 @@ static bool reject_too_many_services(const struct apply *apply, const char *name
 static void record_service_change(const struct apply *apply, enum history_kind kind, const char *name)
 {
     apply->table->services_index = apply->index;
-    apply_note(apply, kind, name);
+    apply_add_simple_history_event(apply, kind, name);
 }
 
 /* Returns the backend with this endpoint among the first `n` backends of a service, or NULL. */
@@ -194,7 +194,7 @@ static void record_changed_keys(const struct apply *apply, const struct service 
         keys[n++] = "name";
     }
     for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        if (service_same(old, updated, i)) {
+        if (service_attribute_is_equal(old, updated, i)) {
             continue;
         }
         /* The attributes that select the kind of health check change together, and are listed once. */
@@ -210,7 +210,7 @@ static void record_changed_keys(const struct apply *apply, const struct service 
         }
         used += (size_t)snprintf(text + used, sizeof text - used, "%s%s", i > 0 ? "," : "", keys[i]);
     }
-    apply_history_of(apply, text);
+    apply_set_history_detail(apply, text);
 }
 
 /* Creates a service in a free slot, or reconfigures the service in `slot`. Does nothing if the
@@ -272,7 +272,7 @@ void apply_service_set(const struct apply *apply)
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
     }
-    if (!apply_service_may(apply, wanted)) {
+    if (!apply_validate_service(apply, wanted)) {
         return;
     }
     int slot_with_name = table_service_by_name(apply->table, wanted->name);
@@ -299,7 +299,7 @@ void apply_service_set(const struct apply *apply)
     }
     store_service(apply, slot, wanted);
     if (apply->table->services_index == apply->index) {
-        apply_revised(apply);
+        apply_mark_new_revision(apply);
     }
 }
 
@@ -315,7 +315,7 @@ void apply_service_delete(const struct apply *apply)
         return;
     }
     delete_service(apply, slot);
-    apply_revised(apply);
+    apply_mark_new_revision(apply);
 }
 
 /* Returns the last configured backend of a service that has this endpoint, or NULL. */
@@ -351,11 +351,11 @@ void apply_service_drain(const struct apply *apply)
     backend->draining = apply->command->service_drain.on;
     service->changed = apply->index;
     record_service_change(apply, backend->draining ? HISTORY_SERVICE_DRAIN : HISTORY_SERVICE_UNDRAIN, name);
-    apply_history_of(apply, SERVICE_ENDPOINT_TEXT(&backend->at));
-    apply_changed(apply);
+    apply_set_history_detail(apply, SERVICE_ENDPOINT_TEXT(&backend->at));
+    apply_mark_table_changed(apply);
 }
 
-bool apply_vip_unserved(const struct apply *apply, int vip)
+bool apply_validate_vip_has_no_service(const struct apply *apply, int vip)
 {
     const struct service *service = table_service_of_vip(apply->table, vip);
 
@@ -418,7 +418,7 @@ static bool validate_document_service(const struct apply *apply, uint32_t i)
     if (wanted->services[i].gone) {
         return true;
     }
-    if (!apply_service_may(apply, service)) {
+    if (!apply_validate_service(apply, service)) {
         return false;
     }
     if (!validate_vips_not_deleted(apply, service)) {
@@ -439,7 +439,7 @@ static bool validate_document_service(const struct apply *apply, uint32_t i)
 
 /* Validates the services that a cluster document adds, changes or deletes. The document's new VIPs must
  * already be in the table. Returns false after setting the outcome. */
-bool apply_services_may(const struct apply *apply)
+bool apply_validate_document_services(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
     int n = 0;
@@ -471,7 +471,7 @@ bool apply_services_may(const struct apply *apply)
 
 /* Stores the validated services of a cluster document. Deletions come first, to free slots for new
  * services. */
-void apply_services_put(const struct apply *apply)
+void apply_store_document_services(const struct apply *apply)
 {
     const struct apply_command *wanted = &apply->command->apply;
 

@@ -28,7 +28,7 @@ static void start_timing_change(const struct apply *apply, const struct timing *
 
 /* Stores validated settings, and starts a timing change if they contain a new timing. Returns whether any
  * setting other than that timing has changed. */
-bool apply_settings_put(const struct apply *apply, const struct settings *settings)
+bool apply_store_settings(const struct apply *apply, const struct settings *settings)
 {
     struct table *table = apply->table;
     struct settings next = *settings;
@@ -55,16 +55,16 @@ void apply_settings(const struct apply *apply)
     if (!check_settings(apply, settings)) {
         return;
     }
-    if (apply_settings_put(apply, settings)) {
-        apply_note(apply, HISTORY_SETTINGS, "settings");
-        apply_revised(apply);
+    if (apply_store_settings(apply, settings)) {
+        apply_add_simple_history_event(apply, HISTORY_SETTINGS, "settings");
+        apply_mark_new_revision(apply);
     } else if (apply->table->timing_change.index == apply->index) {
-        apply_revised(apply);
+        apply_mark_new_revision(apply);
     }
 }
 
 /* Applies the timing that the leader has chosen under `timing: auto`. */
-void apply_tune(const struct apply *apply)
+void apply_auto_timing_change(const struct apply *apply)
 {
     struct table *table = apply->table;
     const struct timing_range *range = &table->settings.range;
@@ -83,12 +83,12 @@ void apply_tune(const struct apply *apply)
     table->tuned = apply->command->tune.tuned;
     table->settings.timing = *timing;
     start_timing_change(apply, timing, is_slowed_by_delay ? table->tuned.delay.node : SLOT_NONE);
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
 /* Allows a longer lease promise for a daemon that is about to restart. This is handled like a timing
  * change, because a voter that restarts must know that it may have made such a promise. */
-void apply_restart(const struct apply *apply)
+void apply_restart_announcement(const struct apply *apply)
 {
     struct timing_change *change = &apply->table->timing_change;
     struct timing lenient = timing_in_transit(apply->table);
@@ -103,11 +103,11 @@ void apply_restart(const struct apply *apply)
     change->lenient = lenient;
     change->index = apply->index;
     change->open = true;
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }
 
 /* Ends a timing change, once every node uses the new timing. */
-void apply_timing_done(const struct apply *apply)
+void apply_end_of_timing_change(const struct apply *apply)
 {
     struct timing_change *change = &apply->table->timing_change;
 
@@ -118,5 +118,5 @@ void apply_timing_done(const struct apply *apply)
     change->open = false;
     change->is_for_restart = false;
     change->lenient = (struct timing){0};
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }

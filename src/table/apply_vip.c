@@ -184,7 +184,7 @@ void apply_vip_add(const struct apply *apply)
     FOR_FIRST(vip, command->vip_add.vips, n) {
         int slot = table_vip_by_addr(apply->table, &vip->address.addr);
 
-        apply_note(apply, HISTORY_VIP_ADD, apply->table->vips[slot].name);
+        apply_add_simple_history_event(apply, HISTORY_VIP_ADD, apply->table->vips[slot].name);
     }
     for (uint32_t i = 0; i < n && i < n_owners; i++) {
         struct move move = {.to = (int8_t)(command->vip_add.owners[i] - 1), .moved = apply->index, .reason = REASON_NEW};
@@ -193,7 +193,7 @@ void apply_vip_add(const struct apply *apply)
         (void)apply_moves(apply, &move, 1);
     }
     if (n > 0) {
-        apply_revised(apply);
+        apply_mark_new_revision(apply);
     }
 }
 
@@ -226,7 +226,7 @@ static void pin_group(const struct apply *apply, int slot, int node)
         }
         vip->settings.pinned = SLOT_NONE;
         if (pinned != SLOT_NONE || failed != vip_fails_at(vip)) {
-            apply_changed(apply);
+            apply_mark_table_changed(apply);
         }
     }
 }
@@ -272,16 +272,16 @@ void apply_vip_set(const struct apply *apply)
     if ((command->vip_set.set & VIP_SET_GROUP) != 0) {
         apply_groups_forget(apply);
     }
-    apply_history_set(apply, REASON_MANUAL, &vip, was, told);
+    apply_record_vip_attribute_change(apply, REASON_MANUAL, &vip, was, told);
     if ((told & VIP_SET_PINNED) != 0 && table->format >= 3) { /* from where to where; earlier formats do not tell it */
         struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
         entry->from = pinned;
         entry->to = vip.settings.pinned;
     }
     if ((command->vip_set.set & ~(uint32_t)VIP_SET_PINNED) != 0) {
-        apply_revised(apply);
+        apply_mark_new_revision(apply);
     } else {
-        apply_changed(apply); /* where a VIP is pinned is no configuration */
+        apply_mark_table_changed(apply); /* where a VIP is pinned is no configuration */
     }
 }
 
@@ -356,7 +356,7 @@ void apply_vip_remove(const struct apply *apply, int slot)
 
     apply_vip_take_hooks(apply, slot);
     lookup_remove_name(apply->table, slot);
-    apply_new_owner(apply, vip, SLOT_NONE, REASON_DELETED);
+    apply_set_vip_owner(apply, vip, SLOT_NONE, REASON_DELETED);
     if (from == SLOT_NONE) {
         vip->prev = prev;
     }
@@ -376,7 +376,7 @@ void apply_vip_delete(const struct apply *apply)
     uint32_t done = 0;
 
     FOR_FIRST(vip, command->vip_del.vips, command->vip_del.n_vips) {
-        if (!apply_vip_unserved(apply, vip->vip)) {
+        if (!apply_validate_vip_has_no_service(apply, vip->vip)) {
             return;
         }
     }
@@ -394,7 +394,7 @@ void apply_vip_delete(const struct apply *apply)
     if (done == 0) {
         refuse(apply, OUTCOME_STALE, "the VIP was moved or deleted meanwhile");
     } else {
-        apply_revised(apply);
+        apply_mark_new_revision(apply);
     }
 }
 
@@ -437,5 +437,5 @@ void apply_vip_purge(const struct apply *apply)
         }
     }
     apply_groups_forget(apply);
-    apply_changed(apply);
+    apply_mark_table_changed(apply);
 }

@@ -16,7 +16,8 @@
 
 #include "table/command.h"
 
-/* The type of an attribute's value. attribute_is_setting() and attribute_is_text() depend on the order. */
+/* The type of an attribute's value. attribute_is_vip_setting() and attribute_is_text() depend on the order.
+ */
 enum attribute_type
 {
     /* The fields of the following types are in struct vip_settings, if the attribute belongs to a VIP. */
@@ -136,7 +137,7 @@ extern const struct attribute NODE_CAPACITY;
 #define ATTRIBUTE_EXPECTED_SIZE 96
 
 /* Returns whether a VIP's attribute is stored in struct vip_settings or struct vip_texts. */
-static inline bool attribute_is_setting(const struct attribute *attribute)
+static inline bool attribute_is_vip_setting(const struct attribute *attribute)
 {
     return attribute->type < ATTRIBUTE_ADDRESS;
 }
@@ -144,14 +145,14 @@ static inline bool attribute_is_setting(const struct attribute *attribute)
 /* Returns whether a VIP's attribute is stored in struct vip_texts. */
 static inline bool attribute_is_text(const struct attribute *attribute)
 {
-    return attribute->type >= ATTRIBUTE_LINKS && attribute_is_setting(attribute);
+    return attribute->type >= ATTRIBUTE_LINKS && attribute_is_vip_setting(attribute);
 }
 
 /* Returns the offset within struct vip_spec of the nested struct that contains the attribute's field.
  * Returns 0 for a direct member of struct vip_spec, and for the attributes of other objects. */
 static inline size_t attribute_base(const struct attribute *attribute)
 {
-    if (attribute->bit == 0 || !attribute_is_setting(attribute)) {
+    if (attribute->bit == 0 || !attribute_is_vip_setting(attribute)) {
         return 0;
     }
     if (attribute_is_text(attribute)) {

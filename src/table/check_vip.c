@@ -131,7 +131,7 @@ static bool check_track(const struct apply *apply, const char *track)
 {
     char names[TRACKED_MAX][DEV_SIZE];
 
-    if (!track_is_list(track)) {
+    if (!track_is_valid_interface_list(track)) {
         return refuse(apply, OUTCOME_INVALID, "%s is no list of interfaces", track);
     }
     if (track[0] != '\0' && track_names(apply->table, names) >= TRACKED_MAX) {
@@ -246,7 +246,7 @@ bool check_vip_vmac(const struct apply *apply, const struct vip *vip, int slot, 
     if (after.vmac != 0 && vmac_number(&vip->address.addr, after.vmac) == 0) {
         return refuse(apply, OUTCOME_INVALID, "the address ends in 0, which is no number of a virtual router: --vmac 1 to 255 says one");
     }
-    int other = vmac_taken(apply->table, slot, &vip->address.addr, &after);
+    int other = vmac_find_conflicting_vip(apply->table, slot, &vip->address.addr, &after);
     if (other != SLOT_NONE) {
         return refuse(apply, OUTCOME_CONFLICT, "%s is the virtual MAC address of VIP %s",
                       vmac_format(&vip->address.addr, after.vmac, text), apply->table->vips[other].name);

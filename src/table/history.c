@@ -8,9 +8,10 @@
 
 /* NODE_BIAS is added to a node's slot, or to SLOT_NONE, so that the stored byte is never zero. */
 #define NODE_BIAS 2
-#define NODE_BYTES 2                           /* the size of the two node slots of a packed event */
-#define PACKED_OVERHEAD_BYTES (NODE_BYTES + 1) /* the size of a packed event without its name's characters   \
-                                                */
+#define NODE_BYTES 2 /* the size of the two node slots of a packed event */
+#define PACKED_OVERHEAD_BYTES                                                                                \
+    (NODE_BYTES + 1) /* the size of a packed event without its name's characters                             \
+                      */
 #define PACKED_MIN_BYTES (PACKED_OVERHEAD_BYTES + 1)
 
 static uint8_t read_names_byte(const struct table *table, uint64_t offset)
@@ -190,7 +191,7 @@ static void append_names_byte(struct table *table, int byte)
     table->n_history_names++;
 }
 
-bool history_join(struct table *table, const struct history *event, const char *subject)
+bool history_try_pack_event(struct table *table, const struct history *event, const char *subject)
 {
     size_t len = strlen(subject);
     struct history *last = &table->history[(table->n_history - 1) % HISTORY_MAX];

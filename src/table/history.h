@@ -73,7 +73,7 @@ bool history_may_name(const struct table *table, uint64_t entry, const char *nam
 
 /* Packs an event into the newest entry, if the same command has already added at least HISTORY_EACH similar
  * events. Returns false if the event needs an entry of its own. */
-bool history_join(struct table *table, const struct history *event, const char *subject);
+bool history_try_pack_event(struct table *table, const struct history *event, const char *subject);
 
 /* Validates the packed events of a history that was decoded from a snapshot, and sets the `number` of each
  * entry. Returns whether the history is valid. */

@@ -280,7 +280,7 @@ uint64_t table_checks_of(const struct table *table, const struct vip *vip)
 
 uint64_t table_passing(const struct table *table, const struct vip *vip, uint64_t nodes)
 {
-    nodes = track_passing(table, vip, nodes);
+    nodes = track_filter_nodes_with_interfaces_up(table, vip, nodes);
     uint64_t owner = vip->owner == SLOT_NONE ? 0 : nodes & 1ull << vip->owner;
 
     FOR_BITS(slot, table_checks_of(table, vip) & table->required) {

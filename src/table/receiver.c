@@ -166,7 +166,7 @@ static const char *validate_receiver_target(const struct receiver *receiver)
             return "has a webhook that is no URL of http or https";
         }
         if (receiver_is_hidden(receiver)) {
-            return "has a webhook whose secret part is hidden (" RECEIVER_HIDDEN
+            return "has a webhook whose secret part is hidden (" RECEIVER_REDACTED_PATH
                    "): its URL has to be given in full";
         }
         break;
@@ -240,7 +240,7 @@ static bool append_to_list(char *list, size_t size, const char *text)
 }
 
 /* Sets the receiver's delivery method, and clears a target that belongs to another method. */
-static void select_delivery_method(struct receiver *receiver, enum receiver_way way)
+static void select_delivery_method(struct receiver *receiver, enum receiver_method way)
 {
     if (receiver->way != way) {
         receiver->way = way;
@@ -374,7 +374,7 @@ bool receiver_is_hidden(const struct receiver *receiver)
         return false;
     }
     const char *path = host + strcspn(host, "/?#");
-    return streq(path, "/" RECEIVER_HIDDEN);
+    return streq(path, "/" RECEIVER_REDACTED_PATH);
 }
 
 bool receiver_equal(const struct receiver *a, const struct receiver *b)

@@ -26,7 +26,7 @@ static void disable_orphans(const struct apply *apply, int self)
         if (vip->used && vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, self)) {
             vip->settings.nodes = 1ull << self;
             vip->settings.enabled = false;
-            apply_history_set(apply, REASON_DISABLED, vip, vip->name, VIP_SET_NODES | VIP_SET_ENABLED);
+            apply_record_vip_attribute_change(apply, REASON_DISABLED, vip, vip->name, VIP_SET_NODES | VIP_SET_ENABLED);
         }
     }
 }
@@ -63,7 +63,7 @@ void table_recover(struct table *table, uint64_t index, uint64_t self, uint64_t 
     node->fence = node->since = index;
     node->since_ms = at_ms;
     apply_role(table, slot);
-    apply_revised(&apply);
+    apply_mark_new_revision(&apply);
 }
 
 bool table_was(const struct table *table, uint64_t cluster_id)

@@ -304,8 +304,8 @@ static bool forwards_to_service_port(const struct service *a, const struct backe
     return find_common_port(a, b) != 0;
 }
 
-const struct backend *service_leads_to(const struct service *a, const struct service *b,
-                                       const struct addr *vip)
+const struct backend *service_find_chained_backend(const struct service *a, const struct service *b,
+                                                   const struct addr *vip)
 {
     if (a->protocol != b->protocol) {
         return NULL;

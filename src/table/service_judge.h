@@ -23,8 +23,8 @@ uint16_t service_clash(const struct service *a, const struct service *b, int *re
 
 /* Returns a backend of service `a` that is really a port of service `b` on the address `vip`, or NULL if
  * there is none. Such a backend would chain the services, and packets would loop if `b` led back to `a`. */
-const struct backend *service_leads_to(const struct service *a, const struct service *b,
-                                       const struct addr *vip);
+const struct backend *service_find_chained_backend(const struct service *a, const struct service *b,
+                                                   const struct addr *vip);
 
 /* Sets `outcome` to a conflict, with a message such as "port 443/tcp of VIP web is used by service shop". */
 void service_say_clash(struct outcome *outcome, const struct service *other, uint16_t port, const char *vip);

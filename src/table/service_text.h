@@ -90,7 +90,7 @@ bool service_hides_port(const struct service *service, const struct backend *bac
 void service_write(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE]);
 
 /* Returns whether one attribute has the same value in both services. */
-bool service_same(const struct service *a, const struct service *b, int attribute);
+bool service_attribute_is_equal(const struct service *a, const struct service *b, int attribute);
 
 /* Returns whether two services have the same attributes and VIPs. Their names are ignored. */
 bool service_equal(const struct service *a, const struct service *b);

@@ -160,7 +160,7 @@ static bool are_allowed_networks_equal(const struct service *a, const struct ser
     return true;
 }
 
-bool service_same(const struct service *a, const struct service *b, int attribute)
+bool service_attribute_is_equal(const struct service *a, const struct service *b, int attribute)
 {
     const struct attribute *row = &SERVICE_ATTRIBUTES[attribute];
 
@@ -196,7 +196,7 @@ bool service_same(const struct service *a, const struct service *b, int attribut
 bool service_equal(const struct service *a, const struct service *b)
 {
     for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        if (!service_same(a, b, i)) {
+        if (!service_attribute_is_equal(a, b, i)) {
             return false;
         }
     }

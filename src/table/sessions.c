@@ -116,7 +116,7 @@ enum session_state sessions_find(const struct sessions *sessions, uint64_t reque
     }
     if (distance > UINT16_MAX / 2) {
         *ret_session = session;
-        return SESSION_LATER;
+        return SESSION_SUPERSEDED;
     }
     return SESSION_NEW;
 }

@@ -50,7 +50,7 @@ void table_copy(struct table *to, const struct table *from)
     for (int slot = 0; slot < from->vips_end; slot++) {
         table_set_vip_hooks(to, slot, table_vip_hooks(from, slot));
     }
-    table_copy_texts(to, from);
+    table_copy_vip_strings(to, from);
     COPY(groups, history);
     COPY(n_dedup, kept);
     copy_maintenance(&to->maintenance, &from->maintenance);

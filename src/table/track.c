@@ -38,7 +38,7 @@ static bool is_interface_listed_before(const char *list, const char *end, const 
     return false;
 }
 
-bool track_is_list(const char *track)
+bool track_is_valid_interface_list(const char *track)
 {
     const char *cursor = track;
     const char *item_start = track;
@@ -168,7 +168,8 @@ bool track_is_nowhere(const struct table *table, const struct vip *vip, char ret
     return false;
 }
 
-uint64_t track_passing(const struct table *table, const struct vip *vip, uint64_t nodes)
+uint64_t track_filter_nodes_with_interfaces_up(const struct table *table, const struct vip *vip,
+                                               uint64_t nodes)
 {
     char name[DEV_SIZE];
 

@@ -11,7 +11,7 @@
 bool track_next(const char **cursor, char ret[DEV_SIZE]);
 
 /* Returns whether a string is a comma-separated list of interface names, without duplicates or spaces. */
-bool track_is_list(const char *track);
+bool track_is_valid_interface_list(const char *track);
 
 /* Returns whether two reports list the same tracked interfaces, in the same order and the same states. */
 bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct tracked_link *b, unsigned n_b);
@@ -32,6 +32,7 @@ bool track_is_nowhere(const struct table *table, const struct vip *vip, char ret
 
 /* Returns the subset of the bitmap `nodes` on which all of the VIP's tracked interfaces are up. An interface
  * that has not been reported yet counts as down, except on the VIP's current owner. */
-uint64_t track_passing(const struct table *table, const struct vip *vip, uint64_t nodes);
+uint64_t track_filter_nodes_with_interfaces_up(const struct table *table, const struct vip *vip,
+                                               uint64_t nodes);
 
 #endif

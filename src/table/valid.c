@@ -68,7 +68,7 @@ static bool validate_stored_vip(const struct apply *apply, int slot)
     if (!check_dev(apply, vip->settings.dev)) {
         return false;
     }
-    if (!track_is_list(texts.track)) {
+    if (!track_is_valid_interface_list(texts.track)) {
         return false;
     }
     if (!check_routes(apply, texts.route)) {
@@ -99,7 +99,7 @@ static bool validate_stored_vips(const struct apply *apply)
 static bool validate_stored_services(const struct apply *apply)
 {
     FOR_FIRST(service, apply->table->services, apply->table->services_end) {
-        if (service->name[0] != '\0' && !apply_service_may(apply, service)) {
+        if (service->name[0] != '\0' && !apply_validate_service(apply, service)) {
             return false;
         }
     }
@@ -109,7 +109,7 @@ static bool validate_stored_services(const struct apply *apply)
 static bool validate_stored_receivers(const struct apply *apply)
 {
     FOR_FIRST(receiver, apply->table->receivers, RECEIVERS_MAX) {
-        if (receiver->name[0] != '\0' && !apply_receiver_may(apply, receiver)) {
+        if (receiver->name[0] != '\0' && !apply_validate_receiver(apply, receiver)) {
             return false;
         }
     }

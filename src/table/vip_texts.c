@@ -165,7 +165,7 @@ bool table_set_vip_texts(struct table *table, int slot, const struct vip_texts *
     return true;
 }
 
-void table_copy_texts(struct table *to, const struct table *from)
+void table_copy_vip_strings(struct table *to, const struct table *from)
 {
     if (from->texts.end == 0 && to->texts.end == 0) {
         return; /* Both stores are empty, and memory that is never written takes no space. */

@@ -21,6 +21,6 @@ struct vip_texts table_vip_texts(const struct table *table, int slot);
 bool table_set_vip_texts(struct table *table, int slot, const struct vip_texts *texts, uint32_t set);
 
 /* Replaces the string attributes of all VIPs in `to` by those in `from`. */
-void table_copy_texts(struct table *to, const struct table *from);
+void table_copy_vip_strings(struct table *to, const struct table *from);
 
 #endif

@@ -104,8 +104,8 @@ bool vmac_clash(const struct addr *a, const struct vip_settings *settings_a, con
     return vmac_number(a, settings_a->vmac) == vmac_number(b, settings_b->vmac);
 }
 
-int vmac_taken(const struct table *table, int slot, const struct addr *addr,
-               const struct vip_settings *settings)
+int vmac_find_conflicting_vip(const struct table *table, int slot, const struct addr *addr,
+                              const struct vip_settings *settings)
 {
     if (settings->vmac == 0) {
         return SLOT_NONE;

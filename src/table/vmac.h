@@ -34,8 +34,8 @@ bool vmac_clash(const struct addr *a, const struct vip_settings *settings_a, con
 
 /* Returns the slot of a VIP, other than `slot`, whose virtual MAC address conflicts with the one that
  * `addr` and `settings` would give. Returns SLOT_NONE if there is no conflict. */
-int vmac_taken(const struct table *table, int slot, const struct addr *addr,
-               const struct vip_settings *settings);
+int vmac_find_conflicting_vip(const struct table *table, int slot, const struct addr *addr,
+                              const struct vip_settings *settings);
 
 /* Returns whether the VIP has a virtual MAC address that equals `mac`. */
 bool vmac_is(const struct vip *vip, const uint8_t mac[MAC_SIZE]);

@@ -119,7 +119,7 @@ static void test_table_copy_has_independent_strings(void **state)
     assert_string_equal(get_vip_string(copy, 3, VIP_SET_TRACK), "eth0");
     assert_true(table_set_vip_texts(table, 3, &(struct vip_texts){.route = ""}, UINT32_MAX));
     /* The copy overwrites older contents, as happens when a plan is computed again. */
-    table_copy_texts(copy, table);
+    table_copy_vip_strings(copy, table);
     assert_string_equal(get_vip_string(copy, 3, VIP_SET_TRACK), "");
     free(copy);
 }
