@@ -114,8 +114,7 @@ void apply_add_timed_history_event(const struct apply *apply, enum history_kind 
 {
     int64_t took_ms = 0;
 
-    /* The two times may come from the wall clocks of different leaders, so a negative duration counts as 0.
-     */
+    /* The two times may come from the clocks of different leaders. A negative duration counts as 0. */
     if (since_ms > 0 && apply->command->at_ms > since_ms) {
         took_ms = apply->command->at_ms - since_ms;
     }

@@ -366,8 +366,7 @@ bool apply_validate_vip_has_no_service(const struct apply *apply, int vip)
     return true;
 }
 
-/* Returns whether a service of the table stays as it is, because the document does not change or delete it.
- */
+/* Returns whether the table has this service and the document neither changes nor deletes it. */
 static bool is_service_unaffected(const struct apply_command *wanted, const struct service *service)
 {
     if (service->name[0] == '\0') {

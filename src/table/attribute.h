@@ -16,8 +16,8 @@
 
 #include "table/command.h"
 
-/* The type of an attribute's value. attribute_is_vip_setting() and attribute_is_text() depend on the order.
- */
+/* The type of an attribute's value. The order of the groups below matters, because
+ * attribute_is_vip_setting() and attribute_is_text() compare these values. */
 enum attribute_type
 {
     /* The fields of the following types are in struct vip_settings, if the attribute belongs to a VIP. */

@@ -9,9 +9,8 @@
 /* NODE_BIAS is added to a node's slot, or to SLOT_NONE, so that the stored byte is never zero. */
 #define NODE_BIAS 2
 #define NODE_BYTES 2 /* the size of the two node slots of a packed event */
-#define PACKED_OVERHEAD_BYTES                                                                                \
-    (NODE_BYTES + 1) /* the size of a packed event without its name's characters                             \
-                      */
+/* A packed event needs PACKED_OVERHEAD_BYTES in addition to the characters of its name. */
+#define PACKED_OVERHEAD_BYTES (NODE_BYTES + 1)
 #define PACKED_MIN_BYTES (PACKED_OVERHEAD_BYTES + 1)
 
 static uint8_t read_names_byte(const struct table *table, uint64_t offset)

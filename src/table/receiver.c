@@ -36,8 +36,7 @@ void receiver_default(struct receiver *receiver)
     receiver->severity = SEVERITY_WARNING;
 }
 
-/* Returns whether a string is not empty, and has only visible ASCII characters that are not in `forbidden`.
- */
+/* Returns whether a string is not empty and has only visible ASCII characters outside `forbidden`. */
 static bool has_only_safe_characters(const char *text, const char *forbidden)
 {
     for (const char *c = text; *c != '\0'; c++) {

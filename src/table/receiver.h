@@ -4,8 +4,8 @@
 /* A receiver is a destination for notifications: a list of mail addresses, a webhook or a program.
  *
  * The replicated table stores each receiver's configuration and how far its notifications have been
- * delivered. The leader sends them. Notifications report events of the history, which are identified by their
- * numbers. */
+ * delivered. The leader sends them. A notification reports a range of history entries, which are numbered
+ * as table->n_history counts them. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -36,10 +36,10 @@ ASSERT_ENUM_COUNT(severity, SEVERITIES_N);
 enum delivery
 {
     DELIVERY_NONE = 0,
-    DELIVERY_BEGINS, /* The leader starts to send a notification of the events before number `end`. */
+    DELIVERY_BEGINS, /* The leader starts to send a notification of the history entries before `end`. */
     DELIVERY_DONE,   /* The notification was delivered. */
     DELIVERY_LOST,   /* The leader has given up delivering the notification. */
-    DELIVERY_SKIPS,  /* No event before number `end` concerns the receiver, so nothing is sent. */
+    DELIVERY_SKIPS,  /* No history entry before `end` concerns the receiver, so nothing is sent. */
 };
 #define DELIVERIES_N 5
 ASSERT_ENUM_COUNT(delivery, DELIVERIES_N);
@@ -56,8 +56,9 @@ struct receiver
 
     /* The remaining fields are delivery state, which users do not configure. */
     uint64_t created, changed; /* the log indexes of the receiver's creation and last change */
-    uint64_t told;             /* the number of the first event that has not been delivered yet */
-    /* The notification being sent covers the events from `told` to before `end`. If none is, `end` is 0. */
+    uint64_t told;             /* the number of the first history entry that has not been delivered */
+    /* The notification being sent covers the history entries from `told` to before `end`. If no
+     * notification is being sent, `end` is 0. */
     uint64_t end;
     uint64_t sender;             /* the id of the node that started to send the current notification */
     uint32_t unheld;             /* the number of VIPs that no node held at the last notification */
@@ -74,7 +75,7 @@ struct delivery_item
     /* The log index of the receiver's creation distinguishes it from an earlier one of the same name. */
     uint64_t created;
     enum delivery what;
-    uint64_t end;                /* the number of the first event that the notification does not cover */
+    uint64_t end;                /* the number of the first history entry after the notification */
     uint32_t unheld;             /* the number of VIPs that no node holds now; unused for DELIVERY_BEGINS */
     char why[RECEIVER_WHY_SIZE]; /* the reason for the failure, for DELIVERY_LOST */
 };

@@ -24,8 +24,7 @@ static bool parse_prefix_selector(struct route_words *words, struct vip_rule *ru
     return true;
 }
 
-/* Parses the characters from `begin` to before `end` as a number. Returns false without recording an error.
- */
+/* Parses a part of a word as a number. Returns false, without recording an error, if it is invalid. */
 static bool parse_number_in_word(const char *begin, const char *end, uint32_t min, uint32_t max,
                                  uint32_t *ret)
 {

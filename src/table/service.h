@@ -107,8 +107,7 @@ uint32_t service_used(const struct service *service, const struct service_health
                       bool *ret_all_failed);
 
 /* Returns the bitmap of the backends that keep their existing flows. The flows of other backends are moved
- * (UDP) or reset (TCP). A drained or removed backend keeps its TCP connections, since those end eventually.
- */
+ * (UDP) or reset (TCP). A drained or removed backend keeps its TCP connections, which end eventually. */
 uint32_t service_kept(const struct service *service, const struct service_health *health);
 
 #endif

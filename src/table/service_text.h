@@ -64,8 +64,7 @@ bool service_endpoint(const char *text, struct endpoint *ret);
 const char *service_endpoint_text(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX]);
 #define SERVICE_ENDPOINT_TEXT(at) service_endpoint_text(at, (char[ENDPOINT_TEXT_MAX]){0})
 
-/* Compares two endpoints in the order in which backends are sorted. Returns a result like that of strcmp().
- */
+/* Compares two endpoints in the sort order of backends. Returns a result like that of strcmp(). */
 int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b);
 
 #define SERVICE_BACKEND_AMBIGUOUS (-2)

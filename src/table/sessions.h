@@ -43,8 +43,7 @@ enum session_state
 {
     SESSION_NEW = 0,    /* The request has not been seen before, as far as is known. */
     SESSION_SAME,       /* This very request was decided before. */
-    SESSION_SUPERSEDED, /* A later request of the client was decided, so nobody waits for this one any more.
-                         */
+    SESSION_SUPERSEDED, /* The client has sent a later request and no longer waits for this one. */
 };
 
 /* Looks up a request, and returns whether it or a later one of its client was decided before. Sets

@@ -21,8 +21,7 @@ bool track_next(const char **cursor, char ret[DEV_SIZE])
     return true;
 }
 
-/* Returns whether `name` occurs in a list of interfaces before `end`, which points to the start of an item.
- */
+/* Returns whether `name` occurs in a list of interfaces before the item that `end` points to. */
 static bool is_interface_listed_before(const char *list, const char *end, const char *name)
 {
     char other[DEV_SIZE];

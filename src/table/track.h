@@ -21,8 +21,7 @@ bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct trac
 unsigned track_names(const struct table *table, char ret[TRACKED_MAX][DEV_SIZE]);
 
 /* Returns whether one of the VIP's tracked interfaces is down or missing on a node, and stores its name in
- * `ret`. An interface that the node has not reported yet counts as down, unless `ignore_unreported` is set.
- */
+ * `ret`. An interface that the node has not reported counts as down, unless `ignore_unreported` is set. */
 bool track_fails(const struct table *table, const struct vip *vip, int node, bool ignore_unreported,
                  char ret[DEV_SIZE]);
 
