@@ -96,7 +96,11 @@ NODISCARD int cluster_read_name(struct config_reader *reader, const struct docum
 /* One object of a map, which may be what a request gives: then reader->into is NULL. What the map leaves out stays as it is. `into`: a struct vip_item (one to
  * be changed has its address; `set` becomes which attributes were given), check_spec, service, receiver, cluster_settings. */
 typedef int cluster_reads(struct cluster_reader *reader, const struct document_node *map, void *into);
-cluster_reads cluster_read_vip, cluster_read_check, cluster_read_service, cluster_read_receiver, cluster_read_settings;
+int cluster_read_vip(struct cluster_reader *reader, const struct document_node *map, void *into);
+int cluster_read_check(struct cluster_reader *reader, const struct document_node *map, void *into);
+int cluster_read_service(struct cluster_reader *reader, const struct document_node *map, void *into);
+int cluster_read_receiver(struct cluster_reader *reader, const struct document_node *map, void *into);
+int cluster_read_settings(struct cluster_reader *reader, const struct document_node *map, void *into);
 struct cluster_settings
 {
     struct settings settings;

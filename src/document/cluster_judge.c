@@ -18,7 +18,10 @@ static int compare_addresses(const void *a, const void *b, void *vips)
     uint16_t i = *(const uint16_t *)a, k = *(const uint16_t *)b;
     int order = addr_compare(&of[i].item.spec.address.addr, &of[k].item.spec.address.addr);
 
-    return order != 0 ? order : of[i].at->line - of[k].at->line;
+    if (order != 0) {
+        return order;
+    }
+    return of[i].at->line - of[k].at->line;
 }
 
 static int check_addresses(struct cluster_reader *reader)
@@ -51,11 +54,14 @@ static int check_vmacs(struct cluster_reader *reader)
     for (uint32_t i = 0; i < into->n_vips; i++) {
         const struct vip_spec *a = &into->vips[i].item.spec;
 
-        if (a->settings.vmac != 0 && vmac_number(&a->address.addr, a->settings.vmac) == 0) {
+        if (a->settings.vmac == 0) {
+            continue;
+        }
+        if (vmac_number(&a->address.addr, a->settings.vmac) == 0) {
             return config_refuse(&reader->config, cluster_place(into->vips[i].at, "vmac"),
                 "the address ends in 0, which is no number of a virtual router: expected one, 1 to %d", VMAC_MAX);
         }
-        for (uint32_t k = 0; k < i && a->settings.vmac != 0; k++) {
+        for (uint32_t k = 0; k < i; k++) {
             const struct vip_spec *b = &into->vips[k].item.spec;
 
             if (vmac_clash(&a->address.addr, &a->settings, &b->address.addr, &b->settings)) {
@@ -83,15 +89,19 @@ static int settle_slots(struct cluster_reader *reader)
                 config_refuse(&reader->config, cluster_place(vip->at, "address"), "%s is still being released by a VIP that was deleted",
                     ADDR_TEXT(&vip->item.spec.address.addr)), "try again in a moment");
         }
-        while (slot == SLOT_NONE && next < VIPS_MAX && table->vips[next].used) {
+        if (slot == SLOT_NONE) {
+            while (next < VIPS_MAX && table->vips[next].used) {
+                next++;
+            }
+            if (next == VIPS_MAX) {
+                return cluster_hint(reader, CONTROL_FAILED,
+                    config_refuse(&reader->config, vip->at->key, "a cluster has at most %d VIPs, deleted ones included until they are released", VIPS_MAX),
+                    "docs/limits.md states the limits");
+            }
+            slot = next;
             next++;
         }
-        if (slot == SLOT_NONE && next == VIPS_MAX) {
-            return cluster_hint(reader, CONTROL_FAILED,
-                config_refuse(&reader->config, vip->at->key, "a cluster has at most %d VIPs, deleted ones included until they are released", VIPS_MAX),
-                "docs/limits.md states the limits");
-        }
-        vip->item.slot = (uint16_t)(slot != SLOT_NONE ? slot : next++);
+        vip->item.slot = (uint16_t)slot;
         reader->into->by_slot[vip->item.slot] = (uint16_t)i;
     }
     return 0;
@@ -133,7 +143,10 @@ static void changed_nodes(struct cluster_reader *reader)
 {
     struct cluster_document *into = reader->into;
 
-    for (int node = 0; into->has_nodes && node < NODES_MAX; node++) {
+    if (!into->has_nodes) {
+        return;
+    }
+    for (int node = 0; node < NODES_MAX; node++) {
         const struct node *at = &reader->table->nodes[node];
 
         if (at->used && at->capacity != into->capacities[node]) {
@@ -143,36 +156,49 @@ static void changed_nodes(struct cluster_reader *reader)
     }
 }
 
+/* Writes the error message that the VIP or group `name` still requires a check. Returns a negative errno. */
+static int reject_deletion_of_check(struct cluster_reader *reader, int check, const char *what, const char *name)
+{
+    return config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "checks"),
+                         "check '%s' is not in checks, so it would be deleted, but %s '%s' requires it: expected it to be listed here",
+                         reader->table->checks[check].spec.name, what, name);
+}
+
 /* Refuses to delete a check that something requires which the document does not settle; 0: nothing does. */
 static int refuse_required(struct cluster_reader *reader, int check)
 {
     const struct table *table = reader->table;
-    const char *what = NULL, *name = NULL;
 
-    for (int i = 0; i < table->vips_end && !reader->into->has_vips && what == NULL; i++) {
-        what = vip_is_there(&table->vips[i]) && has_bit(table->vips[i].settings.checks, check) ? "VIP" : NULL;
-        name = table->vips[i].name;
+    if (!reader->into->has_vips) {
+        FOR_FIRST(vip, table->vips, table->vips_end) {
+            if (vip_is_there(vip) && has_bit(vip->settings.checks, check)) {
+                int err = reject_deletion_of_check(reader, check, "VIP", vip->name);
+
+                return cluster_hint(reader, CONTROL_CONFLICT, err,
+                                    "vipctl vip set %s --require changes that; 'vips' of a document does, too", vip->name);
+            }
+        }
     }
-    for (int i = 0; i < GROUPS_MAX && !reader->into->has_groups && what == NULL; i++) {
-        what = table->groups[i].name[0] != '\0' && has_bit(table->groups[i].checks, check) ? "group" : NULL;
-        name = table->groups[i].name;
+    if (!reader->into->has_groups) {
+        FOR_FIRST(group, table->groups, GROUPS_MAX) {
+            if (group->name[0] != '\0' && has_bit(group->checks, check)) {
+                int err = reject_deletion_of_check(reader, check, "group", group->name);
+
+                return cluster_hint(reader, CONTROL_CONFLICT, err, "'groups' of a document changes what %s requires", group->name);
+            }
+        }
     }
-    if (what == NULL) {
-        return 0;
-    }
-    int rv = config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "checks"),
-                           "check '%s' is not in checks, so it would be deleted, but %s '%s' requires it: expected it to be listed here",
-                           table->checks[check].spec.name, what, name);
-    return cluster_hint(reader, CONTROL_CONFLICT, rv, streq(what, "VIP") ? "vipctl vip set %s --require changes that; 'vips' of a document does, too"
-                                                                               : "'groups' of a document changes what %s requires", name);
+    return 0;
 }
 
 static int changed_checks(struct cluster_reader *reader)
 {
     struct cluster_document *into = reader->into;
-    int rv = 0;
 
-    for (int slot = 0; into->has_checks && slot < CHECKS_MAX && rv == 0; slot++) {
+    if (!into->has_checks) {
+        return 0;
+    }
+    for (int slot = 0; slot < CHECKS_MAX; slot++) {
         const struct check_spec *now = &reader->table->checks[slot].spec;
         const struct wanted_check *wanted = &into->checks[slot];
         bool is_there = now->name[0] != '\0';
@@ -183,10 +209,13 @@ static int changed_checks(struct cluster_reader *reader)
         if (wanted->at != NULL || !is_there) {
             continue;
         }
-        rv = refuse_required(reader, slot);
+        int err = refuse_required(reader, slot);
+        if (err != 0) {
+            return err;
+        }
         into->changed_checks[into->changes.n_checks++] = (struct check_item){.slot = (uint8_t)slot, .gone = true, .spec = *now};
     }
-    return rv;
+    return 0;
 }
 
 static void changed_groups(struct cluster_reader *reader)
@@ -202,7 +231,10 @@ static void changed_groups(struct cluster_reader *reader)
             into->changed_groups[into->changes.n_groups++] = group->group;
         }
     }
-    for (int slot = 0; into->has_groups && slot < GROUPS_MAX; slot++) {
+    if (!into->has_groups) {
+        return;
+    }
+    for (int slot = 0; slot < GROUPS_MAX; slot++) {
         bool listed = !group_says(&table->groups[slot]);
 
         for (int i = 0; i < into->n_groups && !listed; i++) {
@@ -321,6 +353,20 @@ static int compare_receivers(const void *a, const void *b)
     return strcmp(((const struct receiver_item *)a)->spec.name, ((const struct receiver_item *)b)->spec.name);
 }
 
+static void delete_unlisted_receivers(struct cluster_document *into, const struct table *table)
+{
+    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
+        bool listed = table->receivers[slot].name[0] == '\0';
+
+        for (int i = 0; i < into->n_receivers && !listed; i++) {
+            listed = streq(into->receivers[i].receiver.name, table->receivers[slot].name);
+        }
+        if (!listed) {
+            into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.gone = true, .spec = table->receivers[slot]};
+        }
+    }
+}
+
 static int judge_notifications(struct cluster_reader *reader)
 {
     struct cluster_document *into = reader->into;
@@ -336,24 +382,44 @@ static int judge_notifications(struct cluster_reader *reader)
             into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.spec = into->receivers[i].receiver};
         }
     }
-    for (int slot = 0; slot < RECEIVERS_MAX && into->has_receivers; slot++) {
-        bool listed = table->receivers[slot].name[0] == '\0';
-
-        for (int i = 0; i < into->n_receivers && !listed; i++) {
-            listed = streq(into->receivers[i].receiver.name, table->receivers[slot].name);
-        }
-        if (!listed) {
-            into->changed_receivers[into->changes.n_receivers++] = (struct receiver_item){.gone = true, .spec = table->receivers[slot]};
-        }
+    if (into->has_receivers) {
+        delete_unlisted_receivers(into, table);
     }
     qsort(into->changed_receivers, into->changes.n_receivers, sizeof into->changed_receivers[0], compare_receivers);
+    return 0;
+}
+
+/* Validates the document's VIPs against each other, gives each its slot, and resolves the names that they refer to. */
+static int resolve_vips(struct cluster_reader *reader)
+{
+    int err = check_addresses(reader);
+    if (err != 0) {
+        return err;
+    }
+    err = check_vmacs(reader);
+    if (err != 0) {
+        return err;
+    }
+    err = settle_slots(reader);
+    if (err != 0) {
+        return err;
+    }
+    FOR_FIRST(vip, reader->into->vips, reader->into->n_vips) {
+        err = check_group(reader, vip);
+        if (err != 0) {
+            return err;
+        }
+        err = cluster_settle_apart(reader, vip->at, &vip->item.spec, vip->item.slot);
+        if (err != 0) {
+            return err;
+        }
+    }
     return 0;
 }
 
 int cluster_judge(struct cluster_reader *reader)
 {
     struct cluster_document *into = reader->into;
-    int rv = check_addresses(reader);
 
     into->changes = (struct apply_command){.revision = reader->table->revision,
                                            .has_settings = into->has_settings && !settings_equal(&into->settings, &reader->table->settings),
@@ -367,25 +433,34 @@ int cluster_judge(struct cluster_reader *reader)
                                            .nodes = into->changed_nodes,
                                            .services = into->changed_services,
                                            .receivers = into->changed_receivers};
-    rv = rv != 0 ? rv : check_vmacs(reader);
-    rv = rv != 0 ? rv : settle_slots(reader);
-    for (uint32_t i = 0; i < into->n_vips && rv == 0; i++) {
-        rv = check_group(reader, &into->vips[i]);
-        rv = rv != 0 ? rv : cluster_settle_apart(reader, into->vips[i].at, &into->vips[i].item.spec, into->vips[i].item.slot);
-    }
-    if (rv != 0) {
-        return rv;
+    int err = resolve_vips(reader);
+    if (err != 0) {
+        return err;
     }
     changed_nodes(reader);
-    rv = changed_checks(reader);
+    err = changed_checks(reader);
+    if (err != 0) {
+        return err;
+    }
     changed_groups(reader);
-    for (uint32_t i = 0; i < into->n_vips && rv == 0; i++) {
-        rv = changed_vip(reader, &into->vips[i]);
+    FOR_FIRST(vip, into->vips, into->n_vips) {
+        err = changed_vip(reader, vip);
+        if (err != 0) {
+            return err;
+        }
     }
     qsort(into->items, into->changes.n_vips, sizeof into->items[0], compare_items);
-    rv = rv != 0 || !into->has_vips ? rv : deleted_vips(reader);
-    rv = rv != 0 ? rv : cluster_judge_services(reader);
-    return rv != 0 ? rv : judge_notifications(reader);
+    if (into->has_vips) {
+        err = deleted_vips(reader);
+        if (err != 0) {
+            return err;
+        }
+    }
+    err = cluster_judge_services(reader);
+    if (err != 0) {
+        return err;
+    }
+    return judge_notifications(reader);
 }
 
 bool cluster_changes(const struct apply_command *apply)

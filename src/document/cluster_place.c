@@ -11,7 +11,9 @@ uint64_t cluster_may_hold(const struct table *table, const struct vip_spec *spec
     uint64_t nodes = 0;
 
     for (int node = 0; node < NODES_MAX; node++) {
-        nodes |= (uint64_t)(table->nodes[node].used && !table->nodes[node].witness) << node;
+        if (table->nodes[node].used && !table->nodes[node].witness) {
+            nodes |= 1ull << node;
+        }
     }
     return spec->settings.nodes == 0 ? nodes : nodes & spec->settings.nodes;
 }
@@ -196,23 +198,37 @@ int cluster_check_place(struct cluster_reader *reader, const struct wanted_vip *
     const struct vip_spec *spec = &vip->item.spec;
     const struct wanted_group *group = group_of(reader->into, vip);
     uint64_t all = cluster_may_hold(reader->table, spec);
-    int rv = 0;
+    bool has_dev = spec->settings.dev[0] != '\0';
 
-    FOR_BITS(node, spec->settings.nodes != 0 ? all : 0) {
-        rv = rv != 0 ? rv : check_node(reader, vip, cluster_place(vip->at, spec->settings.dev[0] != '\0' ? "dev" : "nodes"), node);
+    if (spec->settings.nodes != 0) {
+        FOR_BITS(node, all) {
+            int err = check_node(reader, vip, cluster_place(vip->at, has_dev ? "dev" : "nodes"), node);
+            if (err != 0) {
+                return err;
+            }
+        }
     }
-    for (int i = 0; i < spec->settings.n_prefers && rv == 0; i++) {
-        rv = check_node(reader, vip, cluster_place(vip->at, "prefer"), spec->settings.prefers[i].node);
+    for (int i = 0; i < spec->settings.n_prefers; i++) {
+        int err = check_node(reader, vip, cluster_place(vip->at, "prefer"), spec->settings.prefers[i].node);
+        if (err != 0) {
+            return err;
+        }
     }
-    for (int i = 0; group != NULL && i < group->group.n_prefers && rv == 0; i++) {
-        rv = check_node(reader, vip, cluster_place(group->at, "prefer"), group->group.prefers[i].node);
+    if (group != NULL) {
+        for (int i = 0; i < group->group.n_prefers; i++) {
+            int err = check_node(reader, vip, cluster_place(group->at, "prefer"), group->group.prefers[i].node);
+            if (err != 0) {
+                return err;
+            }
+        }
     }
-    FOR_BITS(node, rv == 0 ? all : 0) {
-        if (reader->force || has_place(reader->table, node, spec)) {
+    if (all == 0 || reader->force) {
+        return 0;
+    }
+    FOR_BITS(node, all) {
+        if (has_place(reader->table, node, spec)) {
             return 0;
         }
     }
-    return rv != 0 || all == 0 ? rv
-                               : refuse_place(reader, vip, cluster_place(vip->at, spec->settings.dev[0] != '\0' ? "dev" : "address"),
-                                     all, "the nodes have");
+    return refuse_place(reader, vip, cluster_place(vip->at, has_dev ? "dev" : "address"), all, "the nodes have");
 }

@@ -36,17 +36,20 @@ int cluster_read_settings(struct cluster_reader *reader, const struct document_n
     if (config_is_request(config)) {
         keys[n++] = (struct config_key){"voters", CONFIG_MAP, false, parse_voting, offsetof(struct cluster_settings, voting), "a map of count and replace", "", NULL};
     }
-    int rv = config_read_map(config, map, keys, n, ret, NULL);
-    if (rv == 0 && settings->hold_max_ms == 0) {
+    int err = config_read_map(config, map, keys, n, ret, NULL);
+    if (err != 0) {
+        return err;
+    }
+    if (settings->hold_max_ms == 0) {
         settings->hold_first_ms = 0;
     }
-    if (rv == 0 && settings->hold_first_ms > settings->hold_max_ms) {
+    if (settings->hold_first_ms > settings->hold_max_ms) {
         const struct document_node *max = cluster_place(hold, "max");
 
         return config_refuse(config, max != hold ? max : cluster_place(hold, "first"),
             "the first hold-down is longer than the longest: expected first to be at most max");
     }
-    return rv;
+    return 0;
 }
 
 static int parse_settings(struct config_reader *reader, const struct document_node *value, void *field)
@@ -69,8 +72,14 @@ static int parse_voters(struct config_reader *reader, const struct document_node
 
     into->has_voters = true;
     into->voting = (struct voting){.replace_ms = VOTER_REPLACE_MS};
-    int rv = parse_voting(reader, value, &into->voting);
-    return rv != 0 || into->voting.count != 0 ? rv : config_refuse(reader, value, "key 'count' is missing: expected 3, 5 or 7, how many nodes vote");
+    int err = parse_voting(reader, value, &into->voting);
+    if (err != 0) {
+        return err;
+    }
+    if (into->voting.count == 0) {
+        return config_refuse(reader, value, "key 'count' is missing: expected 3, 5 or 7, how many nodes vote");
+    }
+    return 0;
 }
 
 static int parse_nodes(struct config_reader *reader, const struct document_node *value, void *field)
@@ -80,14 +89,23 @@ static int parse_nodes(struct config_reader *reader, const struct document_node 
     into->has_nodes = true;
     memset(into->capacities, 0, sizeof into->capacities);
     FOR_VALUES(item, value) {
-        int node, rv = cluster_read_node(reader, item->key, &node);
+        int node;
 
-        rv = rv != 0 ? rv : cluster_read_item(reader, item, "node", "{capacity: 200},", NULL);
-        rv = rv != 0 ? rv : read_rows(reader, item, &NODE_CAPACITY, 1, &into->capacities[node]);
-        if (rv != 0) {
-            return rv;
+        int err = cluster_read_node(reader, item->key, &node);
+        if (err != 0) {
+            return err;
         }
-        into->capacities[node] = into->capacities[node] == CAPACITY_DEFAULT ? 0 : into->capacities[node];
+        err = cluster_read_item(reader, item, "node", "{capacity: 200},", NULL);
+        if (err != 0) {
+            return err;
+        }
+        err = read_rows(reader, item, &NODE_CAPACITY, 1, &into->capacities[node]);
+        if (err != 0) {
+            return err;
+        }
+        if (into->capacities[node] == CAPACITY_DEFAULT) {
+            into->capacities[node] = 0;
+        }
     }
     return 0;
 }
@@ -98,11 +116,14 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
 {
     struct check_spec *spec = into;
     struct config_reader *config = &reader->config;
-    int rv = read_rows(config, map, CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N, spec);
 
-    rv = rv != 0 ? rv : cluster_refuse_both(config, map, CHECK_ATTRIBUTES, CHECK_KINDS_N, "a check looks at one thing");
-    if (rv != 0) {
-        return rv;
+    int err = read_rows(config, map, CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N, spec);
+    if (err != 0) {
+        return err;
+    }
+    err = cluster_refuse_both(config, map, CHECK_ATTRIBUTES, CHECK_KINDS_N, "a check looks at one thing");
+    if (err != 0) {
+        return err;
     }
     if (spec->target[0] == '\0') {
         return config_refuse(config, map, "check '%s' does not say what it looks at: expected one of http, tcp, exec, process, file and ping", map->key->text);
@@ -112,7 +133,11 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
         spec->timeout_ms = spec->every_ms;
     }
     const char *wrong = target_wrong_numbers(spec);
-    return wrong == NULL ? 0 : config_refuse(config, spec->every_ms < target_least_ms(spec->kind) || timeout == map ? every : timeout, "%s", wrong);
+    if (wrong == NULL) {
+        return 0;
+    }
+    bool is_interval_wrong = spec->every_ms < target_least_ms(spec->kind) || timeout == map;
+    return config_refuse(config, is_interval_wrong ? every : timeout, "%s", wrong);
 }
 
 /* The slot that the check of that name has, or gets: one that no check of the table is in. SLOT_NONE: there is none left. */
@@ -120,10 +145,15 @@ static int slot_for(const struct cluster_reader *reader, const char *name)
 {
     int slot = table_check_by_name(reader->table, name);
 
-    for (int i = 0; i < CHECKS_MAX && slot == SLOT_NONE; i++) {
-        slot = reader->table->checks[i].spec.name[0] == '\0' && reader->into->checks[i].at == NULL ? i : SLOT_NONE;
+    if (slot != SLOT_NONE) {
+        return slot;
     }
-    return slot;
+    for (int i = 0; i < CHECKS_MAX; i++) {
+        if (reader->table->checks[i].spec.name[0] == '\0' && reader->into->checks[i].at == NULL) {
+            return i;
+        }
+    }
+    return SLOT_NONE;
 }
 
 static int parse_checks(struct config_reader *reader, const struct document_node *value, void *field)
@@ -137,13 +167,16 @@ static int parse_checks(struct config_reader *reader, const struct document_node
     memset(into->checks, 0, sizeof into->checks);
     FOR_VALUES(item, value) {
         struct check_spec spec = check_spec_default();
-        int slot, rv = cluster_read_item(reader, item, "check", "{tcp: \"127.0.0.1:5432\"},", spec.name);
 
-        rv = rv != 0 ? rv : cluster_read_check(cluster_of(reader), item, &spec);
-        if (rv != 0) {
-            return rv;
+        int err = cluster_read_item(reader, item, "check", "{tcp: \"127.0.0.1:5432\"},", spec.name);
+        if (err != 0) {
+            return err;
         }
-        slot = slot_for(cluster_of(reader), spec.name);
+        err = cluster_read_check(cluster_of(reader), item, &spec);
+        if (err != 0) {
+            return err;
+        }
+        int slot = slot_for(cluster_of(reader), spec.name);
         if (slot == SLOT_NONE) {
             return config_refuse(reader, item->key, "no room for check '%s': expected at most %d, those included that this "
                 "document deletes; delete them first", item->key->text, CHECKS_MAX);
@@ -155,9 +188,30 @@ static int parse_checks(struct config_reader *reader, const struct document_node
 
 /* ------------------------------------------------------------------ groups */
 
-static int read_group(struct cluster_reader *reader, const struct document_node *map, void *into)
+static int parse_groups(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    return read_rows(&reader->config, map, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, into);
+    struct cluster_document *into = field;
+
+    into->has_groups = true;
+    if (value->n > GROUPS_MAX) {
+        return config_refuse(reader, value, "%d groups: expected at most %d", value->n, GROUPS_MAX);
+    }
+    FOR_VALUES(item, value) {
+        struct wanted_group *wanted = &into->groups[into->n_groups];
+
+        memset(wanted, 0, sizeof *wanted);
+        wanted->at = item;
+        int err = cluster_read_item(reader, item, "group", "{prefer: {a: 100}}, or {}", wanted->group.name);
+        if (err != 0) {
+            return err;
+        }
+        err = read_rows(reader, item, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N, &wanted->group);
+        if (err != 0) {
+            return err;
+        }
+        into->n_groups++;
+    }
+    return 0;
 }
 
 /* ------------------------------------------------------------------ notifications */
@@ -165,12 +219,19 @@ static int read_group(struct cluster_reader *reader, const struct document_node 
 int cluster_read_receiver(struct cluster_reader *reader, const struct document_node *map, void *into)
 {
     struct receiver *receiver = into;
-    int rv = read_rows(&reader->config, map, RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N, receiver);
 
-    rv = rv != 0 ? rv : cluster_refuse_both(&reader->config, map, RECEIVER_ATTRIBUTES, RECEIVER_WAYS_N, "a notification goes one way");
-    return rv != 0 || receiver->target[0] != '\0'
-               ? rv
-               : config_refuse(&reader->config, map, "notification '%.63s' goes nowhere: expected mail, webhook or exec", receiver->name);
+    int err = read_rows(&reader->config, map, RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N, receiver);
+    if (err != 0) {
+        return err;
+    }
+    err = cluster_refuse_both(&reader->config, map, RECEIVER_ATTRIBUTES, RECEIVER_WAYS_N, "a notification goes one way");
+    if (err != 0) {
+        return err;
+    }
+    if (receiver->target[0] == '\0') {
+        return config_refuse(&reader->config, map, "notification '%.63s' goes nowhere: expected mail, webhook or exec", receiver->name);
+    }
+    return 0;
 }
 
 /* ------------------------------------------------------------------ VIPs */
@@ -211,7 +272,10 @@ static int settle_zone(struct config_reader *reader, const struct document_node 
         zone_default_name(&spec->address.addr, spec->settings.dev, spec->name);
     }
     const char *error = zone_check_settings(&spec->address.addr, &spec->settings);
-    return error == NULL ? 0 : config_refuse(reader, at, "%s", error);
+    if (error != NULL) {
+        return config_refuse(reader, at, "%s", error);
+    }
+    return 0;
 }
 
 /* What holds between its name, its address, its routes and rules. */
@@ -250,17 +314,26 @@ int cluster_read_vip(struct cluster_reader *reader, const struct document_node *
     const struct document_node *values[ATTRIBUTES_MAX];
     struct config_key keys[ATTRIBUTES_MAX];
     int n = vip_keys(&reader->config, spec->address.addr.family != 0, keys);
-    int rv = config_read_map(&reader->config, map, keys, n, spec, values);
 
     item->set = 0;
-    for (int i = 1; i < n && rv == 0; i++) {
+    int err = config_read_map(&reader->config, map, keys, n, spec, values);
+    if (err != 0) {
+        return err;
+    }
+    for (int i = 1; i < n; i++) {
         if (values[i] != NULL) {
-            rv = cluster_refuse_format(reader, values[i], keys[i].attribute->since);
             item->set |= keys[i].attribute->bit;
+            err = cluster_refuse_format(reader, values[i], keys[i].attribute->since);
+            if (err != 0) {
+                return err;
+            }
         }
     }
-    rv = rv != 0 ? rv : cluster_settle_apart(reader, map, spec, table_vip_by_addr(reader->table, &spec->address.addr));
-    return rv != 0 ? rv : settle_vip(&reader->config, map, spec);
+    err = cluster_settle_apart(reader, map, spec, table_vip_by_addr(reader->table, &spec->address.addr));
+    if (err != 0) {
+        return err;
+    }
+    return settle_vip(&reader->config, map, spec);
 }
 
 static int compare_names(const void *a, const void *b)
@@ -284,11 +357,17 @@ static int parse_vips(struct config_reader *reader, const struct document_node *
         memset(vip, 0, sizeof *vip);
         vip->at = item;
         vip->item.spec.settings = vip_settings_default();
-        int rv = cluster_read_item(reader, item, "VIP", "{address: 10.0.0.50/24},", vip->item.spec.name);
-        rv = rv != 0 ? rv : config_read_map(reader, item, keys, n, &vip->item.spec, NULL);
-        rv = rv != 0 ? rv : settle_vip(reader, item, &vip->item.spec);
-        if (rv != 0) {
-            return rv;
+        int err = cluster_read_item(reader, item, "VIP", "{address: 10.0.0.50/24},", vip->item.spec.name);
+        if (err != 0) {
+            return err;
+        }
+        err = config_read_map(reader, item, keys, n, &vip->item.spec, NULL);
+        if (err != 0) {
+            return err;
+        }
+        err = settle_vip(reader, item, &vip->item.spec);
+        if (err != 0) {
+            return err;
         }
         into->n_vips++;
     }
@@ -304,63 +383,58 @@ static int parse_vips(struct config_reader *reader, const struct document_node *
 
 /* ------------------------------------------------------------------ the whole */
 
-static void fresh_service(void *of)
+static int parse_services(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    service_default(of);
-}
+    struct cluster_document *into = field;
 
-static void fresh_receiver(void *of)
-{
-    receiver_default(of);
-}
-
-#define LISTED(list, has, count)                                                                                                           \
-    offsetof(struct cluster_document, list), sizeof((struct cluster_document *)0)->list[0], offsetof(struct cluster_document, has),        \
-        offsetof(struct cluster_document, count)
-
-/* Sections that are a list in struct cluster_document, of structs that begin with an object, which begins with its name. */
-static const struct section
-{
-    const char *name, *example;
-    int max;
-    size_t first, size, has, count, at; /* of the list; of its `at` in the struct */
-    void (*fresh)(void *of); /* NULL: zeros */
-    cluster_reads *read;
-} SECTIONS[] = {
-    {"group", "{prefer: {a: 100}}, or {}", GROUPS_MAX, LISTED(groups, has_groups, n_groups), offsetof(struct wanted_group, at), NULL,
-     read_group},
-    {"service", "{vips: [web], ports: [443], to: [10.0.0.11]},", SERVICES_MAX, LISTED(services, has_services, n_services),
-     offsetof(struct wanted_service, at), fresh_service, cluster_read_service},
-    {"notification", "{mail: ops@example.com},", RECEIVERS_MAX, LISTED(receivers, has_receivers, n_receivers),
-     offsetof(struct wanted_receiver, at), fresh_receiver, cluster_read_receiver},
-};
-
-static int parse_section(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    const struct section *section = SECTIONS;
-    char *into = field;
-
-    while (strncmp(reader->key->name, section->name, strlen(section->name)) != 0) {
-        section++;
+    into->has_services = true;
+    if (value->n > SERVICES_MAX) {
+        return config_refuse(reader, value, "%d services: expected at most %d", value->n, SERVICES_MAX);
     }
-    int *n = (int *)(into + section->count), rv = 0;
-    *(bool *)(into + section->has) = true;
-    if (value->n > section->max) {
-        return config_refuse(reader, value, "%d %ss: expected at most %d", value->n, section->name, section->max);
-    }
-    for (const struct document_node *item = value->first; item != NULL && rv == 0; item = item->next) {
-        char *object = into + section->first + (size_t)*n * section->size;
+    FOR_VALUES(item, value) {
+        struct wanted_service *wanted = &into->services[into->n_services];
 
-        memset(object, 0, section->size);
-        if (section->fresh != NULL) {
-            section->fresh(object);
+        memset(wanted, 0, sizeof *wanted);
+        service_default(&wanted->service);
+        wanted->at = item;
+        int err = cluster_read_item(reader, item, "service", "{vips: [web], ports: [443], to: [10.0.0.11]},", wanted->service.name);
+        if (err != 0) {
+            return err;
         }
-        *(const struct document_node **)(object + section->at) = item;
-        rv = cluster_read_item(reader, item, section->name, section->example, object);
-        rv = rv != 0 ? rv : section->read(cluster_of(reader), item, object);
-        *n += rv == 0;
+        err = cluster_read_service(cluster_of(reader), item, &wanted->service);
+        if (err != 0) {
+            return err;
+        }
+        into->n_services++;
     }
-    return rv;
+    return 0;
+}
+
+static int parse_notifications(struct config_reader *reader, const struct document_node *value, void *field)
+{
+    struct cluster_document *into = field;
+
+    into->has_receivers = true;
+    if (value->n > RECEIVERS_MAX) {
+        return config_refuse(reader, value, "%d notifications: expected at most %d", value->n, RECEIVERS_MAX);
+    }
+    FOR_VALUES(item, value) {
+        struct wanted_receiver *wanted = &into->receivers[into->n_receivers];
+
+        memset(wanted, 0, sizeof *wanted);
+        receiver_default(&wanted->receiver);
+        wanted->at = item;
+        int err = cluster_read_item(reader, item, "notification", "{mail: ops@example.com},", wanted->receiver.name);
+        if (err != 0) {
+            return err;
+        }
+        err = cluster_read_receiver(cluster_of(reader), item, &wanted->receiver);
+        if (err != 0) {
+            return err;
+        }
+        into->n_receivers++;
+    }
+    return 0;
 }
 
 static const struct config_key KEYS[] = {
@@ -368,11 +442,11 @@ static const struct config_key KEYS[] = {
     {"voters", CONFIG_MAP, false, parse_voters, 0, "a map of count and replace", "how many nodes vote", NULL},
     {"nodes", CONFIG_MAP, false, parse_nodes, 0, "a map of nodes, or {} for none", "what nodes can carry", NULL},
     {"checks", CONFIG_MAP, false, parse_checks, 0, "a map of checks, or {} for none", "all health checks of the cluster", NULL},
-    {"groups", CONFIG_MAP, false, parse_section, 0, "a map of groups, or {} for none", "VIPs that move together", NULL},
+    {"groups", CONFIG_MAP, false, parse_groups, 0, "a map of groups, or {} for none", "VIPs that move together", NULL},
     {"vips", CONFIG_MAP, false, parse_vips, 0, "a map of VIPs, like {web: {address: 10.0.0.50/24}}, or {} for none",
      "all VIPs of the cluster", NULL},
-    {"services", CONFIG_MAP, false, parse_section, 0, "a map of services, or {} for none", "all services of the cluster", NULL},
-    {"notifications", CONFIG_MAP, false, parse_section, 0, "a map of notifications, or {} for none", "who is told of what happens", NULL},
+    {"services", CONFIG_MAP, false, parse_services, 0, "a map of services, or {} for none", "all services of the cluster", NULL},
+    {"notifications", CONFIG_MAP, false, parse_notifications, 0, "a map of notifications, or {} for none", "who is told of what happens", NULL},
 };
 
 int cluster_read(struct cluster_reader *reader)
@@ -391,6 +465,11 @@ int cluster_read(struct cluster_reader *reader)
     }
     /* groups and VIPs refer to checks, wherever in the document these stand */
     const struct document_node *checks = cluster_place(root, "checks");
-    int rv = checks != root && checks->kind == DOCUMENT_MAP ? parse_checks(config, checks, into) : 0;
-    return rv != 0 ? rv : config_read_map(config, root, KEYS, LENGTH(KEYS), into, NULL);
+    if (checks != root && checks->kind == DOCUMENT_MAP) {
+        int err = parse_checks(config, checks, into);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return config_read_map(config, root, KEYS, LENGTH(KEYS), into, NULL);
 }

@@ -41,7 +41,9 @@ static void put_capacities(const struct table *table, struct cluster_text *text)
     uint64_t nodes = 0;
 
     FOR_NODES(slot, table) {
-        nodes |= (uint64_t)(table->nodes[slot].capacity != 0) << slot;
+        if (table->nodes[slot].capacity != 0) {
+            nodes |= 1ull << slot;
+        }
     }
     put_head(text, "nodes", nodes != 0);
     FOR_BITS(slot, nodes) {
@@ -68,8 +70,11 @@ static void put_all(struct cluster_text *text, const char *section, const void *
     size_t n = 0;
 
     for (int i = 0; i < max; i++) {
-        names[n] = (const char *)first + (size_t)i * size;
-        n += names[n][0] != '\0';
+        const char *name = (const char *)first + (size_t)i * size;
+
+        if (name[0] != '\0') {
+            names[n++] = name;
+        }
     }
     put_section(text, section, names, n, rows, n_rows);
 }

@@ -29,7 +29,10 @@ enum config_key_index
     JOIN,
     NOTIFY,
     BGP,
+    CONFIG_KEY_INDEX_END,
 };
+
+_Static_assert(CONFIG_KEY_INDEX_END == CONFIG_KEYS_N, "CONFIG_KEYS has one row for each index");
 
 #define FIELD(field) offsetof(struct config, field)
 #define WHOLE 0 /* the parser writes more than one field of struct config */
@@ -131,9 +134,15 @@ static int read_config(struct config_reader *reader, struct config *config)
     const struct document_node *root = document_root(reader->document);
     const struct document_node *values[CONFIG_KEYS_N];
 
-    int rv = config_check_root(reader, "cluster: prod");
-    rv = rv != 0 ? rv : config_read_map(reader, root, CONFIG_KEYS, CONFIG_KEYS_N, config, values);
-    return rv != 0 ? rv : check_self(reader, config, root, values);
+    int err = config_check_root(reader, "cluster: prod");
+    if (err != 0) {
+        return err;
+    }
+    err = config_read_map(reader, root, CONFIG_KEYS, CONFIG_KEYS_N, config, values);
+    if (err != 0) {
+        return err;
+    }
+    return check_self(reader, config, root, values);
 }
 
 /* Takes the document over. Whoever runs by it needs the cluster's key. */
@@ -169,17 +178,23 @@ static int judge(struct document *document, bool to_run, struct config *ret, cha
 int config_load(const char *path, struct config *ret, char error[CONFIG_ERROR_SIZE])
 {
     struct document *document;
-    int rv = document_load(path, &document, error);
 
-    return rv != 0 ? rv : judge(document, true, ret, error);
+    int err = document_load(path, &document, error);
+    if (err != 0) {
+        return err;
+    }
+    return judge(document, true, ret, error);
 }
 
 int config_parse(const char *name, const void *bytes, size_t size, struct config *ret, char error[CONFIG_ERROR_SIZE])
 {
     struct document *document;
-    int rv = document_parse(name, bytes, size, &document, error);
 
-    return rv != 0 ? rv : judge(document, false, ret, error);
+    int err = document_parse(name, bytes, size, &document, error);
+    if (err != 0) {
+        return err;
+    }
+    return judge(document, false, ret, error);
 }
 
 static uint64_t fnv_number(uint64_t hash, uint32_t number)
@@ -203,5 +218,9 @@ uint64_t config_founding_digest(const struct config *config)
     FOR_ALL(row, TIMING_ATTRIBUTES) {
         hash = fnv_number(hash, (uint32_t)attribute_number(row, &config->timing));
     }
-    return config->range.slowest_ms == 0 ? hash : fnv_number(fnv_number(hash, config->range.fastest_ms), config->range.slowest_ms);
+    if (config->range.slowest_ms != 0) {
+        hash = fnv_number(hash, config->range.fastest_ms);
+        hash = fnv_number(hash, config->range.slowest_ms);
+    }
+    return hash;
 }

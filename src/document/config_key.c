@@ -26,9 +26,14 @@ static int PRINTF(3, 4) complain(char error[CONFIG_ERROR_SIZE], int rv, const ch
 /* root looks at the file (--check, --recover) of a daemon that runs as the user of its unit (vipd.sysusers). */
 static bool may_own(uid_t owner)
 {
-    const struct passwd *user = geteuid() == 0 && owner != 0 ? getpwnam("vipd") : NULL;
-
-    return owner == 0 || owner == geteuid() || (user != NULL && owner == user->pw_uid);
+    if (owner == 0 || owner == geteuid()) {
+        return true;
+    }
+    if (geteuid() != 0) {
+        return false;
+    }
+    const struct passwd *user = getpwnam("vipd");
+    return user != NULL && owner == user->pw_uid;
 }
 
 /* Who may read the key may join the cluster. */
@@ -65,7 +70,9 @@ static int read_keys(const char *path, int fd, struct config_keys *ret, char err
         do {
             n = read(fd, text + len, sizeof(text) - len);
         } while (n < 0 && errno == EINTR);
-        len += n > 0 ? (size_t)n : 0;
+        if (n > 0) {
+            len += (size_t)n;
+        }
     }
     if (n < 0) {
         rv = complain(error, -errno, "cannot read key file %.200s: %s", path, strerror(errno));
@@ -96,7 +103,9 @@ int config_load_keys(const char *path, struct config_keys *ret, char error[CONFI
         return complain(error, -errno, "cannot open key file %.200s: %s", path, strerror(errno));
     }
     int rv = check_file("key", path, fd, error);
-    rv = rv ? rv : read_keys(path, fd, &keys, error);
+    if (rv == 0) {
+        rv = read_keys(path, fd, &keys, error);
+    }
     close(fd);
     if (rv == 0) {
         *ret = keys;
@@ -115,7 +124,26 @@ int config_parse_key_file(struct config_reader *reader, const struct document_no
         return rv;
     }
     rv = config_load_keys(config->key_file, &config->keys, error);
-    return rv != 0 ? config_refuse(reader, value, "%s", error) : 0;
+    if (rv != 0) {
+        return config_refuse(reader, value, "%s", error);
+    }
+    return 0;
+}
+
+static bool is_valid_password(const char *text, size_t len)
+{
+    if (len == 0) {
+        return false;
+    }
+    if (len >= CONFIG_PASSWORD_SIZE) {
+        return false;
+    }
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] < ' ' || text[i] > '~' || text[i] == '"') {
+            return false;
+        }
+    }
+    return true;
 }
 
 int config_parse_password(struct config_reader *reader, const struct document_node *value, void *field)
@@ -131,16 +159,14 @@ int config_parse_password(struct config_reader *reader, const struct document_no
         return config_refuse(reader, value, "cannot open password file %.200s: %s", path, strerror(errno));
     }
     rv = check_file("password", path, fd, error);
-    ssize_t n = rv != 0 ? 0 : read(fd, text, sizeof text - 1);
-    close(fd);
     if (rv != 0) {
+        close(fd);
         return config_refuse(reader, value, "%s", error);
     }
+    ssize_t n = read(fd, text, sizeof text - 1);
+    close(fd);
     size_t len = strcspn(text, "\n");
-    for (size_t i = 0; i < len; i++) {
-        len = text[i] < ' ' || text[i] > '~' || text[i] == '"' ? 0 : len;
-    }
-    if (n <= 0 || len == 0 || len >= CONFIG_PASSWORD_SIZE) {
+    if (n <= 0 || !is_valid_password(text, len)) {
         return config_refuse(reader, value, "password file %.200s: expected one line of 1 to %d printable ASCII characters without '\"'", path, CONFIG_PASSWORD_SIZE - 1);
     }
     text_fill(field, CONFIG_PASSWORD_SIZE, text, len);

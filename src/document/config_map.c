@@ -32,7 +32,9 @@ int config_refuse(struct config_reader *reader, const struct document_node *at, 
         return document_fault(reader->document, at, reader->error, "%s", message);
     }
     size_t used = write_path(at->key, reader->error, CONFIG_ERROR_SIZE / 2);
-    used += used > 0 ? (size_t)snprintf(reader->error + used, CONFIG_ERROR_SIZE - used, ": ") : 0;
+    if (used > 0) {
+        used += (size_t)snprintf(reader->error + used, CONFIG_ERROR_SIZE - used, ": ");
+    }
     utf8_reveal(message, reader->error + used, CONFIG_ERROR_SIZE - used);
     return -EINVAL;
 }
@@ -46,7 +48,9 @@ static void join_words(const char *const words[], int n, char ret[WORDS_SIZE])
     for (; i < n && to.used + strlen(words[i]) + OTHERS_SIZE < WORDS_SIZE; i++) {
         buffer_print(&to, "%s%s", i > 0 ? ", " : "", words[i]);
     }
-    buffer_print(&to, i < n ? " and %d others" : "", n - i);
+    if (i < n) {
+        buffer_print(&to, " and %d others", n - i);
+    }
 }
 
 /* The key that has another name in documents of other programs; NULL. */
@@ -62,7 +66,10 @@ static const char *known_elsewhere(const char *word, const char *const words[], 
     };
 
     for (size_t i = 0; i < LENGTH(names); i++) {
-        for (int k = 0; strcasecmp(word, names[i][0]) == 0 && k < n; k++) {
+        if (strcasecmp(word, names[i][0]) != 0) {
+            continue;
+        }
+        for (int k = 0; k < n; k++) {
             if (streq(words[k], names[i][1])) {
                 return words[k];
             }
@@ -74,9 +81,12 @@ static const char *known_elsewhere(const char *word, const char *const words[], 
 int config_refuse_word(struct config_reader *reader, const struct document_node *at, const char *what,
     const char *const words[], int n)
 {
-    const char *elsewhere = known_elsewhere(at->text, words, n), *near = elsewhere != NULL ? elsewhere : near_name(at->text, words, (size_t)n);
+    const char *near = known_elsewhere(at->text, words, n);
     char known[WORDS_SIZE], hint[NEAR_HINT_SIZE];
 
+    if (near == NULL) {
+        near = near_name(at->text, words, (size_t)n);
+    }
     join_words(words, n, known);
     return config_refuse(reader, at, "'%.40s' is not %s: expected one of %s%s", at->text, what, known, near_hint(near, '\'', hint));
 }
@@ -93,7 +103,10 @@ bool config_key_is(const char *name, const char *key)
 static int find_key(const struct config_reader *reader, const struct config_key keys[], int n, const char *name)
 {
     for (int i = 0; i < n; i++) {
-        if (config_is_request(reader) ? config_key_is(keys[i].name, name) : streq(keys[i].name, name)) {
+        if (streq(keys[i].name, name)) {
+            return i;
+        }
+        if (config_is_request(reader) && config_key_is(keys[i].name, name)) {
             return i;
         }
     }
@@ -118,7 +131,10 @@ bool config_is_nothing(const struct document_node *value)
 {
     static const char *const words[] = {"", "~", "null", "Null", "NULL"};
 
-    for (int i = 0; value->kind == DOCUMENT_SCALAR && !value->quoted && i < (int)LENGTH(words); i++) {
+    if (value->kind != DOCUMENT_SCALAR || value->quoted) {
+        return false;
+    }
+    for (int i = 0; i < (int)LENGTH(words); i++) {
         if (streq(value->text, words[i])) {
             return true;
         }
@@ -174,7 +190,10 @@ static const char *named_meant(const struct document_node *value, const struct c
 
 static const char *expected(const struct config_key *key, char ret[ATTRIBUTE_EXPECTED_SIZE])
 {
-    return key->expects != NULL ? key->expects : attribute_expected(key->attribute, ret);
+    if (key->expects != NULL) {
+        return key->expects;
+    }
+    return attribute_expected(key->attribute, ret);
 }
 
 static int read_value(struct config_reader *reader, const struct document_node *value, const struct config_key *key,
@@ -209,10 +228,13 @@ int config_read_map(struct config_reader *reader, const struct document_node *ma
     }
     FOR_VALUES(value, map) {
         int i = find_key(reader, keys, n, value->key->text);
-        if (i >= 0 && config_is_request(reader)) {
+        if (i < 0) {
+            return refuse_key(reader, value->key, keys, n);
+        }
+        if (config_is_request(reader)) {
             ((struct document_node *)value->key)->text = keys[i].name; /* people are told the name that documents have */
         }
-        int rv = i < 0 ? refuse_key(reader, value->key, keys, n) : read_value(reader, value, &keys[i], base);
+        int rv = read_value(reader, value, &keys[i], base);
 
         if (rv != 0) {
             return rv;
@@ -235,7 +257,11 @@ int config_check_root(struct config_reader *reader, const char *example)
 {
     const struct document_node *root = document_root(reader->document), start = {.line = 1, .column = 1};
 
-    return root != NULL && root->kind == DOCUMENT_MAP ? 0
-                                                      : config_refuse(reader, root != NULL ? root : &start, "expected keys and values, like '%s', found %s",
-                                                                      example, root != NULL ? document_kind_text(root->kind) : "nothing");
+    if (root == NULL) {
+        return config_refuse(reader, &start, "expected keys and values, like '%s', found nothing", example);
+    }
+    if (root->kind != DOCUMENT_MAP) {
+        return config_refuse(reader, root, "expected keys and values, like '%s', found %s", example, document_kind_text(root->kind));
+    }
+    return 0;
 }

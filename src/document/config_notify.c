@@ -1,77 +1,126 @@
-/* `notify` and `bgp` of the node's file: how it sends notifications, and announces routed VIPs. */
+/* Parses two sections of the node's file: `notify`, which configures how the node sends notifications, and
+ * `bgp`, which configures how it announces routed VIPs. */
 
 #include "base/url.h"
 #include "document/cluster_read_private.h"
 
-/* Printable, without blanks and quotes, and below the limit. */
-static int check_word(struct config_reader *reader, const struct document_node *value, const char *expected)
-{
-    size_t n = 0;
+/* The kernel reserves this range of routing tables for "default", "main" and "local". */
+#define RESERVED_TABLE_FIRST 253
+#define RESERVED_TABLE_LAST 255
 
-    while (value->text[n] > ' ' && value->text[n] <= '~' && strchr("\"'<>\\", value->text[n]) == NULL) {
-        n++;
+/* ------------------------------------------------------------------ notify */
+
+/* Returns whether a URL or mail address fits its field, and consists of printable ASCII characters other than
+ * blanks, quotes, angle brackets and backslashes. */
+static bool is_plain_ascii_word(const char *text)
+{
+    size_t len = strlen(text);
+
+    if (len == 0) {
+        return false;
     }
-    if (n == 0 || value->text[n] != '\0' || n >= CONFIG_URL_SIZE) {
-        return config_refuse(reader, value, "'%.60s': expected %s, with at most %d bytes", value->text, expected, CONFIG_URL_SIZE - 1);
+    if (len >= CONFIG_URL_SIZE) {
+        return false;
+    }
+    for (const char *c = text; *c != '\0'; c++) {
+        if (*c <= ' ' || *c > '~' || strchr("\"'<>\\", *c) != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static int validate_plain_ascii_word(struct config_reader *reader, const struct document_node *value,
+                                     const char *expected)
+{
+    if (!is_plain_ascii_word(value->text)) {
+        return config_refuse(reader, value, "'%.60s': expected %s, with at most %d bytes", value->text,
+                             expected, CONFIG_URL_SIZE - 1);
     }
     return 0;
 }
 
-/* What a user writes in a URL would be seen by whoever reads the file: there is `credentials` for that. */
-static int parse_url(struct config_reader *reader, const struct document_node *value, const char *a, const char *b, const char *expected,
-    void *field)
+static bool url_has_scheme(const char *url, const char *scheme)
+{
+    return strncasecmp(url, scheme, strlen(scheme)) == 0;
+}
+
+/* Parses a URL that begins with `scheme` or `tls_scheme`. It must not contain a user or password, because
+ * every reader of the node's file would see them; they belong in the file that `credentials` names. */
+static int parse_url(struct config_reader *reader, const struct document_node *value, const char *scheme,
+                     const char *tls_scheme, const char *expected, char ret[CONFIG_URL_SIZE])
 {
     if (strchr(value->text, '@') != NULL) {
-        return config_refuse(reader, value, "a URL with a user: expected user and password in the file that 'credentials' names");
+        return config_refuse(
+            reader, value,
+            "a URL with a user: expected user and password in the file that 'credentials' names");
     }
-    int rv = check_word(reader, value, expected);
-    if (rv == 0 && strncasecmp(value->text, a, strlen(a)) != 0 && strncasecmp(value->text, b, strlen(b)) != 0) {
+    int err = validate_plain_ascii_word(reader, value, expected);
+    if (err != 0) {
+        return err;
+    }
+    if (!url_has_scheme(value->text, scheme) && !url_has_scheme(value->text, tls_scheme)) {
         return config_refuse(reader, value, "'%.60s': expected %s", value->text, expected);
     }
-    if (rv == 0 && url_trouble(value->text) != NULL) {
-        return config_refuse(reader, value, "'%.60s' %s", value->text, url_trouble(value->text));
+    const char *problem = url_trouble(value->text);
+    if (problem != NULL) {
+        return config_refuse(reader, value, "'%.60s' %s", value->text, problem);
     }
-    return config_take_text(rv, value, field);
+    config_copy_text(value, ret);
+    return 0;
 }
 
-static int parse_relay(struct config_reader *reader, const struct document_node *value, void *field)
+static int parse_smtp_relay_url(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    return parse_url(reader, value, "smtp://", "smtps://", "the URL of a mail server, like smtp://mail.example.com:587", field);
+    return parse_url(reader, value, "smtp://", "smtps://",
+                     "the URL of a mail server, like smtp://mail.example.com:587", field);
 }
 
-static int parse_proxy(struct config_reader *reader, const struct document_node *value, void *field)
+static int parse_proxy_url(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    return parse_url(reader, value, "http://", "https://", "the URL of a proxy, like http://proxy.example.com:3128", field);
+    return parse_url(reader, value, "http://", "https://",
+                     "the URL of a proxy, like http://proxy.example.com:3128", field);
 }
 
-static int parse_from(struct config_reader *reader, const struct document_node *value, void *field)
+static int parse_sender_address(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    int rv = check_word(reader, value, "a mail address, like vipd@example.com");
-
-    return config_take_text(rv, value, field);
+    int err = validate_plain_ascii_word(reader, value, "a mail address, like vipd@example.com");
+    if (err != 0) {
+        return err;
+    }
+    config_copy_text(value, field);
+    return 0;
 }
 
-static const struct config_key KEYS[] = {
-    {"relay", CONFIG_SCALAR, false, parse_relay, offsetof(struct config_notify, relay), "a URL, like smtp://mail.example.com:587",
-        "the mail server; default smtp://localhost:25", NULL},
-    {"from", CONFIG_SCALAR, false, parse_from, offsetof(struct config_notify, from), "a mail address, like vipd@example.com",
-        "the sender of mails; default vipd at this host's name", NULL},
-    {"credentials", CONFIG_SCALAR, false, config_parse_path, offsetof(struct config_notify, credentials), "an absolute path",
-        "users and passwords of mail servers, webhooks and proxies, as netrc(5)", NULL},
-    {"ca-file", CONFIG_SCALAR, false, config_parse_path, offsetof(struct config_notify, ca), "an absolute path",
-        "certificates to trust besides those of the host, like the mail server's own", NULL},
-    {"proxy", CONFIG_SCALAR, false, parse_proxy, offsetof(struct config_notify, proxy), "a URL, like http://proxy.example.com:3128",
-        "the proxy by which webhooks go", NULL},
+static const struct config_key NOTIFY_KEYS[] = {
+    {"relay", CONFIG_SCALAR, false, parse_smtp_relay_url, offsetof(struct config_notify, relay),
+     "a URL, like smtp://mail.example.com:587", "the mail server; default smtp://localhost:25", NULL},
+    {"from", CONFIG_SCALAR, false, parse_sender_address, offsetof(struct config_notify, from),
+     "a mail address, like vipd@example.com", "the sender of mails; default vipd at this host's name", NULL},
+    {"credentials", CONFIG_SCALAR, false, config_parse_path, offsetof(struct config_notify, credentials),
+     "an absolute path", "users and passwords of mail servers, webhooks and proxies, as netrc(5)", NULL},
+    {"ca-file", CONFIG_SCALAR, false, config_parse_path, offsetof(struct config_notify, ca),
+     "an absolute path", "certificates to trust besides those of the host, like the mail server's own", NULL},
+    {"proxy", CONFIG_SCALAR, false, parse_proxy_url, offsetof(struct config_notify, proxy),
+     "a URL, like http://proxy.example.com:3128", "the proxy by which webhooks go", NULL},
 };
 
 int config_parse_notify(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    return config_read_map(reader, value, KEYS, LENGTH(KEYS), field, NULL);
+    return config_read_map(reader, value, NOTIFY_KEYS, LENGTH(NOTIFY_KEYS), field, NULL);
 }
 
 /* ------------------------------------------------------------------ bgp */
 
-static int parse_neighbors(struct config_reader *reader, const struct document_node *value, void *field)
+static bool parse_unicast_address(const struct document_node *value, struct addr *ret)
+{
+    if (value->kind != DOCUMENT_SCALAR || addr_parse(value->text, ret) != 0) {
+        return false;
+    }
+    return addr_is_unicast(ret);
+}
+
+static int parse_bgp_neighbors(struct config_reader *reader, const struct document_node *value, void *field)
 {
     struct config_bgp *bgp = field;
 
@@ -79,47 +128,57 @@ static int parse_neighbors(struct config_reader *reader, const struct document_n
         return config_refuse(reader, value, "%d routers: expected 1 to %d", value->n, NEIGHBORS_MAX);
     }
     FOR_VALUES(item, value) {
-        if (item->kind != DOCUMENT_SCALAR || addr_parse(item->text, &bgp->neighbors[bgp->n]) != 0 || !addr_is_unicast(&bgp->neighbors[bgp->n])) {
-            return config_refuse(reader, item, "expected a router's address, like 10.1.0.1, found '%.40s'", item->kind == DOCUMENT_SCALAR ? item->text : document_kind_text(item->kind));
+        if (!parse_unicast_address(item, &bgp->neighbors[bgp->n])) {
+            const char *found = item->kind == DOCUMENT_SCALAR ? item->text : document_kind_text(item->kind);
+
+            return config_refuse(reader, item, "expected a router's address, like 10.1.0.1, found '%.40s'",
+                                 found);
         }
         bgp->n++;
     }
     return 0;
 }
 
-static int parse_as(struct config_reader *reader, const struct document_node *value, void *field)
+static int parse_as_number(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    static const struct attribute as = {.min = 1, .max = UINT32_MAX};
+    static const struct attribute AS_RANGE = {.min = 1, .max = UINT32_MAX};
 
-    return cluster_read_number(reader, value, &as, field);
+    return cluster_read_number(reader, value, &AS_RANGE, field);
 }
 
-/* Not those of the kernel itself: local, main and default. */
-static int parse_table(struct config_reader *reader, const struct document_node *value, void *field)
+static int parse_routing_table_number(struct config_reader *reader, const struct document_node *value,
+                                      void *field)
 {
-    static const struct attribute table = {.min = 1, .max = UINT32_MAX, .expected = "a table's number, but not 253 to 255"};
+    static const struct attribute TABLE_RANGE = {
+        .min = 1, .max = UINT32_MAX, .expected = "a table's number, but not 253 to 255"};
     uint32_t number = 0;
-    int rv = cluster_read_number(reader, value, &table, &number);
 
-    if (rv == 0 && number >= 253 && number <= 255) {
-        return config_refuse(reader, value, "%u is a table of the host itself: expected another one, or no key 'table' for the main one", number);
+    int err = cluster_read_number(reader, value, &TABLE_RANGE, &number);
+    if (err != 0) {
+        return err;
+    }
+    if (number >= RESERVED_TABLE_FIRST && number <= RESERVED_TABLE_LAST) {
+        return config_refuse(
+            reader, value,
+            "%u is a table of the host itself: expected another one, or no key 'table' for the main one",
+            number);
     }
     memcpy(field, &number, sizeof number);
-    return rv;
+    return 0;
 }
 
 int config_parse_bgp(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    static const struct config_key keys[] = {
-        {"neighbors", CONFIG_LIST, false, parse_neighbors, 0, "a list of addresses, like [10.1.0.1]",
-            "the routers; default: the default gateways", NULL},
-        {"as", CONFIG_SCALAR, false, parse_as, offsetof(struct config_bgp, as), "an AS number from 1 to 4294967295",
-            "this node's AS number; default: the cluster's", NULL},
-        {"password-file", CONFIG_SCALAR, false, config_parse_password, offsetof(struct config_bgp, password), "an absolute path",
-            "a file with the password of the sessions, mode 0600", NULL},
-        {"table", CONFIG_SCALAR, false, parse_table, offsetof(struct config_bgp, table), "a number",
-            "the kernel's table for the routes; default: the main one", NULL},
+    static const struct config_key BGP_KEYS[] = {
+        {"neighbors", CONFIG_LIST, false, parse_bgp_neighbors, 0, "a list of addresses, like [10.1.0.1]",
+         "the routers; default: the default gateways", NULL},
+        {"as", CONFIG_SCALAR, false, parse_as_number, offsetof(struct config_bgp, as),
+         "an AS number from 1 to 4294967295", "this node's AS number; default: the cluster's", NULL},
+        {"password-file", CONFIG_SCALAR, false, config_parse_password, offsetof(struct config_bgp, password),
+         "an absolute path", "a file with the password of the sessions, mode 0600", NULL},
+        {"table", CONFIG_SCALAR, false, parse_routing_table_number, offsetof(struct config_bgp, table),
+         "a number", "the kernel's table for the routes; default: the main one", NULL},
     };
 
-    return config_read_map(reader, value, keys, LENGTH(keys), field, NULL);
+    return config_read_map(reader, value, BGP_KEYS, LENGTH(BGP_KEYS), field, NULL);
 }

@@ -85,24 +85,24 @@ NODISCARD int config_read_time(struct config_reader *reader, const struct docume
 int config_refuse_word(struct config_reader *reader, const struct document_node *at, const char *what,
     const char *const words[], int n);
 
-/* The value as it is, unless it was refused: rv. */
-int config_take_text(int rv, const struct document_node *value, void *field);
+/* Copies the text of a validated value, with its NUL, into `field`, which must be large enough. */
+void config_copy_text(const struct document_node *value, char *field);
 
 /* Parsers; the comment names the type of *field. */
-config_parser config_parse_name;       /* char[NAME_SIZE] */
-config_parser config_parse_endpoint;   /* struct endpoint */
-config_parser config_parse_path;       /* char[PATH_MAX] */
-config_parser config_parse_control;    /* char[CONFIG_CONTROL_SIZE] */
-config_parser config_parse_bool;       /* bool */
-config_parser config_parse_interfaces; /* struct config, whole */
-config_parser config_parse_peers;      /* struct config, whole */
-config_parser config_parse_key_file;   /* struct config, whole */
-config_parser config_parse_fence;      /* enum config_fence */
-config_parser config_parse_log;        /* enum log_level */
-config_parser config_parse_password; /* char[CONFIG_PASSWORD_SIZE], of the file that is named */
-config_parser config_parse_bgp;       /* struct config_bgp */
-config_parser config_parse_join;       /* struct config, whole */
-config_parser config_parse_notify;     /* struct config_notify */
+int config_parse_name(struct config_reader *reader, const struct document_node *value, void *field); /* char[NAME_SIZE] */
+int config_parse_endpoint(struct config_reader *reader, const struct document_node *value, void *field); /* struct endpoint */
+int config_parse_path(struct config_reader *reader, const struct document_node *value, void *field); /* char[PATH_MAX] */
+int config_parse_control(struct config_reader *reader, const struct document_node *value, void *field); /* char[CONFIG_CONTROL_SIZE] */
+int config_parse_bool(struct config_reader *reader, const struct document_node *value, void *field); /* bool */
+int config_parse_interfaces(struct config_reader *reader, const struct document_node *value, void *field); /* struct config, whole */
+int config_parse_peers(struct config_reader *reader, const struct document_node *value, void *field); /* struct config, whole */
+int config_parse_key_file(struct config_reader *reader, const struct document_node *value, void *field); /* struct config, whole */
+int config_parse_fence(struct config_reader *reader, const struct document_node *value, void *field); /* enum config_fence */
+int config_parse_log(struct config_reader *reader, const struct document_node *value, void *field); /* enum log_level */
+int config_parse_password(struct config_reader *reader, const struct document_node *value, void *field); /* char[CONFIG_PASSWORD_SIZE], of the file that is named */
+int config_parse_bgp(struct config_reader *reader, const struct document_node *value, void *field); /* struct config_bgp */
+int config_parse_join(struct config_reader *reader, const struct document_node *value, void *field); /* struct config, whole */
+int config_parse_notify(struct config_reader *reader, const struct document_node *value, void *field); /* struct config_notify */
 
 /* The same, or `auto` with its bounds; then `timing` stays. */
 int config_parse_chosen_timing(struct config_reader *reader, const struct document_node *value, struct timing *timing, struct timing_range *range);

@@ -85,42 +85,91 @@ struct wanted
     struct timing_range steps;
 };
 
-int config_parse_chosen_timing(struct config_reader *reader, const struct document_node *value, struct timing *timing, struct timing_range *range)
+static const struct config_key PROFILE_KEY = {"profile", CONFIG_SCALAR, false, parse_profile, offsetof(struct wanted, profile), "fast, default, wan or auto", "", NULL};
+
+/* Reads the bounds of a timing that the cluster chooses itself into wanted->steps. */
+static int read_automatic_timing(struct config_reader *reader, const struct document_node *value, struct wanted *wanted)
 {
-    static const struct config_key bounds[] = {
+    const struct config_key keys[] = {
         {"fastest", CONFIG_SCALAR, false, parse_bound, offsetof(struct wanted, steps.fastest_ms), TIMING_STEP_NAMES, "no faster timing is chosen", NULL},
         {"slowest", CONFIG_SCALAR, false, parse_bound, offsetof(struct wanted, steps.slowest_ms), TIMING_STEP_NAMES, "no slower timing is chosen", NULL},
+        PROFILE_KEY,
     };
-    static const struct config_key named = {"profile", CONFIG_SCALAR, false, parse_profile, offsetof(struct wanted, profile), "fast, default, wan or auto", "", NULL};
-    const struct document_node *values[TIMING_ATTRIBUTES_N + 1], *name = value->kind == DOCUMENT_SCALAR ? value : find(value, "profile");
-    bool is_changed = config_is_request(reader); /* else what is left out is the default */
-    struct wanted wanted = {is_changed ? *timing : *timing_profile("default"), "", is_changed && range->slowest_ms != 0 ? *range : timing_range_default()};
-    struct config_key keys[TIMING_ATTRIBUTES_N + 1];
-    int n = 0, rv = name != NULL ? parse_profile(reader, name, &wanted.profile) : 0;
-    bool chosen = streq(wanted.profile, "auto") || (name == NULL && (find(value, "fastest") != NULL || find(value, "slowest") != NULL));
     char why[192];
 
-    if (!chosen && wanted.profile[0] != '\0') {
-        wanted.times = *timing_profile(wanted.profile);
-    }
-    memcpy(keys, bounds, sizeof bounds);
-    n = chosen ? (int)LENGTH(bounds) : cluster_keys(TIMING_ATTRIBUTES, TIMING_ATTRIBUTES_N, keys);
-    keys[n++] = named;
-    for (int i = 0; chosen && rv == 0 && i < TIMING_ATTRIBUTES_N; i++) {
+    for (int i = 0; i < TIMING_ATTRIBUTES_N; i++) {
         const struct document_node *by_hand = find(value, TIMING_ATTRIBUTES[i].name);
 
-        rv = by_hand == NULL ? 0 : config_refuse(reader, by_hand, "%s is set by hand, and the cluster chooses the timing: expected one of both", TIMING_ATTRIBUTES[i].name);
+        if (by_hand != NULL) {
+            return config_refuse(reader, by_hand, "%s is set by hand, and the cluster chooses the timing: expected one of both", TIMING_ATTRIBUTES[i].name);
+        }
     }
-    if (rv == 0 && value->kind == DOCUMENT_MAP) {
-        rv = config_read_map(reader, value, keys, n, &wanted, values);
-        rv = rv != 0 || chosen ? rv : check_timing(reader, value, values, &wanted.times);
+    if (value->kind == DOCUMENT_MAP) {
+        int err = config_read_map(reader, value, keys, LENGTH(keys), wanted, NULL);
+        if (err != 0) {
+            return err;
+        }
     }
-    if (rv == 0 && chosen && !timing_range_is_possible(&wanted.steps, why)) {
-        rv = config_refuse(reader, value, "%s", why);
+    if (!timing_range_is_possible(&wanted->steps, why)) {
+        return config_refuse(reader, value, "%s", why);
     }
-    if (rv == 0) {
-        *timing = chosen ? *timing : wanted.times;
-        *range = chosen ? wanted.steps : (struct timing_range){0, 0};
+    return 0;
+}
+
+/* Reads a fixed timing into wanted->times: the durations of the profile, overridden by those in the map. */
+static int read_fixed_timing(struct config_reader *reader, const struct document_node *value, struct wanted *wanted)
+{
+    const struct document_node *values[TIMING_ATTRIBUTES_N + 1];
+    struct config_key keys[TIMING_ATTRIBUTES_N + 1];
+
+    if (wanted->profile[0] != '\0') {
+        wanted->times = *timing_profile(wanted->profile);
     }
-    return rv;
+    if (value->kind != DOCUMENT_MAP) {
+        return 0;
+    }
+    int n = cluster_keys(TIMING_ATTRIBUTES, TIMING_ATTRIBUTES_N, keys);
+    keys[n++] = PROFILE_KEY;
+    int err = config_read_map(reader, value, keys, n, wanted, values);
+    if (err != 0) {
+        return err;
+    }
+    return check_timing(reader, value, values, &wanted->times);
+}
+
+int config_parse_chosen_timing(struct config_reader *reader, const struct document_node *value, struct timing *timing, struct timing_range *range)
+{
+    const struct document_node *name = value->kind == DOCUMENT_SCALAR ? value : find(value, "profile");
+    struct wanted wanted = {.times = *timing_profile("default"), .profile = "", .steps = timing_range_default()};
+    int err;
+
+    /* A request changes the current timing. In a file, a value that is left out is the default. */
+    if (config_is_request(reader)) {
+        wanted.times = *timing;
+        if (range->slowest_ms != 0) {
+            wanted.steps = *range;
+        }
+    }
+    if (name != NULL) {
+        err = parse_profile(reader, name, &wanted.profile);
+        if (err != 0) {
+            return err;
+        }
+    }
+    bool has_bounds = find(value, "fastest") != NULL || find(value, "slowest") != NULL;
+    if (streq(wanted.profile, "auto") || (name == NULL && has_bounds)) {
+        err = read_automatic_timing(reader, value, &wanted);
+        if (err != 0) {
+            return err;
+        }
+        *range = wanted.steps;
+        return 0;
+    }
+    err = read_fixed_timing(reader, value, &wanted);
+    if (err != 0) {
+        return err;
+    }
+    *timing = wanted.times;
+    *range = (struct timing_range){0, 0};
+    return 0;
 }

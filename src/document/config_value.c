@@ -6,19 +6,19 @@
 
 #include "base/duration.h"
 
-int config_take_text(int rv, const struct document_node *value, void *field)
+void config_copy_text(const struct document_node *value, char *field)
 {
-    if (rv == 0) {
-        memcpy(field, value->text, strlen(value->text) + 1);
-    }
-    return rv;
+    memcpy(field, value->text, strlen(value->text) + 1);
 }
 
 bool config_is_name(const char *text)
 {
     size_t len = strlen(text);
 
-    if (len == 0 || len > NAME_MAX_LEN || !isalnum((unsigned char)text[0])) {
+    if (len > NAME_MAX_LEN) {
+        return false;
+    }
+    if (!isalnum((unsigned char)text[0])) {
         return false;
     }
     return strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") == len;
@@ -36,9 +36,13 @@ static int check_name(struct config_reader *reader, const struct document_node *
 
 int config_parse_name(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    int rv = check_name(reader, value);
+    int err = check_name(reader, value);
 
-    return config_take_text(rv, value, field);
+    if (err != 0) {
+        return err;
+    }
+    config_copy_text(value, field);
+    return 0;
 }
 
 static bool is_loopback(const struct addr *addr)
@@ -98,16 +102,24 @@ static int check_path(struct config_reader *reader, const struct document_node *
 
 int config_parse_path(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    int rv = check_path(reader, value, CONFIG_PATH_MAX);
+    int err = check_path(reader, value, CONFIG_PATH_MAX);
 
-    return config_take_text(rv, value, field);
+    if (err != 0) {
+        return err;
+    }
+    config_copy_text(value, field);
+    return 0;
 }
 
 int config_parse_control(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    int rv = check_path(reader, value, CONFIG_CONTROL_SIZE - 1); /* the kernel's limit for a socket's path */
+    int err = check_path(reader, value, CONFIG_CONTROL_SIZE - 1); /* the kernel's limit for a socket's path */
 
-    return config_take_text(rv, value, field);
+    if (err != 0) {
+        return err;
+    }
+    config_copy_text(value, field);
+    return 0;
 }
 
 int config_parse_bool(struct config_reader *reader, const struct document_node *value, void *field)
@@ -128,7 +140,9 @@ int config_read_time(struct config_reader *reader, const struct document_node *v
     uint64_t ms = 0;
 
     if (digits > 0 && value->text[digits] == '\0') {
-        number -= *number == '\0';
+        if (*number == '\0') {
+            number--; /* The value has only zeros, so one of them is shown. */
+        }
         return config_refuse(reader, value, "'%.40s' lacks a unit: did you mean %.40s%s?", value->text, number,
             strlen(number) > 2 || streq(key, "interval") || streq(key, "margin") ? "ms" : "s");
     } else if (!duration_read(value->text, &ms)) {
@@ -157,17 +171,24 @@ int config_parse_fence(struct config_reader *reader, const struct document_node 
     };
     int found = read_word(reader, value, "a fence", words, LENGTH(words));
 
+    if (found < 0) {
+        return found;
+    }
     *(enum config_fence *)field = (enum config_fence)found;
-    return MIN(found, 0);
+    return 0;
 }
 
 int config_parse_log(struct config_reader *reader, const struct document_node *value, void *field)
 {
     static const char *const words[] = {"error", "warn", "note", "info", "trace"};
+    _Static_assert(LENGTH(words) == LOG_TRACE - LOG_ERROR + 1, "each log level has a word");
     int found = read_word(reader, value, "a log level", words, LENGTH(words));
 
+    if (found < 0) {
+        return found;
+    }
     *(enum log_level *)field = (enum log_level)(LOG_ERROR + found);
-    return MIN(found, 0);
+    return 0;
 }
 
 int config_parse_join(struct config_reader *reader, const struct document_node *value, void *field)
@@ -195,7 +216,10 @@ static bool is_interface(const char *text)
 {
     size_t len = strlen(text);
 
-    if (len == 0 || len >= DEV_SIZE || streq(text, ".") || streq(text, "..")) {
+    if (len >= DEV_SIZE) {
+        return false;
+    }
+    if (len == 0 || streq(text, ".") || streq(text, "..")) {
         return false;
     }
     for (; *text != '\0'; text++) {

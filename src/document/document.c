@@ -71,7 +71,15 @@ static void set_name(struct document *document, const char *name)
 
 const char *document_kind_text(enum document_kind kind)
 {
-    return kind == DOCUMENT_SCALAR ? "a value" : kind == DOCUMENT_LIST ? "a list" : "a map";
+    switch (kind) {
+    case DOCUMENT_SCALAR:
+        return "a value";
+    case DOCUMENT_LIST:
+        return "a list";
+    case DOCUMENT_MAP:
+        break;
+    }
+    return "a map";
 }
 
 int document_fault(const struct document *document, const struct document_node *at, char error[DOCUMENT_ERROR_SIZE], const char *format, ...)
@@ -106,9 +114,10 @@ static const char *keep_text(struct reader *reader, const char *text, size_t len
 
 static int new_node(struct reader *reader, enum document_kind kind, const yaml_mark_t *mark, struct document_node **ret)
 {
-    if (reader->document->n_nodes++ == DOCUMENT_NODES_MAX) {
+    if (reader->document->n_nodes == DOCUMENT_NODES_MAX) {
         return fault_at(reader, -EFBIG, mark, "more than %d keys and values", DOCUMENT_NODES_MAX);
     }
+    reader->document->n_nodes++;
     struct document_node *node = value_arena_take(&reader->document->arena, sizeof *node);
     if (node == NULL) {
         return no_memory(reader);
@@ -123,7 +132,10 @@ static int compare_keys(const void *a, const void *b)
 {
     const struct document_node *x = a, *y = b;
 
-    return x->parent == y->parent ? strcmp(x->text, y->text) : (uintptr_t)x->parent < (uintptr_t)y->parent ? -1 : 1;
+    if (x->parent != y->parent) {
+        return (uintptr_t)x->parent < (uintptr_t)y->parent ? -1 : 1;
+    }
+    return strcmp(x->text, y->text);
 }
 
 static int compare_anchors(const void *a, const void *b)
@@ -140,9 +152,13 @@ static int check_duplicate(struct reader *reader, const struct document_node *ke
 {
     const struct document_node **first = tsearch(key, &reader->keys, compare_keys);
 
-    return first == NULL   ? no_memory(reader)
-           : *first == key ? 0
-                           : document_fault(reader->document, key, reader->error, "duplicate key '%.64s', first given in line %d", key->text, (*first)->line);
+    if (first == NULL) {
+        return no_memory(reader);
+    }
+    if (*first != key) {
+        return document_fault(reader->document, key, reader->error, "duplicate key '%.64s', first given in line %d", key->text, (*first)->line);
+    }
+    return 0;
 }
 
 /* Hang a node below the innermost open one. */
@@ -178,13 +194,15 @@ static int check_tag(struct reader *reader, const yaml_mark_t *mark, const yaml_
 {
     static const char *const CORE[] = {YAML_STR_TAG, YAML_INT_TAG, YAML_BOOL_TAG, YAML_FLOAT_TAG, YAML_NULL_TAG, YAML_MAP_TAG, YAML_SEQ_TAG};
 
-    for (size_t i = 0; tag != NULL && i < LENGTH(CORE); i++) { /* they say what is there anyway */
-        tag = streq((const char *)tag, CORE[i]) ? NULL : tag;
+    if (tag == NULL) {
+        return 0;
     }
-    if (tag != NULL) {
-        return fault_at(reader, -EINVAL, mark, "tags (%.32s) are not supported: leave it out", (const char *)tag);
+    for (size_t i = 0; i < LENGTH(CORE); i++) { /* they say what is there anyway */
+        if (streq((const char *)tag, CORE[i])) {
+            return 0;
+        }
     }
-    return 0;
+    return fault_at(reader, -EINVAL, mark, "tags (%.32s) are not supported: leave it out", (const char *)tag);
 }
 
 /* A node that has a name; of a map or list it is complete at its end. */
@@ -195,35 +213,53 @@ static int add_anchor(struct reader *reader, struct document_node *node, const y
     if (name == NULL) {
         return 0;
     }
-    if (reader->n_anchors++ == DOCUMENT_ANCHORS_MAX) {
+    if (reader->n_anchors == DOCUMENT_ANCHORS_MAX) {
         return fault_at(reader, -EFBIG, mark, "more than %d anchors (&%.32s): write values out", DOCUMENT_ANCHORS_MAX, name);
     }
-    struct anchor *anchor = value_arena_take(&reader->document->arena, sizeof *anchor), **newest = NULL;
-    if (anchor != NULL) {
-        *anchor = (struct anchor){keep_text(reader, name, strlen(name)), is_scalar ? node : NULL, is_scalar ? 1 : reader->document->n_nodes - 1,
-                                  reader->depth, reader->depth};
-        newest = anchor->name != NULL ? tsearch(anchor, &reader->anchors, compare_anchors) : NULL;
+    reader->n_anchors++;
+    struct anchor *anchor = value_arena_take(&reader->document->arena, sizeof *anchor);
+    if (anchor == NULL) {
+        return no_memory(reader);
     }
+    *anchor = (struct anchor){keep_text(reader, name, strlen(name)), is_scalar ? node : NULL, is_scalar ? 1 : reader->document->n_nodes - 1,
+                              reader->depth, reader->depth};
+    if (anchor->name == NULL) {
+        return no_memory(reader);
+    }
+    struct anchor **newest = tsearch(anchor, &reader->anchors, compare_anchors);
     if (newest == NULL) {
         return no_memory(reader);
     }
-    *ret = *newest = anchor;
+    *newest = anchor;
+    *ret = anchor;
     return 0;
 }
 
 static int open_container(struct reader *reader, enum document_kind kind, const yaml_mark_t *mark, const yaml_char_t *anchor, const yaml_char_t *tag)
 {
     struct open_node open = {.node = NULL};
-    int rv = reader->depth < DOCUMENT_DEPTH_MAX ? check_tag(reader, mark, tag)
-                                                : fault_at(reader, -EFBIG, mark, "more than %d maps and lists within each other", DOCUMENT_DEPTH_MAX);
 
-    rv = rv != 0 ? rv : new_node(reader, kind, mark, &open.node);
-    rv = rv != 0 ? rv : attach(reader, open.node);
-    rv = rv != 0 ? rv : add_anchor(reader, open.node, mark, (const char *)anchor, &open.anchor);
-    if (rv == 0) {
-        reader->open[reader->depth++] = open;
+    if (reader->depth >= DOCUMENT_DEPTH_MAX) {
+        return fault_at(reader, -EFBIG, mark, "more than %d maps and lists within each other", DOCUMENT_DEPTH_MAX);
     }
-    return rv;
+    int err = check_tag(reader, mark, tag);
+    if (err != 0) {
+        return err;
+    }
+    err = new_node(reader, kind, mark, &open.node);
+    if (err != 0) {
+        return err;
+    }
+    err = attach(reader, open.node);
+    if (err != 0) {
+        return err;
+    }
+    err = add_anchor(reader, open.node, mark, (const char *)anchor, &open.anchor);
+    if (err != 0) {
+        return err;
+    }
+    reader->open[reader->depth++] = open;
+    return 0;
 }
 
 /* Something reaches as deep as that, so whatever it is part of does. */
@@ -256,9 +292,11 @@ static int add_alias(struct reader *reader, const yaml_event_t *event)
     const yaml_mark_t *mark = &event->start_mark;
     struct document_node *node = NULL;
 
-    if (anchor == NULL || anchor->node == NULL) {
-        return fault_at(reader, -EINVAL, mark, anchor == NULL ? "*%.32s stands for a value that is not marked with &%s before it"
-                                                              : "*%.32s stands for a value that it is part of (&%s)", name, name);
+    if (anchor == NULL) {
+        return fault_at(reader, -EINVAL, mark, "*%.32s stands for a value that is not marked with &%s before it", name, name);
+    }
+    if (anchor->node == NULL) {
+        return fault_at(reader, -EINVAL, mark, "*%.32s stands for a value that it is part of (&%s)", name, name);
     }
     if (reader->depth + anchor->deepest - anchor->depth > DOCUMENT_DEPTH_MAX) {
         return fault_at(reader, -EFBIG, mark, "more than %d maps and lists within each other", DOCUMENT_DEPTH_MAX);
@@ -277,9 +315,13 @@ static int add_alias(struct reader *reader, const yaml_event_t *event)
     node->first = anchor->node->first;
     node->n = anchor->node->n;
     node->text = anchor->node->text;
-    reader->aliased += node->text != NULL ? strlen(node->text) + 1 : 0;
-    return reader->aliased <= DOCUMENT_SIZE_MAX ? attach(reader, node)
-                                                : fault_at(reader, -EFBIG, mark, "larger than %d bytes, with what aliases stand for", DOCUMENT_SIZE_MAX);
+    if (node->text != NULL) {
+        reader->aliased += strlen(node->text) + 1;
+    }
+    if (reader->aliased > DOCUMENT_SIZE_MAX) {
+        return fault_at(reader, -EFBIG, mark, "larger than %d bytes, with what aliases stand for", DOCUMENT_SIZE_MAX);
+    }
+    return attach(reader, node);
 }
 
 static bool is_block(const yaml_event_t *event)
@@ -323,13 +365,20 @@ static int add_scalar(struct reader *reader, const yaml_event_t *event)
     }
     node->quoted = is_text(event);
     node->text = keep_text(reader, text, len);
-    rv = node->text != NULL ? attach(reader, node) : no_memory(reader);
-    return rv != 0 ? rv : add_anchor(reader, node, mark, (const char *)event->data.scalar.anchor, &anchor);
+    if (node->text == NULL) {
+        return no_memory(reader);
+    }
+    rv = attach(reader, node);
+    if (rv != 0) {
+        return rv;
+    }
+    return add_anchor(reader, node, mark, (const char *)event->data.scalar.anchor, &anchor);
 }
 
 static int start_document(struct reader *reader, const yaml_event_t *event)
 {
-    if (reader->n_documents++ > 0) {
+    reader->n_documents++;
+    if (reader->n_documents > 1) {
         return fault_at(reader, -EINVAL, &event->start_mark, "a second document: one file holds one");
     }
     if (event->data.document_start.tag_directives.start != event->data.document_start.tag_directives.end) {
@@ -377,10 +426,14 @@ static yaml_mark_t find_mark(const yaml_parser_t *parser, const char *bytes, siz
         return parser->problem_mark;
     }
     for (size_t i = 0; i < parser->problem_offset && i < size; i++) {
-        bool newline = bytes[i] == '\n';
+        bool is_utf8_continuation = (bytes[i] & 0xc0) == 0x80;
 
-        mark.line += newline;
-        mark.column = newline ? 0 : mark.column + ((bytes[i] & 0xc0) != 0x80);
+        if (bytes[i] == '\n') {
+            mark.line++;
+            mark.column = 0;
+        } else if (!is_utf8_continuation) {
+            mark.column++;
+        }
     }
     return mark;
 }
@@ -438,12 +491,37 @@ static int read_events(struct reader *reader, const char *bytes, size_t size)
 /* Behind its byte-order mark, if it has one. */
 static int read_text(struct reader *reader, const char *bytes, size_t size)
 {
-    size_t mark = size >= BOM_SIZE && memcmp(bytes, BOM, BOM_SIZE) == 0 ? BOM_SIZE : 0, joined_size = 0;
-    char *joined = document_join_surrogates(bytes + mark, size - mark, &joined_size);
-    int rv = joined != NULL ? read_events(reader, joined, joined_size) : read_events(reader, bytes + mark, size - mark);
+    size_t joined_size = 0;
 
+    if (size >= BOM_SIZE && memcmp(bytes, BOM, BOM_SIZE) == 0) {
+        bytes += BOM_SIZE;
+        size -= BOM_SIZE;
+    }
+    char *joined = document_join_surrogates(bytes, size, &joined_size);
+    if (joined == NULL) {
+        return read_events(reader, bytes, size);
+    }
+    int err = read_events(reader, joined, joined_size);
     free(joined);
-    return rv;
+    return err;
+}
+
+/* Parses the content of a file that is encoded in UTF-8 or UTF-16. */
+static int decode_and_parse(struct reader *reader, const char *bytes, size_t size)
+{
+    if (size > DOCUMENT_SIZE_MAX) {
+        return fault_at(reader, -EFBIG, &(yaml_mark_t){0}, "larger than %d bytes", DOCUMENT_SIZE_MAX);
+    }
+    if (!utf16_is(bytes, size)) {
+        return read_text(reader, bytes, size);
+    }
+    char *text = utf16_to_utf8(bytes, size, &size);
+    if (text == NULL) {
+        return no_memory(reader);
+    }
+    int err = read_text(reader, text, size);
+    free(text);
+    return err;
 }
 
 int document_parse(const char *name, const void *bytes, size_t size, struct document **ret,
@@ -457,8 +535,6 @@ int document_parse_slowly(const char *name, const void *bytes, size_t size, void
 {
     struct document *document = calloc(1, sizeof(*document));
     struct reader reader = {.document = document, .error = error, .between = between};
-    char *text = NULL;
-    int rv = 0;
 
     if (document == NULL) {
         snprintf(error, DOCUMENT_ERROR_SIZE, "out of memory");
@@ -466,15 +542,7 @@ int document_parse_slowly(const char *name, const void *bytes, size_t size, void
     }
     set_name(document, name);
     value_arena_init(&document->arena, SIZE_MAX); /* the limits above bound it */
-    if (size > DOCUMENT_SIZE_MAX) {
-        rv = fault_at(&reader, -EFBIG, &(yaml_mark_t){0}, "larger than %d bytes", DOCUMENT_SIZE_MAX);
-    } else if (utf16_is(bytes, size)) {
-        text = utf16_to_utf8(bytes, size, &size);
-        bytes = text;
-        rv = text == NULL ? no_memory(&reader) : 0;
-    }
-    rv = rv != 0 ? rv : read_text(&reader, bytes, size);
-    free(text);
+    int rv = decode_and_parse(&reader, bytes, size);
     tdestroy(reader.keys, keep);
     tdestroy(reader.anchors, keep);
     if (rv != 0) {
@@ -488,9 +556,12 @@ int document_parse_slowly(const char *name, const void *bytes, size_t size, void
 int document_load(const char *path, struct document **ret, char error[DOCUMENT_ERROR_SIZE])
 {
     char *bytes = malloc(DOCUMENT_SIZE_MAX + 1);
-    ssize_t n = bytes == NULL ? -ENOMEM : file_read(path, bytes, DOCUMENT_SIZE_MAX + 1);
+    ssize_t n = -ENOMEM;
     int rv;
 
+    if (bytes != NULL) {
+        n = file_read(path, bytes, DOCUMENT_SIZE_MAX + 1);
+    }
     if (n < 0) {
         snprintf(error, DOCUMENT_ERROR_SIZE, "cannot read %.300s: %s", path, file_error((int)-n));
         rv = (int)n;

@@ -8,7 +8,9 @@
 static const char *line_at(const char *bytes, const char *end, size_t line)
 {
     for (; line > 0 && bytes < end; bytes++) {
-        line -= *bytes == '\n';
+        if (*bytes == '\n') {
+            line--;
+        }
     }
     return bytes;
 }
@@ -27,9 +29,14 @@ static bool has_bare_ipv6(const char *bytes, size_t size, size_t line)
         }
         size_t left = (size_t)(end - c) - 1, len = 0, colons = 0;
         for (; len < left && (isxdigit((unsigned char)c[1 + len]) || c[1 + len] == ':' || c[1 + len] == '.'); len++) {
-            colons += c[1 + len] == ':';
+            if (c[1 + len] == ':') {
+                colons++;
+            }
         }
-        if (colons >= 2 && left - len >= 2 && c[1 + len] == ']' && c[2 + len] == ':') {
+        if (left - len < 2) {
+            continue;
+        }
+        if (colons >= 2 && c[1 + len] == ']' && c[2 + len] == ':') {
             return true;
         }
     }
@@ -45,7 +52,10 @@ static bool has_odd_blank(const char *bytes, size_t size, size_t line)
     for (const char *c = line_at(bytes, bytes + size, line > 0 ? line - 1 : 0); c < end; c++) {
         FOR_ALL(blank, blanks) {
             size_t len = strlen(*blank);
-            if (len <= (size_t)(end - c) && memcmp(c, *blank, len) == 0) {
+            if (len > (size_t)(end - c)) {
+                continue;
+            }
+            if (memcmp(c, *blank, len) == 0) {
                 return true;
             }
         }
@@ -64,11 +74,26 @@ static bool begins(const char *bytes, size_t size, size_t line, const char *with
         while (at < end && *at == ' ') {
             at++;
         }
-        if (strlen(with) <= (size_t)(end - at) && memcmp(at, with, strlen(with)) == 0) {
+        if (strlen(with) > (size_t)(end - at)) {
+            continue;
+        }
+        if (memcmp(at, with, strlen(with)) == 0) {
             return true;
         }
     }
     return false;
+}
+
+/* Returns whether a line, counted from 0, begins with the three backticks of a Markdown code block. */
+static bool is_markdown_fence(const char *bytes, size_t size, size_t line)
+{
+    const char *end = bytes + size;
+    const char *start = line_at(bytes, end, line);
+
+    if (end - start < 3) {
+        return false;
+    }
+    return memcmp(start, "```", 3) == 0;
 }
 
 /* What to do about it. */
@@ -83,7 +108,7 @@ static const char *mend(const char *words, const char *bytes, size_t size, size_
     if (has_odd_blank(bytes, size, line)) {
         return "; a blank here or in the line before is a no-break space or the like: type it anew";
     }
-    if (size - (size_t)(line_at(bytes, bytes + size, line) - bytes) >= 3 && memcmp(line_at(bytes, bytes + size, line), "```", 3) == 0) {
+    if (is_markdown_fence(bytes, size, line)) {
         return "; take out the lines with ```";
     }
     if (strstr(words, "control characters") != NULL) {
@@ -173,9 +198,18 @@ static uint32_t escape_at(const char *at)
 /* The character that two escapes stand for; 0: they are no pair. */
 static uint32_t pair_at(const char *at, const char *end)
 {
-    uint32_t high = end - at >= PAIR_SIZE ? escape_at(at) : 0, low = high >= 0xd800 && high < 0xdc00 ? escape_at(at + ESCAPE_SIZE) : 0;
-
-    return low >= 0xdc00 && low < 0xe000 ? 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00) : 0;
+    if (end - at < PAIR_SIZE) {
+        return 0;
+    }
+    uint32_t high = escape_at(at);
+    if (high < 0xd800 || high >= 0xdc00) {
+        return 0;
+    }
+    uint32_t low = escape_at(at + ESCAPE_SIZE);
+    if (low < 0xdc00 || low >= 0xe000) {
+        return 0;
+    }
+    return 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
 }
 
 static bool is_json(const char *at, const char *end)
@@ -193,8 +227,13 @@ char *document_join_surrogates(const char *bytes, size_t size, size_t *ret_size)
     if (!is_json(bytes, end) || memmem(bytes, size, "\\u", 2) == NULL) {
         return NULL;
     }
-    char *text = malloc(size + 1), *to = text;
-    for (const char *at = bytes; text != NULL && at < end;) {
+    char *text = malloc(size + 1);
+    if (text == NULL) {
+        *ret_size = 0;
+        return NULL;
+    }
+    char *to = text;
+    for (const char *at = bytes; at < end;) {
         uint32_t code = pair_at(at, end);
 
         if (code != 0) {
@@ -208,6 +247,6 @@ char *document_join_surrogates(const char *bytes, size_t size, size_t *ret_size)
             *to++ = *at++;
         }
     }
-    *ret_size = text != NULL ? (size_t)(to - text) : 0;
+    *ret_size = (size_t)(to - text);
     return text;
 }
