@@ -1,5 +1,9 @@
-/* What an attribute may be: the one place that says it for options of vipctl, requests and documents. Each parser reads the value of a row
- * (reader->key) into the struct that the row is of. */
+/* Parses and validates the values of attributes. This is the only place that decides which values are valid,
+ * for the options of vipctl, for requests and for cluster documents.
+ *
+ * Each attribute is described by a row (struct attribute, table/attribute.h). A parser finds its row in
+ * reader->key, and stores the value in `object`, the struct that the row's offset refers to. It returns 0, or
+ * a negative errno after writing the message to reader->error. */
 
 #include "document/cluster_read_private.h"
 
@@ -14,156 +18,249 @@
 #include "table/vmac.h"
 #include "table/zone.h"
 
-static const struct attribute *row_of(const struct config_reader *reader)
+#define NUMBER_DIGITS_MAX 11   /* A number with more digits is out of range, and is not converted. */
+#define QUOTED_ITEM_MAX_LEN 60 /* number of characters of an invalid list item that a message shows */
+#define BACKEND_TEXT_SIZE (ENDPOINT_TEXT_MAX + 24) /* enough for "ADDRESS:PORT=WEIGHT" */
+#define TIMING_CHANGE_FORMAT 2 /* first format in which the timing of a running cluster can change */
+
+/* These failback values are special. A larger value is the delay in milliseconds. */
+#define FAILBACK_VALUE_NEVER 0
+#define FAILBACK_VALUE_AUTO 1
+
+static const struct attribute *get_current_attribute(const struct config_reader *reader)
 {
     return reader->key->attribute;
 }
 
-/* ------------------------------------------------------------------ numbers, times, words */
-
-int cluster_read_number(struct config_reader *reader, const struct document_node *value, const struct attribute *row, uint32_t *ret)
+/* Returns the address of the field of `object` that holds the attribute which is being parsed. */
+static char *get_attribute_field(const struct config_reader *reader, void *object)
 {
-    size_t digits = strspn(value->text, "0123456789");
-    char expected[ATTRIBUTE_EXPECTED_SIZE];
-    int rv = config_refuse_octal(reader, value);
+    return (char *)object + get_current_attribute(reader)->offset;
+}
 
-    if (rv != 0) {
-        return rv;
+/* ------------------------------------------------------------------ numbers, durations and keywords */
+
+static bool is_number_allowed(const struct attribute *row, unsigned long number)
+{
+    if (number < row->min) {
+        return false;
     }
-    bool is_number = digits > 0 && value->text[digits] == '\0';
-    if (!is_number || value->quoted) {
-        return config_refuse(reader, value, "'%.40s'%s is not a number: expected %s%s", value->text, is_number ? " in quotes" : "",
-                             attribute_expected(row, expected), is_number ? ", without quotes" : "");
+    if (number > row->max) {
+        return false;
     }
-    unsigned long number = digits < 12 ? strtoul(value->text, NULL, 10) : UINT32_MAX + 1ul;
-    if (number < row->min || number > row->max || (row->odd && number % 2 == 0)) {
-        return config_refuse(reader, value, "%.40s is out of range: expected %s", value->text, attribute_expected(row, expected));
+    return !row->odd || number % 2 != 0;
+}
+
+int cluster_read_number(struct config_reader *reader, const struct document_node *value,
+                        const struct attribute *row, uint32_t *ret)
+{
+    size_t n_digits = strspn(value->text, "0123456789");
+    char expected[ATTRIBUTE_EXPECTED_SIZE];
+    unsigned long number = UINT32_MAX + 1ul;
+
+    int err = config_refuse_octal(reader, value);
+    if (err != 0) {
+        return err;
+    }
+    if (n_digits == 0 || value->text[n_digits] != '\0') {
+        return config_refuse(reader, value, "'%.40s' is not a number: expected %s", value->text,
+                             attribute_expected(row, expected));
+    }
+    if (value->quoted) {
+        return config_refuse(reader, value, "'%.40s' in quotes is not a number: expected %s, without quotes",
+                             value->text, attribute_expected(row, expected));
+    }
+    if (n_digits <= NUMBER_DIGITS_MAX) {
+        number = strtoul(value->text, NULL, 10);
+    }
+    if (!is_number_allowed(row, number)) {
+        return config_refuse(reader, value, "%.40s is out of range: expected %s", value->text,
+                             attribute_expected(row, expected));
     }
     *ret = (uint32_t)number;
     return 0;
 }
 
-static int parse_number(struct config_reader *reader, const struct document_node *value, void *of)
+static int parse_number(struct config_reader *reader, const struct document_node *value, void *object)
 {
+    const struct attribute *row = get_current_attribute(reader);
     uint32_t number = 0;
-    int rv = cluster_read_number(reader, value, row_of(reader), &number);
 
-    if (rv == 0) {
-        attribute_put(row_of(reader), of, number);
+    int err = cluster_read_number(reader, value, row, &number);
+    if (err != 0) {
+        return err;
     }
-    return rv;
-}
-
-static int parse_time(struct config_reader *reader, const struct document_node *value, void *of)
-{
-    const struct attribute *row = row_of(reader);
-    char expected[ATTRIBUTE_EXPECTED_SIZE], time[ATTRIBUTE_TIME_SIZE];
-    uint32_t ms = 0;
-    int rv = config_read_time(reader, value, &ms);
-
-    if (rv == 0 && (ms < row->min || ms > row->max) && !(row->or_zero && ms == 0)) {
-        return config_refuse(reader, value, "%.40s is out of range: expected %s", ms < UINT32_MAX ? attribute_time(ms, time) : value->text,
-            attribute_expected(row, expected));
-    }
-    if (rv == 0) {
-        attribute_put(row, of, ms);
-    }
-    return rv;
-}
-
-static int parse_word(struct config_reader *reader, const struct document_node *value, void *of)
-{
-    const struct attribute *row = row_of(reader);
-    bool yes = streq(value->text, row->words[1]);
-
-    if (!yes && !streq(value->text, row->words[0])) {
-        return config_refuse_word(reader, value, PHRASE("a value of %s", row->name), row->words, 2);
-    }
-    attribute_put(row, of, yes);
+    attribute_put(row, object, number);
     return 0;
 }
 
-static int parse_flag(struct config_reader *reader, const struct document_node *value, void *of)
+static bool is_duration_allowed(const struct attribute *row, uint32_t ms)
 {
-    bool yes;
-    int rv = config_parse_bool(reader, value, &yes);
-
-    if (rv == 0) {
-        attribute_put(row_of(reader), of, yes != (row_of(reader)->type == ATTRIBUTE_NOT));
+    if (ms == 0 && row->or_zero) {
+        return true;
     }
-    return rv;
+    if (ms < row->min) {
+        return false;
+    }
+    return ms <= row->max;
 }
 
-/* never, auto, or for how long a preferred node has to be well: "after 10m". In a request a number: 0, 1, or milliseconds. */
-static int parse_failback(struct config_reader *reader, const struct document_node *value, void *of)
+static int parse_duration(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    static const char *const words[] = {"never", "auto", "after 10m"};
-    const struct attribute *row = row_of(reader);
-    struct document_node time = *value;
+    const struct attribute *row = get_current_attribute(reader);
     uint32_t ms = 0;
 
-    if (row->type == ATTRIBUTE_FAILBACK && streq(value->text, "default")) {
-        attribute_put(row, of, 0); /* as `vipctl vip set --failback` calls it */
+    int err = config_read_time(reader, value, &ms);
+    if (err != 0) {
+        return err;
+    }
+    if (!is_duration_allowed(row, ms)) {
+        char expected[ATTRIBUTE_EXPECTED_SIZE];
+        char duration[ATTRIBUTE_TIME_SIZE];
+        const char *shown = value->text;
+
+        /* UINT32_MAX stands for every duration that is too long to be represented. */
+        if (ms < UINT32_MAX) {
+            shown = attribute_time(ms, duration);
+        }
+        return config_refuse(reader, value, "%.40s is out of range: expected %s", shown,
+                             attribute_expected(row, expected));
+    }
+    attribute_put(row, object, ms);
+    return 0;
+}
+
+/* Parses a boolean attribute whose two values are written as the keywords in the attribute's `words`. */
+static int parse_two_word_choice(struct config_reader *reader, const struct document_node *value,
+                                 void *object)
+{
+    const struct attribute *row = get_current_attribute(reader);
+    bool is_true = streq(value->text, row->words[1]);
+
+    if (!is_true && !streq(value->text, row->words[0])) {
+        return config_refuse_word(reader, value, PHRASE("a value of %s", row->name), row->words,
+                                  LENGTH(row->words));
+    }
+    attribute_put(row, object, is_true);
+    return 0;
+}
+
+static int parse_boolean(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    const struct attribute *row = get_current_attribute(reader);
+    bool is_true;
+
+    int err = config_parse_bool(reader, value, &is_true);
+    if (err != 0) {
+        return err;
+    }
+    attribute_put(row, object, row->type == ATTRIBUTE_NOT ? !is_true : is_true);
+    return 0;
+}
+
+/* Parses a failback delay such as "after 10m" or "10m": the time for which a preferred node must be healthy
+ * before a VIP returns to it. */
+static int parse_failback_delay(struct config_reader *reader, const struct document_node *value,
+                                uint32_t *ret_ms)
+{
+    static const char *const SUGGESTIONS[] = {"never", "auto", "after 10m"};
+    static const char PREFIX[] = "after ";
+    struct document_node delay = *value;
+    uint32_t ms = 0;
+
+    if (strncmp(delay.text, PREFIX, strlen(PREFIX)) == 0) {
+        delay.text += strlen(PREFIX);
+        delay.text += strspn(delay.text, " ");
+    }
+    if (delay.text[0] < '0' || delay.text[0] > '9') {
+        char hint[NEAR_HINT_SIZE];
+
+        return config_refuse(
+            reader, value, "'%.40s' is no failback: expected never, auto, or a time like 'after 10m'%s",
+            value->text, near_hint(near_name(value->text, SUGGESTIONS, LENGTH(SUGGESTIONS)), '\'', hint));
+    }
+    int err = config_read_time(reader, &delay, &ms);
+    if (err != 0) {
+        return err;
+    }
+    if (ms > FAILBACK_MAX_MS) {
+        return config_refuse(reader, value, "%.40s is too long: expected at most 1d", value->text);
+    }
+    /* In a document a delay of 0 means "auto". A request has the number of struct settings, where 0 is
+     * "never". */
+    if (ms == 0 && !config_is_request(reader)) {
+        ms = FAILBACK_VALUE_AUTO;
+    }
+    *ret_ms = ms;
+    return 0;
+}
+
+static int parse_failback(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    const struct attribute *row = get_current_attribute(reader);
+    bool is_of_vip_or_group = row->type == ATTRIBUTE_FAILBACK;
+    uint32_t ms = 0;
+
+    /* As in `vipctl vip set --failback default`, this selects the cluster's setting. */
+    if (is_of_vip_or_group && streq(value->text, "default")) {
+        attribute_put(row, object, 0);
         return 0;
     }
-    if (!streq(value->text, words[0]) && !streq(value->text, words[1])) {
-        time.text += strncmp(value->text, "after ", 6) == 0 ? 6 + strspn(value->text + 6, " ") : 0;
-        if (time.text[0] < '0' || time.text[0] > '9') {
-            char hint[NEAR_HINT_SIZE];
-
-            return config_refuse(reader, value, "'%.40s' is no failback: expected never, auto, or a time like 'after 10m'%s", value->text,
-                                 near_hint(near_name(value->text, words, LENGTH(words)), '\'', hint));
-        }
-        int rv = config_read_time(reader, &time, &ms);
-        if (rv != 0) {
-            return rv;
-        }
-        if (ms > FAILBACK_MAX_MS) {
-            return config_refuse(reader, value, "%.40s is too long: expected at most 1d", value->text);
-        }
-        ms = ms == 0 && !config_is_request(reader) ? 1 : ms; /* a request's 0 is never, as struct settings has it */
+    if (streq(value->text, "never")) {
+        ms = FAILBACK_VALUE_NEVER;
+    } else if (streq(value->text, "auto")) {
+        ms = FAILBACK_VALUE_AUTO;
     } else {
-        ms = value->text[0] == 'a';
+        int err = parse_failback_delay(reader, value, &ms);
+        if (err != 0) {
+            return err;
+        }
     }
-    attribute_put(row, of, row->type == ATTRIBUTE_FAILBACK ? own_failback(ms) : ms);
+    attribute_put(row, object, is_of_vip_or_group ? own_failback(ms) : ms);
     return 0;
 }
 
 /* ------------------------------------------------------------------ names */
 
-/* char[NAME_SIZE] */
-static int parse_name(struct config_reader *reader, const struct document_node *value, void *of)
+/* Parses the name of a VIP or group into a field of type char[NAME_SIZE]. */
+static int parse_vip_or_group_name(struct config_reader *reader, const struct document_node *value,
+                                   void *object)
 {
-    const struct attribute *row = row_of(reader);
+    const char *what = get_current_attribute(reader)->type == ATTRIBUTE_GROUP ? "a group" : "a VIP";
 
-    return cluster_read_name(reader, value, row->type == ATTRIBUTE_GROUP ? "a group" : "a VIP", (char *)of + row->offset);
+    return cluster_read_name(reader, value, what, get_attribute_field(reader, object));
 }
 
-/* uint64_t, a set of slots */
-static int parse_nodes(struct config_reader *reader, const struct document_node *value, void *of)
+/* Parses a list of nodes into a bit mask of node slots. The word "all" is stored as the empty mask. */
+static int parse_node_set(struct config_reader *reader, const struct document_node *value, void *object)
 {
+    const struct attribute *row = get_current_attribute(reader);
     uint64_t nodes = 0;
 
     if (value->kind == DOCUMENT_SCALAR && strcasecmp(value->text, "all") == 0) {
-        attribute_put(row_of(reader), of, 0);
+        attribute_put(row, object, 0);
         return 0;
     }
     if (value->kind != DOCUMENT_SCALAR && value->n == 0 && !config_is_request(reader)) {
         return config_refuse(reader, value, "an empty list: leave the key out to allow every node");
     }
     FOR_LISTED(item, value) {
-        int node, rv = cluster_read_scalar(reader, item, "a node's name");
+        int node;
 
-        rv = rv != 0 ? rv : cluster_read_node(reader, item, &node);
-        if (rv != 0) {
-            return rv;
+        int err = cluster_read_scalar(reader, item, "a node's name");
+        if (err != 0) {
+            return err;
+        }
+        err = cluster_read_node(reader, item, &node);
+        if (err != 0) {
+            return err;
         }
         if (has_bit(nodes, node)) {
             return config_refuse(reader, item, "node '%s' is listed twice", item->text);
         }
         nodes |= 1ull << node;
     }
-    attribute_put(row_of(reader), of, nodes);
+    attribute_put(row, object, nodes);
     return 0;
 }
 
@@ -172,174 +269,243 @@ int cluster_compare_prefers(const void *a, const void *b)
     return ((const struct prefer *)a)->node - ((const struct prefer *)b)->node;
 }
 
-/* A map of nodes to weights, in the order of the nodes' slots. */
-static int parse_prefers(struct config_reader *reader, const struct document_node *value, void *of)
+/* Parses the attribute `prefer`, a map of node names to weights. The entries are stored sorted by node slot.
+ */
+static int parse_preferences(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    static const struct attribute weights = {.min = 1, .max = UINT16_MAX};
-    const struct attribute *row = row_of(reader);
+    static const struct attribute WEIGHT_RANGE = {.min = 1, .max = UINT16_MAX};
+    const struct attribute *row = get_current_attribute(reader);
     struct prefer prefers[PREFERS_MAX] = {{0}};
-    uint8_t n = 0;
+    uint8_t n_prefers = 0;
 
     if (value->n > PREFERS_MAX) {
         return config_refuse(reader, value, "%d preferred nodes: expected at most %d", value->n, PREFERS_MAX);
     }
     FOR_VALUES(item, value) {
         uint32_t weight = 0;
-        int node, rv = cluster_read_node(reader, item->key, &node);
+        int node;
 
-        rv = rv != 0 ? rv : cluster_read_scalar(reader, item, "a weight from 1 to 65535");
-        rv = rv != 0 ? rv : cluster_read_number(reader, item, &weights, &weight);
-        if (rv != 0) {
-            return rv;
+        int err = cluster_read_node(reader, item->key, &node);
+        if (err != 0) {
+            return err;
         }
-        FOR_FIRST(prefer, prefers, n) {
+        err = cluster_read_scalar(reader, item, "a weight from 1 to 65535");
+        if (err != 0) {
+            return err;
+        }
+        err = cluster_read_number(reader, item, &WEIGHT_RANGE, &weight);
+        if (err != 0) {
+            return err;
+        }
+        FOR_FIRST(prefer, prefers, n_prefers) {
             if (prefer->node == node) {
                 return config_refuse(reader, item->key, "node '%s' is listed twice", item->key->text);
             }
         }
-        prefers[n].node = (int8_t)node;
-        prefers[n++].weight = (uint16_t)weight;
+        prefers[n_prefers].node = (int8_t)node;
+        prefers[n_prefers].weight = (uint16_t)weight;
+        n_prefers++;
     }
-    qsort(prefers, n, sizeof prefers[0], cluster_compare_prefers);
-    memcpy((char *)of + row->offset, prefers, sizeof prefers);
-    *((uint8_t *)of + row->n_offset) = n;
+    qsort(prefers, n_prefers, sizeof prefers[0], cluster_compare_prefers);
+    memcpy(get_attribute_field(reader, object), prefers, sizeof prefers);
+    *((uint8_t *)object + row->n_offset) = n_prefers;
     return 0;
 }
 
-/* uint64_t, a set of checks: of this document where it has checks (they are read first), else of the table */
-static int parse_checks(struct config_reader *reader, const struct document_node *value, void *of)
+/* Looks up a health check by the name in `item`. If the document has a section `checks`, which is parsed
+ * first, the name must be there, and otherwise in the table. Returns the check's slot, or a negative errno.
+ */
+static int resolve_check_name(struct config_reader *reader, const struct document_node *item)
 {
-    const struct cluster_reader *from = cluster_of(reader);
+    const struct cluster_reader *cluster = cluster_of(reader);
     const char *names[CHECKS_MAX];
-    uint64_t checks = 0;
-    int n = 0, slots[CHECKS_MAX];
+    int n_names = 0;
 
     for (int slot = 0; slot < CHECKS_MAX; slot++) {
-        names[n] = cluster_check_name(from->table, from->into, slot);
-        slots[n] = slot;
-        n += names[n][0] != '\0';
-    }
-    FOR_LISTED(item, value) {
-        int i = 0, rv = cluster_read_scalar(reader, item, "a check's name");
+        const char *name = cluster_check_name(cluster->table, cluster->into, slot);
 
-        while (rv == 0 && i < n && !streq(names[i], item->text)) {
-            i++;
+        if (name[0] == '\0') {
+            continue;
         }
-        if (rv == 0 && i == n) {
-            rv = cluster_refuse_unknown(reader, item, "a check", "check", names, n);
-        } else if (rv == 0 && has_bit(checks, slots[i])) {
-            rv = config_refuse(reader, item, "check '%s' is listed twice", item->text);
+        if (streq(name, item->text)) {
+            return slot;
         }
-        if (rv != 0) {
-            return rv;
-        }
-        checks |= 1ull << slots[i];
+        names[n_names++] = name;
     }
-    attribute_put(row_of(reader), of, checks);
+    return cluster_refuse_unknown(reader, item, "a check", "check", names, n_names);
+}
+
+/* Parses the attribute `require`, a list of health checks, into a bit mask of check slots. */
+static int parse_required_checks(struct config_reader *reader, const struct document_node *value,
+                                 void *object)
+{
+    uint64_t checks = 0;
+
+    FOR_LISTED(item, value) {
+        int err = cluster_read_scalar(reader, item, "a check's name");
+        if (err != 0) {
+            return err;
+        }
+        int slot = resolve_check_name(reader, item);
+        if (slot < 0) {
+            return slot;
+        }
+        if (has_bit(checks, slot)) {
+            return config_refuse(reader, item, "check '%s' is listed twice", item->text);
+        }
+        checks |= 1ull << slot;
+    }
+    attribute_put(get_current_attribute(reader), object, checks);
     return 0;
 }
 
-/* Only its form; cluster_settle_apart() looks the names up, once all VIPs are known. */
-static int parse_apart(struct config_reader *reader, const struct document_node *value, void *of)
+/* Validates only the form of `apart-from`. cluster_settle_apart() resolves the names when all VIPs are known.
+ */
+static int validate_apart_list(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    int rv = 0;
-
     if (value->n > APART_MAX) {
-        return config_refuse(reader, value, "%d VIPs to be apart from: expected at most %d", value->n, APART_MAX);
+        return config_refuse(reader, value, "%d VIPs to be apart from: expected at most %d", value->n,
+                             APART_MAX);
     }
-    for (const struct document_node *item = cluster_first(value); item != NULL && rv == 0; item = cluster_next(value, item)) {
-        rv = cluster_read_scalar(reader, item, "a VIP's name");
+    FOR_LISTED(item, value) {
+        int err = cluster_read_scalar(reader, item, "a VIP's name");
+        if (err != 0) {
+            return err;
+        }
     }
-    return rv;
+    return 0;
 }
 
-/* ------------------------------------------------------------------ addresses, interfaces, routes, rules */
+/* ------------------------------------------------------------------ addresses, interfaces, routes and rules
+ */
 
-static int parse_address(struct config_reader *reader, const struct document_node *value, void *of)
+static int parse_vip_address(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    struct cluster_reader *from = cluster_of(reader);
-    const struct table *table = from->table;
+    struct cluster_reader *cluster = cluster_of(reader);
+    const struct table *table = cluster->table;
     struct prefix prefix;
 
     if (prefix_parse(value->text, &prefix, NULL) < 0) {
-        const char *trouble = prefix_trouble(value->text);
+        const char *advice = prefix_trouble(value->text);
 
-        return config_refuse(reader, value, "'%.60s' is not an address: expected one like 10.0.0.50/24 or 2001:db8::50/64%s%s",
-            value->text, trouble != NULL ? "; " : "", trouble != NULL ? trouble : "");
+        return config_refuse(
+            reader, value, "'%.60s' is not an address: expected one like 10.0.0.50/24 or 2001:db8::50/64%s%s",
+            value->text, advice != NULL ? "; " : "", advice != NULL ? advice : "");
     }
     if (!prefix_is_host(&prefix) && !zone_can_be_vip(&prefix)) {
         return config_refuse(reader, value,
-            "%.60s is not an address that one host can be given: expected no network, broadcast, multicast or loopback "
-            "address, and a link-local one only in fe80::/64",
-            value->text);
+                             "%.60s is not an address that one host can be given: expected no network, "
+                             "broadcast, multicast or loopback "
+                             "address, and a link-local one only in fe80::/64",
+                             value->text);
     }
-    int among = table_node_by_network(table, &prefix.addr);
-    if (among != SLOT_NONE) {
+    int node = table_node_by_network(table, &prefix.addr);
+    if (node != SLOT_NONE) {
         return config_refuse(reader, value,
-            "%.60s is not an address that one host can be given in the network of node '%s': expected neither that network's "
-            "own nor its broadcast address",
-            value->text, table->nodes[among].name);
+                             "%.60s is not an address that one host can be given in the network of node "
+                             "'%s': expected neither that network's "
+                             "own nor its broadcast address",
+                             value->text, table->nodes[node].name);
     }
-    int owner = table_node_by_addr(table, &prefix.addr);
-    if (owner != SLOT_NONE) {
-        from->retry = from->when_free;
-        int rv = config_refuse(reader, value, "%.60s is the own address of node '%s': expected one that no host has", value->text, table->nodes[owner].name);
+    node = table_node_by_addr(table, &prefix.addr);
+    if (node != SLOT_NONE) {
+        const char *name = table->nodes[node].name;
+        int err = config_refuse(reader, value,
+                                "%.60s is the own address of node '%s': expected one that no host has",
+                                value->text, name);
 
-        return cluster_hint(from, config_is_request(reader) ? CONTROL_CONFLICT : CONTROL_USAGE, rv, "vipctl node show %s lists its addresses", table->nodes[owner].name);
+        cluster->retry = cluster->when_free;
+        return cluster_hint(cluster, config_is_request(reader) ? CONTROL_CONFLICT : CONTROL_USAGE, err,
+                            "vipctl node show %s lists its addresses", name);
     }
-    memcpy((char *)of + row_of(reader)->offset, &prefix, sizeof prefix);
+    memcpy(get_attribute_field(reader, object), &prefix, sizeof prefix);
     return 0;
 }
 
-static int read_dev(struct config_reader *reader, const struct document_node *value, char ret[DEV_SIZE])
+static bool is_valid_interface_name(const char *name)
 {
-    size_t len = strlen(value->text);
+    size_t len = strlen(name);
 
-    for (const char *c = value->text; *c != '\0'; c++) {
-        len = *c <= ' ' || *c > '~' || *c == '/' ? DEV_SIZE : len;
+    if (len == 0) {
+        return false;
     }
-    if (len == 0 || len >= DEV_SIZE) {
+    if (len >= DEV_SIZE) {
+        return false;
+    }
+    for (const char *c = name; *c != '\0'; c++) {
+        if (*c <= ' ' || *c > '~' || *c == '/') {
+            return false;
+        }
+    }
+    return true;
+}
+
+static int read_interface_name(struct config_reader *reader, const struct document_node *value,
+                               char ret[DEV_SIZE])
+{
+    if (!is_valid_interface_name(value->text)) {
         return config_refuse(reader, value,
-            "'%.40s' is not an interface's name: expected 1 to %d printable ASCII characters without '/' and blanks",
-            value->text, DEV_SIZE - 1);
+                             "'%.40s' is not an interface's name: expected 1 to %d printable ASCII "
+                             "characters without '/' and blanks",
+                             value->text, DEV_SIZE - 1);
     }
-    text_fill(ret, DEV_SIZE, value->text, len);
+    text_fill(ret, DEV_SIZE, value->text, strlen(value->text));
     return 0;
 }
 
-static int parse_dev(struct config_reader *reader, const struct document_node *value, void *of)
+static int parse_interface(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    return read_dev(reader, value, (char *)of + row_of(reader)->offset);
+    return read_interface_name(reader, value, get_attribute_field(reader, object));
 }
 
-static int parse_route(struct config_reader *reader, const struct document_node *item, bool is_rule)
+static int validate_route_or_rule(struct config_reader *reader, const struct document_node *item,
+                                  bool is_rule)
 {
-    const char *what = is_rule ? "a rule" : "a route", *example = is_rule ? "from 10.0.0.50 table 100" : "default via 10.0.0.1";
+    const char *what = is_rule ? "a rule" : "a route";
+    const char *example = is_rule ? "from 10.0.0.50 table 100" : "default via 10.0.0.1";
     struct route_error error = {.expected = NULL};
 
+    int err = cluster_read_scalar(reader, item, what);
+    if (err != 0) {
+        return err;
+    }
     if (vip_path_is(is_rule, item->text, &error)) {
         return 0;
     }
     if (error.expected == NULL) {
-        return config_refuse(reader, item, "'%.60s' is not %s: expected one like '%s'", item->text, what, example);
+        return config_refuse(reader, item, "'%.60s' is not %s: expected one like '%s'", item->text, what,
+                             example);
     }
-    return config_refuse(reader, item, "'%.60s' is not %s like '%s': expected %s, found %s%s%s", item->text, what, example, error.expected,
-        error.word[0] != '\0' ? "'" : "", error.word[0] != '\0' ? error.word : "its end", error.word[0] != '\0' ? "'" : "");
+    if (error.word[0] == '\0') {
+        return config_refuse(reader, item, "'%.60s' is not %s like '%s': expected %s, found its end",
+                             item->text, what, example, error.expected);
+    }
+    return config_refuse(reader, item, "'%.60s' is not %s like '%s': expected %s, found '%s'", item->text,
+                         what, example, error.expected, error.word);
 }
 
-static int parse_link(struct config_reader *reader, const struct document_node *item, const char *list)
+/* Validates one item of the attribute `track`. `earlier_items` has the items before it, separated by commas.
+ */
+static int validate_tracked_interface(struct config_reader *reader, const struct document_node *item,
+                                      const char *earlier_items)
 {
     char name[DEV_SIZE];
-    int rv = read_dev(reader, item, name);
 
-    if (rv != 0) {
-        return rv;
+    int err = cluster_read_scalar(reader, item, "an interface's name");
+    if (err != 0) {
+        return err;
     }
-    bool none = strcasecmp(name, "none") == 0;
-    if (none || strchr(name, ',') != NULL) {
-        return config_refuse(reader, item, "'%s' %s", name, none ? "means that there is none: expected it alone" : "has a comma, and cannot be tracked");
+    err = read_interface_name(reader, item, name);
+    if (err != 0) {
+        return err;
     }
-    for (const char *at = list; track_next(&at, name);) {
+    if (strcasecmp(name, "none") == 0) {
+        return config_refuse(reader, item, "'%s' means that there is none: expected it alone", name);
+    }
+    if (strchr(name, ',') != NULL) {
+        return config_refuse(reader, item, "'%s' has a comma, and cannot be tracked", name);
+    }
+    while (track_next(&earlier_items, name)) {
         if (streq(name, item->text)) {
             return config_refuse(reader, item, "'%s' is listed twice", name);
         }
@@ -347,275 +513,536 @@ static int parse_link(struct config_reader *reader, const struct document_node *
     return 0;
 }
 
-/* Interfaces, routes or rules as one text with commas between */
-static int parse_texts(struct config_reader *reader, const struct document_node *value, void *of)
+/* Parses a list of tracked interfaces, routes or rules, and stores it as one comma-separated string. */
+static int parse_interface_or_route_list(struct config_reader *reader, const struct document_node *value,
+                                         void *object)
 {
-    const struct attribute *row = row_of(reader);
-    bool links = row->type == ATTRIBUTE_LINKS;
-    char *list = (char *)of + row->offset;
-    size_t used = 0;
+    const struct attribute *row = get_current_attribute(reader);
+    bool is_interface_list = row->type == ATTRIBUTE_LINKS;
+    char *list = get_attribute_field(reader, object);
+    size_t len = 0;
 
     memset(list, 0, row->size);
     FOR_LISTED(item, value) {
-        int rv = cluster_read_scalar(reader, item, links ? "an interface's name" : row->type == ATTRIBUTE_RULES ? "a rule" : "a route");
+        int err;
 
-        rv = rv != 0 ? rv : links ? parse_link(reader, item, list) : parse_route(reader, item, row->type == ATTRIBUTE_RULES);
-        if (rv != 0) {
-            return rv;
+        if (is_interface_list) {
+            err = validate_tracked_interface(reader, item, list);
+        } else {
+            err = validate_route_or_rule(reader, item, row->type == ATTRIBUTE_RULES);
         }
-        used += (size_t)snprintf(list + used, used < row->size ? row->size - used : 0, "%s%s", used > 0 ? "," : "", item->text);
-        if (used >= row->size) {
-            return config_refuse(reader, item, "'%.60s' makes the list longer than %zu characters%s", item->text, row->size - 1,
-                links ? "" : "; VIPs of a group share what their node has");
+        if (err != 0) {
+            return err;
+        }
+        len += (size_t)snprintf(list + len, row->size - len, "%s%s", len > 0 ? "," : "", item->text);
+        if (len >= row->size) {
+            return config_refuse(reader, item, "'%.60s' makes the list longer than %zu characters%s",
+                                 item->text, row->size - 1,
+                                 is_interface_list ? "" : "; VIPs of a group share what their node has");
         }
     }
     return 0;
 }
 
-static int parse_vmac(struct config_reader *reader, const struct document_node *value, void *of)
+static int parse_vmac(struct config_reader *reader, const struct document_node *value, void *object)
 {
     uint16_t vmac = 0;
-    int rv = config_refuse_octal(reader, value);
 
-    if (rv == 0 && !vmac_parse(value->text, &vmac)) {
-        return config_refuse(reader, value, "'%.40s' is no virtual MAC address: expected true (the last byte of the VIP's address), false, "
-            "or the number of the virtual router, 1 to %d", value->text, VMAC_MAX);
+    int err = config_refuse_octal(reader, value);
+    if (err != 0) {
+        return err;
     }
-    attribute_put(row_of(reader), of, vmac);
-    return rv;
-}
-
-/* ------------------------------------------------------------------ hooks */
-
-/* char[HOOK_PROGRAM_SIZE] */
-static int parse_program(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    size_t len = strlen(value->text);
-
-    if (len > HOOK_PROGRAM_MAX_LEN || !target_is_program(value->text)) {
-        return config_refuse(reader, value,
-            "'%.70s' is not a program's name: expected 1 to %d letters, digits, '.', '_' and '-', of a file in the nodes' "
-            "hooks-dir; no path and no arguments",
-            value->text, HOOK_PROGRAM_MAX_LEN);
+    if (!vmac_parse(value->text, &vmac)) {
+        return config_refuse(
+            reader, value,
+            "'%.40s' is no virtual MAC address: expected true (the last byte of the VIP's address), false, "
+            "or the number of the virtual router, 1 to %d",
+            value->text, VMAC_MAX);
     }
-    text_fill(field, HOOK_PROGRAM_SIZE, value->text, len);
+    attribute_put(get_current_attribute(reader), object, vmac);
     return 0;
 }
 
-static int parse_attach(struct config_reader *reader, const struct document_node *value, void *of)
+/* ------------------------------------------------------------------ user hooks */
+
+static bool is_valid_hook_program_name(const char *name)
 {
-    return parse_program(reader, value, (char *)of + row_of(reader)->offset);
+    if (strlen(name) > HOOK_PROGRAM_MAX_LEN) {
+        return false;
+    }
+    return target_is_program(name);
 }
 
-/* struct hook: a program, or a map of program and timeout */
-static int parse_hook(struct config_reader *reader, const struct document_node *value, void *field)
+/* Parses the name of a program in hooks-dir into a field of type char[HOOK_PROGRAM_SIZE]. */
+static int parse_hook_program_name(struct config_reader *reader, const struct document_node *value,
+                                   void *field)
 {
-    static const struct attribute timeout = {"timeout", .type = ATTRIBUTE_TIME, .offset = offsetof(struct hook, timeout_ms),
-        .size = sizeof(uint32_t), .min = HOOK_TIMEOUT_MIN_MS, .max = HOOK_TIMEOUT_MAX_MS};
-    static const struct config_key keys[] = {
-        {"run", CONFIG_SCALAR | CONFIG_NONE, true, parse_program, offsetof(struct hook, program), "a program's name",
-         "of the nodes' hooks-dir", NULL},
-        {"timeout", CONFIG_SCALAR, false, parse_time, 0, NULL, "then it is killed", &timeout},
+    if (!is_valid_hook_program_name(value->text)) {
+        return config_refuse(reader, value,
+                             "'%.70s' is not a program's name: expected 1 to %d letters, digits, '.', '_' "
+                             "and '-', of a file in the nodes' "
+                             "hooks-dir; no path and no arguments",
+                             value->text, HOOK_PROGRAM_MAX_LEN);
+    }
+    text_fill(field, HOOK_PROGRAM_SIZE, value->text, strlen(value->text));
+    return 0;
+}
+
+static int parse_program_attribute(struct config_reader *reader, const struct document_node *value,
+                                   void *object)
+{
+    return parse_hook_program_name(reader, value, get_attribute_field(reader, object));
+}
+
+/* Parses one user hook into a struct hook. The value is a program's name, or a map with `run` and `timeout`.
+ */
+static int parse_user_hook(struct config_reader *reader, const struct document_node *value, void *field)
+{
+    static const struct attribute TIMEOUT_ATTRIBUTE = {
+        .name = "timeout",
+        .type = ATTRIBUTE_TIME,
+        .offset = offsetof(struct hook, timeout_ms),
+        .size = sizeof(uint32_t),
+        .min = HOOK_TIMEOUT_MIN_MS,
+        .max = HOOK_TIMEOUT_MAX_MS,
+    };
+    static const struct config_key HOOK_KEYS[] = {
+        {"run", CONFIG_SCALAR | CONFIG_NONE, true, parse_hook_program_name, offsetof(struct hook, program),
+         "a program's name", "of the nodes' hooks-dir", NULL},
+        {"timeout", CONFIG_SCALAR, false, parse_duration, 0, NULL, "then it is killed", &TIMEOUT_ATTRIBUTE},
     };
     struct hook *hook = field;
+    int err;
 
     hook->timeout_ms = HOOK_TIMEOUT_DEFAULT_MS;
-    int rv = value->kind == DOCUMENT_SCALAR ? parse_program(reader, value, hook->program)
-                                        : config_read_map(reader, value, keys, LENGTH(keys), hook, NULL);
-    hook->timeout_ms = hook->program[0] != '\0' ? hook->timeout_ms : 0;
-    return rv;
+    if (value->kind == DOCUMENT_SCALAR) {
+        err = parse_hook_program_name(reader, value, hook->program);
+    } else {
+        err = config_read_map(reader, value, HOOK_KEYS, LENGTH(HOOK_KEYS), hook, NULL);
+    }
+    if (hook->program[0] == '\0') {
+        hook->timeout_ms = 0;
+    }
+    return err;
 }
 
-/* struct hook[HOOK_POINTS_N] */
-static int parse_hooks(struct config_reader *reader, const struct document_node *value, void *of)
+/* Parses the attribute `hooks` into a field of type struct hook[HOOK_POINTS_N]. */
+static int parse_hooks(struct config_reader *reader, const struct document_node *value, void *object)
 {
     struct config_key keys[HOOK_POINTS_N];
 
     for (int i = 0; i < HOOK_POINTS_N; i++) {
-        keys[i] = (struct config_key){hook_point_text((enum hook_point)i), CONFIG_SCALAR | CONFIG_MAP | CONFIG_NONE, false, parse_hook,
-            row_of(reader)->offset + (size_t)i * sizeof(struct hook), "a program's name, or a map like {run: NAME, timeout: 2s}", "", NULL};
+        keys[i] = (struct config_key){
+            .name = hook_point_text((enum hook_point)i),
+            .kinds = CONFIG_SCALAR | CONFIG_MAP | CONFIG_NONE,
+            .parse = parse_user_hook,
+            .offset = get_current_attribute(reader)->offset + (size_t)i * sizeof(struct hook),
+            .expects = "a program's name, or a map like {run: NAME, timeout: 2s}",
+            .help = "",
+        };
     }
-    return config_read_map(reader, value, keys, HOOK_POINTS_N, of, NULL);
+    return config_read_map(reader, value, keys, HOOK_POINTS_N, object, NULL);
 }
 
-/* ------------------------------------------------------------------ what a check looks at */
+/* ------------------------------------------------------------------ targets of health checks */
 
-static int parse_target(struct config_reader *reader, const struct document_node *value, void *of)
+/* Returns NULL if `text` is a valid target for this kind of check, or else a description of what is expected.
+ */
+static const char *validate_check_target(enum check_kind kind, const char *text)
 {
-    struct check_spec *spec = of;
-    enum check_kind kind = (enum check_kind)(row_of(reader) - CHECK_ATTRIBUTES);
     struct target target;
-    char meant[CHECK_TARGET_SIZE];
-    const char *text = target_meant(kind, value->text, meant);
-    const char *wrong = strlen(text) > CHECK_TARGET_MAX_LEN ? "at most 255 bytes" : target_parse(kind, text, &target);
 
-    if (wrong != NULL) {
-        return config_refuse(reader, value, "'%.60s' is nothing that %s can look at: expected %s", value->text, row_of(reader)->name, wrong);
+    if (strlen(text) > CHECK_TARGET_MAX_LEN) {
+        return "at most 255 bytes";
+    }
+    return target_parse(kind, text, &target);
+}
+
+static int parse_check_target(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    const struct attribute *row = get_current_attribute(reader);
+    struct check_spec *spec = object;
+    /* The first rows of CHECK_ATTRIBUTES are indexed by enum check_kind. */
+    enum check_kind kind = (enum check_kind)(row - CHECK_ATTRIBUTES);
+    char normalized[CHECK_TARGET_SIZE];
+    const char *text = target_meant(kind, value->text, normalized);
+    const char *expected = validate_check_target(kind, text);
+
+    if (expected != NULL) {
+        return config_refuse(reader, value, "'%.60s' is nothing that %s can look at: expected %s",
+                             value->text, row->name, expected);
     }
     spec->kind = kind;
     text_fill(spec->target, sizeof spec->target, text, strlen(text));
     return 0;
 }
 
-/* ------------------------------------------------------------------ rows as keys */
+/* ------------------------------------------------------------------ pinning and settings */
 
-/* `vip move` judges where to; an attribute only ends that. */
-static int parse_pinned(struct config_reader *reader, const struct document_node *value, void *of)
+/* The attribute `pinned` can only unpin a VIP. Pinning is left to `vipctl vip move`, which validates the
+ * node. */
+static int parse_pinned_attribute(struct config_reader *reader, const struct document_node *value,
+                                  void *object)
 {
-    bool yes = true;
-    int rv = config_parse_bool(reader, value, &yes);
+    bool is_pinned = true;
 
-    attribute_put(row_of(reader), of, (uint8_t)SLOT_NONE);
-    return rv != 0 || !yes ? rv : config_refuse(reader, value, "a VIP is moved by vipctl vip move: expected false");
+    int err = config_parse_bool(reader, value, &is_pinned);
+    if (err != 0) {
+        return err;
+    }
+    if (is_pinned) {
+        return config_refuse(reader, value, "a VIP is moved by vipctl vip move: expected false");
+    }
+    attribute_put(get_current_attribute(reader), object, (uint8_t)SLOT_NONE);
+    return 0;
 }
 
-/* As in the node's file; in a document, what is not said stays as it is. */
-static int parse_timing(struct config_reader *reader, const struct document_node *value, void *of)
+/* Parses the setting `timing`, which has the same syntax as in the node's file, into a struct settings. */
+static int parse_timing_setting(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    const struct table *table = cluster_of(reader)->table;
-    struct settings *settings = of;
+    struct cluster_reader *cluster = cluster_of(reader);
+    struct settings *settings = object;
     struct timing timing = settings->timing;
     struct timing_range range = settings->range;
-    int rv = config_parse_chosen_timing(reader, value, &timing, &range);
 
-    if (rv == 0 && (range.slowest_ms != 0 || !timing_equal(&timing, &table->timing))) {
-        rv = cluster_refuse_format(cluster_of(reader), value, 2);
+    int err = config_parse_chosen_timing(reader, value, &timing, &range);
+    if (err != 0) {
+        return err;
     }
-    if (rv == 0) {
-        settings->timing = timing;
-        settings->range = range;
+    if (range.slowest_ms != 0 || !timing_equal(&timing, &cluster->table->timing)) {
+        err = cluster_refuse_format(cluster, value, TIMING_CHANGE_FORMAT);
+        if (err != 0) {
+            return err;
+        }
     }
-    return rv;
+    settings->timing = timing;
+    settings->range = range;
+    return 0;
 }
 
-/* `announce: {count: 5}`, by the rows behind its own */
-static int parse_section(struct config_reader *reader, const struct document_node *value, void *of)
+/* Parses a map such as `announce: {count: 5}`. Its keys are the `max` rows that follow the attribute's own
+ * row. */
+static int parse_nested_attributes(struct config_reader *reader, const struct document_node *value,
+                                   void *object)
 {
+    const struct attribute *row = get_current_attribute(reader);
     struct config_key keys[ATTRIBUTES_MAX];
+    int n_keys = cluster_keys(row + 1, (int)row->max, keys);
 
-    return config_read_map(reader, value, keys, cluster_keys(row_of(reader) + 1, (int)row_of(reader)->max, keys), of, NULL);
+    return config_read_map(reader, value, keys, n_keys, object, NULL);
 }
 
-/* ------------------------------------------------------------------ services, notifications */
+/* ------------------------------------------------------------------ services and notification receivers */
 
-/* cluster_services.c looks them up, once all VIPs are known. */
-static int parse_later(struct config_reader *reader, const struct document_node *value, void *of)
+/* A service's `vips` is not parsed here: cluster_services.c resolves the names when all VIPs are known. */
+static int skip_service_vips(struct config_reader *reader, const struct document_node *value, void *object)
 {
     return 0;
 }
 
-/* "10.0.0.11:8443": {weight: 50} as "10.0.0.11:8443=50" */
-static int read_backend(struct config_reader *reader, const struct document_node *item, char *ret, size_t size)
+/* Returns whether the value of a backend is empty, or a map whose only key is `weight`. */
+static bool is_valid_backend_value(const struct document_node *value)
+{
+    if (config_is_nothing(value)) {
+        return true;
+    }
+    if (value->kind != DOCUMENT_MAP) {
+        return false;
+    }
+    if (value->n > 1) {
+        return false;
+    }
+    const struct document_node *weight = value->first;
+    return weight == NULL || (streq(weight->key->text, "weight") && weight->kind == DOCUMENT_SCALAR);
+}
+
+/* Converts the map entry `"10.0.0.11:8443": {weight: 50}` to the string "10.0.0.11:8443=50". */
+static int format_backend_entry(struct config_reader *reader, const struct document_node *item,
+                                char ret[BACKEND_TEXT_SIZE])
 {
     const struct document_node *weight = item->kind == DOCUMENT_MAP ? item->first : NULL;
 
-    if (!config_is_nothing(item) && (item->kind != DOCUMENT_MAP || item->n > 1 ||
-                                     (weight != NULL && (!streq(weight->key->text, "weight") || weight->kind != DOCUMENT_SCALAR)))) {
+    if (!is_valid_backend_value(item)) {
         return config_refuse(reader, item, "backend '%.60s': expected {} or {weight: 50}", item->key->text);
     }
-    snprintf(ret, size, "%.60s%s%.16s", item->key->text, weight != NULL ? "=" : "", weight != NULL ? weight->text : "");
-    return weight != NULL ? config_refuse_octal(reader, weight) : 0;
+    if (weight == NULL) {
+        snprintf(ret, BACKEND_TEXT_SIZE, "%.60s", item->key->text);
+        return 0;
+    }
+    snprintf(ret, BACKEND_TEXT_SIZE, "%.60s=%.16s", item->key->text, weight->text);
+    return config_refuse_octal(reader, weight);
 }
 
-static int read_text(struct config_reader *reader, const struct document_node *at, const char *text, void *of)
+/* Parses one string of a service's attribute, and stores it in `service`. Errors are reported at the node
+ * `at`. */
+static int parse_service_string(struct config_reader *reader, const struct document_node *at,
+                                const char *text, struct service *service)
 {
-    const struct attribute *row = row_of(reader);
-    bool of_service = row->type < ATTRIBUTE_RECEIVER, is_time = row->type == ATTRIBUTE_SERVICE_TIME;
-    uint32_t ms;
-    int rv = of_service ? config_refuse_octal(reader, at) : 0;
+    const struct attribute *row = get_current_attribute(reader);
+    bool is_long_number = strlen(text) > 2 && text[strspn(text, "0123456789")] == '\0';
 
-    if (is_time && !config_is_request(reader) && strlen(text) > 2 && text[strspn(text, "0123456789")] == '\0') {
-        return config_read_time(reader, at, &ms); /* it lacks a unit */
+    /* In a document such a duration lacks its unit. config_read_time() rejects it, and suggests one. */
+    if (row->type == ATTRIBUTE_SERVICE_TIME && !config_is_request(reader) && is_long_number) {
+        uint32_t ms;
+
+        return config_read_time(reader, at, &ms);
     }
-    text = row->type == ATTRIBUTE_SERVICE_PROBE && strcasecmp(text, "true") == 0 ? "true" : text; /* True and TRUE are YAML, too */
-    const char *item = text, *wrong = of_service ? service_read_item(of, (int)(row - SERVICE_ATTRIBUTES), text, &item)
-                                                 : receiver_read(of, (int)(row - RECEIVER_ATTRIBUTES), text);
-    if (rv == 0 && wrong != NULL && row == &RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK]) { /* not quoted: it may be a password */
-        return config_refuse(reader, at, wrong == row->expected ? "expected %s" : "the URL %s", wrong);
+    int err = config_refuse_octal(reader, at);
+    if (err != 0) {
+        return err;
     }
-    int len = (int)strcspn(item, row->type == ATTRIBUTE_SERVICE_LIST || row->type == ATTRIBUTE_SERVICE_BACKENDS ? "," : "");
-    return rv != 0 || wrong == NULL ? rv
-           : wrong == row->expected ? config_refuse(reader, at, "expected %s, found '%.60s'", wrong, text)
-                                    : config_refuse(reader, at, "'%.*s' %s", MIN(len, 60), item, wrong);
+    /* YAML also allows the spellings True and TRUE. */
+    if (row->type == ATTRIBUTE_SERVICE_PROBE && strcasecmp(text, "true") == 0) {
+        text = "true";
+    }
+    const char *invalid_item = text;
+    const char *problem = service_read_item(service, (int)(row - SERVICE_ATTRIBUTES), text, &invalid_item);
+    if (problem == NULL) {
+        return 0;
+    }
+    if (problem == row->expected) {
+        return config_refuse(reader, at, "expected %s, found '%.60s'", problem, text);
+    }
+    bool is_list = row->type == ATTRIBUTE_SERVICE_LIST || row->type == ATTRIBUTE_SERVICE_BACKENDS;
+    int len = (int)strcspn(invalid_item, is_list ? "," : "");
+    return config_refuse(reader, at, "'%.*s' %s", MIN(len, QUOTED_ITEM_MAX_LEN), invalid_item, problem);
 }
 
-/* One text, or each of a list: they take the place of what there was. */
-static int parse_texts_of(struct config_reader *reader, const struct document_node *value, void *of)
+/* Parses one item of a service's attribute: a string, or an entry in a map of backends. */
+static int parse_service_item(struct config_reader *reader, const struct document_node *item,
+                              bool is_backend_entry, struct service *service)
 {
-    const struct attribute *row = row_of(reader);
-    bool backends = value->kind == DOCUMENT_MAP && row->type == ATTRIBUTE_SERVICE_BACKENDS;
-    char backend[ENDPOINT_TEXT_MAX + 24];
-    int rv = value->kind == DOCUMENT_MAP && !backends ? cluster_read_scalar(reader, value, row->expected) : 0;
+    if (is_backend_entry) {
+        char backend[BACKEND_TEXT_SIZE];
 
-    if (row->type < ATTRIBUTE_RECEIVER) {
-        service_empty(of, (int)(row - SERVICE_ATTRIBUTES));
-    } else {
-        receiver_empty(of, (int)(row - RECEIVER_ATTRIBUTES));
+        int err = format_backend_entry(reader, item, backend);
+        if (err != 0) {
+            return err;
+        }
+        return parse_service_string(reader, item->key, backend, service);
     }
-    for (const struct document_node *item = cluster_first(value); item != NULL && rv == 0; item = cluster_next(value, item)) {
-        rv = backends ? read_backend(reader, item, backend, sizeof backend) : cluster_read_scalar(reader, item, row->expected);
-        rv = rv != 0 ? rv : read_text(reader, backends ? item->key : item, backends ? backend : item->text, of);
+    int err = cluster_read_scalar(reader, item, get_current_attribute(reader)->expected);
+    if (err != 0) {
+        return err;
     }
-    return rv;
+    return parse_service_string(reader, item, item->text, service);
 }
 
-/* How each type of attribute is written; what `expects` leaves out follows from the row. */
-static const struct
+/* Parses an attribute of a service, which is one string or a list. The new value replaces the old one. */
+static int parse_service_attribute(struct config_reader *reader, const struct document_node *value,
+                                   void *object)
 {
-    unsigned kinds;
+    const struct attribute *row = get_current_attribute(reader);
+    struct service *service = object;
+    bool is_map = value->kind == DOCUMENT_MAP;
+
+    if (is_map && row->type != ATTRIBUTE_SERVICE_BACKENDS) {
+        return cluster_read_scalar(reader, value, row->expected);
+    }
+    service_empty(service, (int)(row - SERVICE_ATTRIBUTES));
+    FOR_LISTED(item, value) {
+        int err = parse_service_item(reader, item, is_map, service);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+/* Parses one string of a notification receiver's attribute, and stores it in `receiver`. */
+static int parse_receiver_item(struct config_reader *reader, const struct document_node *item,
+                               struct receiver *receiver)
+{
+    const struct attribute *row = get_current_attribute(reader);
+
+    int err = cluster_read_scalar(reader, item, row->expected);
+    if (err != 0) {
+        return err;
+    }
+    const char *problem = receiver_read(receiver, (int)(row - RECEIVER_ATTRIBUTES), item->text);
+    if (problem == NULL) {
+        return 0;
+    }
+    /* The message never quotes the URL of a webhook, because that may contain a secret. */
+    if (row == &RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK]) {
+        return config_refuse(reader, item, "%s %s", problem == row->expected ? "expected" : "the URL",
+                             problem);
+    }
+    if (problem == row->expected) {
+        return config_refuse(reader, item, "expected %s, found '%.60s'", problem, item->text);
+    }
+    return config_refuse(reader, item, "'%.*s' %s", QUOTED_ITEM_MAX_LEN, item->text, problem);
+}
+
+/* Parses an attribute of a notification receiver, which is one string or a list. The new value replaces the
+ * old one. */
+static int parse_receiver_attribute(struct config_reader *reader, const struct document_node *value,
+                                    void *object)
+{
+    const struct attribute *row = get_current_attribute(reader);
+    struct receiver *receiver = object;
+
+    if (value->kind == DOCUMENT_MAP) {
+        return cluster_read_scalar(reader, value, row->expected);
+    }
+    receiver_empty(receiver, (int)(row - RECEIVER_ATTRIBUTES));
+    FOR_LISTED(item, value) {
+        int err = parse_receiver_item(reader, item, receiver);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+/* ------------------------------------------------------------------ attributes as keys of a map */
+
+/* The syntax of one type of attribute in a document. */
+struct attribute_syntax
+{
+    unsigned kinds; /* set of CONFIG_* flags: the kinds of YAML value that are accepted */
     config_parser *parse;
-    const char *expects;
-} FORMS[] = {
-    [ATTRIBUTE_BOOL] = {CONFIG_SCALAR, parse_flag, "true or false"},
-    [ATTRIBUTE_NOT] = {CONFIG_SCALAR, parse_flag, "true or false"},
-    [ATTRIBUTE_WORD] = {CONFIG_SCALAR, parse_word, NULL},
-    [ATTRIBUTE_FAILBACK] = {CONFIG_SCALAR | CONFIG_NONE, parse_failback, "never, auto or a time like 'after 10m'"},
-    [ATTRIBUTE_DEV] = {CONFIG_SCALAR | CONFIG_NONE, parse_dev, "an interface's name, like eth0"},
-    [ATTRIBUTE_LINKS] = {CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_texts, "a list of interfaces, like [eth0]"},
-    [ATTRIBUTE_ROUTES] = {CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_texts,
-                          "a route, like 'default via 10.0.0.1', or a list of them"},
-    [ATTRIBUTE_RULES] = {CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_texts,
-                         "a rule, like 'from 10.0.0.50 table 100', or a list of them"},
-    [ATTRIBUTE_VMAC] = {CONFIG_SCALAR | CONFIG_NONE, parse_vmac, "true, or the number of a virtual router, 1 to 255"},
-    [ATTRIBUTE_NODES] = {CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_nodes, "a list of nodes, like [a, b], or all"},
-    [ATTRIBUTE_CHECKS] = {CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_checks, "a list of checks, like [haproxy]"},
-    [ATTRIBUTE_PREFERS] = {CONFIG_MAP | CONFIG_NONE, parse_prefers, "a map of nodes to weights, like {a: 100}"},
-    [ATTRIBUTE_APART] = {CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_apart, "a list of VIPs, like [web]"},
-    [ATTRIBUTE_PROGRAM] = {CONFIG_SCALAR | CONFIG_NONE, parse_attach, "a program's name"},
-    [ATTRIBUTE_GROUP] = {CONFIG_SCALAR | CONFIG_NONE, parse_name, "a group's name"},
-    [ATTRIBUTE_HOOKS] = {CONFIG_MAP | CONFIG_NONE, parse_hooks, "a map like {after-take: NAME}"},
-    [ATTRIBUTE_ADDRESS] = {CONFIG_SCALAR, parse_address, "an address, like 10.0.0.50/24"},
-    [ATTRIBUTE_NAME] = {CONFIG_SCALAR, parse_name, "a name"},
-    [ATTRIBUTE_PINNED] = {CONFIG_SCALAR, parse_pinned, "false"},
-    [ATTRIBUTE_NUMBER] = {CONFIG_SCALAR, parse_number, NULL},
-    [ATTRIBUTE_TIME] = {CONFIG_SCALAR, parse_time, NULL},
-    [ATTRIBUTE_TARGET] = {CONFIG_SCALAR | CONFIG_NONE, parse_target, NULL},
-    [ATTRIBUTE_FAILBACK_OF_ALL] = {CONFIG_SCALAR, parse_failback, "never, auto or a time like 'after 10m'"},
-    [ATTRIBUTE_TIMING] = {CONFIG_SCALAR | CONFIG_MAP, parse_timing, "fast, default, wan, auto or a map of durations"},
-    [ATTRIBUTE_SECTION] = {CONFIG_MAP, parse_section, NULL},
-    [ATTRIBUTE_SERVICE_VIPS] = {CONFIG_SCALAR | CONFIG_LIST, parse_later, NULL},
-    [ATTRIBUTE_SERVICE_WORD] = {CONFIG_SCALAR | CONFIG_NONE | CONFIG_AS_GIVEN, parse_texts_of, NULL},
-    [ATTRIBUTE_SERVICE_TIME] = {CONFIG_SCALAR | CONFIG_NONE | CONFIG_AS_GIVEN, parse_texts_of, NULL},
-    [ATTRIBUTE_SERVICE_NUMBER] = {CONFIG_SCALAR | CONFIG_NONE | CONFIG_AS_GIVEN, parse_texts_of, NULL},
-    [ATTRIBUTE_SERVICE_PROBE] = {CONFIG_SCALAR | CONFIG_NONE | CONFIG_AS_GIVEN, parse_texts_of, NULL},
-    [ATTRIBUTE_SERVICE_LIST] = {CONFIG_SCALAR | CONFIG_LIST | CONFIG_NONE | CONFIG_AS_GIVEN, parse_texts_of, NULL},
-    [ATTRIBUTE_SERVICE_BACKENDS] = {CONFIG_SCALAR | CONFIG_LIST | CONFIG_MAP | CONFIG_NONE | CONFIG_AS_GIVEN, parse_texts_of, NULL},
-    [ATTRIBUTE_RECEIVER] = {CONFIG_SCALAR | CONFIG_NONE | CONFIG_AS_GIVEN, parse_texts_of, NULL},
-    [ATTRIBUTE_RECEIVER_LIST] = {CONFIG_SCALAR | CONFIG_LIST | CONFIG_NONE | CONFIG_AS_GIVEN, parse_texts_of, NULL},
+    const char *expects; /* text after "expected" in messages, or NULL to use attribute_expected() */
 };
 
-/* What came with a newer format waits for that. Of a request's VIP, cluster_read_vip() says so: even the default is one attribute more. */
-static int parse_row(struct config_reader *reader, const struct document_node *value, void *of)
+static struct attribute_syntax get_attribute_syntax(enum attribute_type type)
 {
-    const struct attribute *row = row_of(reader);
-    struct cluster_reader *from = cluster_of(reader);
-    int rv = FORMS[row->type].parse(reader, value, of);
-
-    if (rv != 0 || row->since == 0 /* the node's file has no table */ || row->since <= from->table->format || row->type >= ATTRIBUTE_TIMING || (row->bit != 0 && config_is_request(reader))) {
-        return rv;
+    switch (type) {
+    case ATTRIBUTE_BOOL:
+    case ATTRIBUTE_NOT:
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_boolean, "true or false"};
+    case ATTRIBUTE_WORD:
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_two_word_choice, NULL};
+    case ATTRIBUTE_FAILBACK:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_failback,
+                                         "never, auto or a time like 'after 10m'"};
+    case ATTRIBUTE_DEV:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_interface,
+                                         "an interface's name, like eth0"};
+    case ATTRIBUTE_LINKS:
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE,
+                                         parse_interface_or_route_list, "a list of interfaces, like [eth0]"};
+    case ATTRIBUTE_ROUTES:
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE,
+                                         parse_interface_or_route_list,
+                                         "a route, like 'default via 10.0.0.1', or a list of them"};
+    case ATTRIBUTE_RULES:
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE,
+                                         parse_interface_or_route_list,
+                                         "a rule, like 'from 10.0.0.50 table 100', or a list of them"};
+    case ATTRIBUTE_VMAC:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_vmac,
+                                         "true, or the number of a virtual router, 1 to 255"};
+    case ATTRIBUTE_NODES:
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_node_set,
+                                         "a list of nodes, like [a, b], or all"};
+    case ATTRIBUTE_CHECKS:
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_required_checks,
+                                         "a list of checks, like [haproxy]"};
+    case ATTRIBUTE_PREFERS:
+        return (struct attribute_syntax){CONFIG_MAP | CONFIG_NONE, parse_preferences,
+                                         "a map of nodes to weights, like {a: 100}"};
+    case ATTRIBUTE_APART:
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, validate_apart_list,
+                                         "a list of VIPs, like [web]"};
+    case ATTRIBUTE_PROGRAM:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_program_attribute,
+                                         "a program's name"};
+    case ATTRIBUTE_GROUP:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_vip_or_group_name,
+                                         "a group's name"};
+    case ATTRIBUTE_HOOKS:
+        return (struct attribute_syntax){CONFIG_MAP | CONFIG_NONE, parse_hooks,
+                                         "a map like {after-take: NAME}"};
+    case ATTRIBUTE_ADDRESS:
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_vip_address, "an address, like 10.0.0.50/24"};
+    case ATTRIBUTE_NAME:
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_vip_or_group_name, "a name"};
+    case ATTRIBUTE_PINNED:
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_pinned_attribute, "false"};
+    case ATTRIBUTE_NUMBER:
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_number, NULL};
+    case ATTRIBUTE_TIME:
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_duration, NULL};
+    case ATTRIBUTE_TARGET:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_check_target, NULL};
+    case ATTRIBUTE_FAILBACK_OF_ALL:
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_failback,
+                                         "never, auto or a time like 'after 10m'"};
+    case ATTRIBUTE_TIMING:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_MAP, parse_timing_setting,
+                                         "fast, default, wan, auto or a map of durations"};
+    case ATTRIBUTE_SECTION:
+        return (struct attribute_syntax){CONFIG_MAP, parse_nested_attributes, NULL};
+    case ATTRIBUTE_SERVICE_VIPS:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_LIST, skip_service_vips, NULL};
+    case ATTRIBUTE_SERVICE_WORD:
+    case ATTRIBUTE_SERVICE_TIME:
+    case ATTRIBUTE_SERVICE_NUMBER:
+    case ATTRIBUTE_SERVICE_PROBE:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE | CONFIG_AS_GIVEN,
+                                         parse_service_attribute, NULL};
+    case ATTRIBUTE_SERVICE_LIST:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_LIST | CONFIG_NONE | CONFIG_AS_GIVEN,
+                                         parse_service_attribute, NULL};
+    case ATTRIBUTE_SERVICE_BACKENDS:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_LIST | CONFIG_MAP | CONFIG_NONE |
+                                             CONFIG_AS_GIVEN,
+                                         parse_service_attribute, NULL};
+    case ATTRIBUTE_RECEIVER:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE | CONFIG_AS_GIVEN,
+                                         parse_receiver_attribute, NULL};
+    case ATTRIBUTE_RECEIVER_LIST:
+        return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_LIST | CONFIG_NONE | CONFIG_AS_GIVEN,
+                                         parse_receiver_attribute, NULL};
     }
-    bool usual = row->size > sizeof(uint64_t) ? cluster_is_default(row, of) : attribute_number(row, of) == row->standard;
-    return usual ? 0 : cluster_refuse_format(from, value, row->since);
+    abort();
+}
+
+/* Returns whether a value other than the default must be rejected here, because the cluster's format is older
+ * than the attribute. */
+static bool attribute_needs_newer_format(struct config_reader *reader, const struct attribute *row)
+{
+    /* This comes first, because the reader of a node's file has no table. */
+    if (row->since == 0) {
+        return false;
+    }
+    /* parse_timing_setting() tests the format itself. The types after ATTRIBUTE_TIMING, which are nested maps
+     * and the attributes of services and notification receivers, are not tested here either. */
+    if (row->type >= ATTRIBUTE_TIMING) {
+        return false;
+    }
+    /* cluster_read_vip() validates the attributes of a VIP in a request, and rejects even the default value.
+     */
+    if (row->bit != 0 && config_is_request(reader)) {
+        return false;
+    }
+    return row->since > cluster_of(reader)->table->format;
+}
+
+static bool attribute_has_default_value(const struct attribute *row, const void *object)
+{
+    if (row->size > sizeof(uint64_t)) {
+        return cluster_is_default(row, object);
+    }
+    return attribute_number(row, object) == row->standard;
+}
+
+/* Parses any attribute with the parser for its type, and rejects a value that the cluster's format cannot
+ * store. */
+static int parse_attribute(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    const struct attribute *row = get_current_attribute(reader);
+    struct attribute_syntax syntax = get_attribute_syntax(row->type);
+
+    int err = syntax.parse(reader, value, object);
+    if (err != 0) {
+        return err;
+    }
+    if (attribute_needs_newer_format(reader, row) && !attribute_has_default_value(row, object)) {
+        return cluster_refuse_format(cluster_of(reader), value, row->since);
+    }
+    return 0;
 }
 
 int cluster_keys(const struct attribute rows[], int n, struct config_key ret[])
@@ -623,29 +1050,51 @@ int cluster_keys(const struct attribute rows[], int n, struct config_key ret[])
     int n_keys = 0;
 
     for (const struct attribute *row = rows; row < rows + n; row = attribute_next(row)) {
-        unsigned kinds = FORMS[row->type].kinds | (row->type == ATTRIBUTE_SECTION && row->or_zero ? CONFIG_NONE : 0);
+        struct attribute_syntax syntax = get_attribute_syntax(row->type);
 
-        ret[n_keys++] = (struct config_key){attribute_short(row),     kinds,     false, parse_row, attribute_base(row),
-                                            FORMS[row->type].expects, row->help, row};
+        if (row->type == ATTRIBUTE_SECTION && row->or_zero) {
+            syntax.kinds |= CONFIG_NONE;
+        }
+        ret[n_keys++] = (struct config_key){
+            .name = attribute_short(row),
+            .kinds = syntax.kinds,
+            .parse = parse_attribute,
+            .offset = attribute_base(row),
+            .expects = syntax.expects,
+            .help = row->help,
+            .attribute = row,
+        };
     }
     return n_keys;
 }
 
-int cluster_refuse_both(struct config_reader *reader, const struct document_node *map, const struct attribute rows[], int n,
-                        const char *why)
+static bool key_names_any_attribute(const char *key, const struct attribute rows[], int n)
+{
+    FOR_FIRST(row, rows, n) {
+        if (config_key_is(row->name, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int cluster_refuse_both(struct config_reader *reader, const struct document_node *map,
+                        const struct attribute rows[], int n, const char *why)
 {
     const struct document_node *first = NULL;
 
-    for (const struct document_node *value = map->kind == DOCUMENT_MAP ? map->first : NULL; value != NULL; value = value->next) {
-        bool is_one = false;
-
-        FOR_FIRST(row, rows, n) {
-            is_one |= config_key_is(row->name, value->key->text) && !config_is_none(value);
+    if (map->kind != DOCUMENT_MAP) {
+        return 0;
+    }
+    FOR_VALUES(value, map) {
+        if (!key_names_any_attribute(value->key->text, rows, n) || config_is_none(value)) {
+            continue;
         }
-        if (is_one && first != NULL) {
-            return config_refuse(reader, value->key, "'%s' and '%s': expected one of them, as %s", first->key->text, value->key->text, why);
+        if (first != NULL) {
+            return config_refuse(reader, value->key, "'%s' and '%s': expected one of them, as %s",
+                                 first->key->text, value->key->text, why);
         }
-        first = is_one ? value : first;
+        first = value;
     }
     return 0;
 }

@@ -1,12 +1,22 @@
-/* Names in the cluster's document and in requests: what may be one, and what has it. */
+/* Validates the names in cluster documents and requests, and resolves them to the slots of nodes and VIPs.
+ * The functions are declared in cluster_read_private.h and cluster_document.h. */
 
 #include "document/cluster_read_private.h"
 
 #include "table/upgrade.h"
 
+#define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-"
+#define OBJECT_KIND_SIZE 32     /* enough for a kind of object with its article, such as "a notification" */
+#define FORMAT_REASON_SIZE 192  /* size of the buffer that format_lacks() fills */
+#define SUGGESTED_NAMES_MAX 512 /* number of VIP names in which an error message searches for a similar one  \
+                                 */
+
 const struct document_node *cluster_place(const struct document_node *map, const char *key)
 {
-    for (const struct document_node *value = map->first; value != NULL && map->kind == DOCUMENT_MAP; value = value->next) {
+    if (map->kind != DOCUMENT_MAP) {
+        return map;
+    }
+    FOR_VALUES(value, map) {
         if (config_key_is(key, value->key->text)) {
             return value;
         }
@@ -14,47 +24,74 @@ const struct document_node *cluster_place(const struct document_node *map, const
     return map;
 }
 
-/* One that was named so when that was a name keeps it. */
-static bool is_in_use(const struct table *table, const char *name)
+static bool table_has_object_named(const struct table *table, const char *name)
 {
     return table_vip_by_name(table, name) != SLOT_NONE || table_group_by_name(table, name) != SLOT_NONE ||
            table_check_by_name(table, name) != SLOT_NONE || table_service_by_name(table, name) != SLOT_NONE ||
            table_receiver_by_name(table, name) != SLOT_NONE;
 }
 
-int cluster_read_name(struct config_reader *reader, const struct document_node *at, const char *what, char ret[NAME_SIZE])
+static bool is_valid_object_name(const char *name)
 {
-    size_t len = strlen(at->text);
+    size_t len = strlen(name);
 
-    if (len == 0 || len > NAME_MAX_LEN || at->text[0] == '-' ||
-        strspn(at->text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-") != len) {
+    if (len == 0) {
+        return false;
+    }
+    if (len > NAME_MAX_LEN) {
+        return false;
+    }
+    return name[0] != '-' && strspn(name, NAME_CHARS) == len;
+}
+
+int cluster_read_name(struct config_reader *reader, const struct document_node *at, const char *what,
+                      char ret[NAME_SIZE])
+{
+    if (!is_valid_object_name(at->text)) {
         return config_refuse(reader, at,
-            "'%.70s' is not a name of %s: expected 1 to %d letters, digits, '.', '_', ':' and '-', the first no '-'",
-            at->text, what, NAME_MAX_LEN);
+                             "'%.70s' is not a name of %s: expected 1 to %d letters, digits, '.', '_', ':' "
+                             "and '-', the first no '-'",
+                             at->text, what, NAME_MAX_LEN);
     }
-    if (strcasecmp(at->text, "none") == 0 && !is_in_use(cluster_of(reader)->table, at->text)) {
-        return config_refuse(reader, at, "'%s' is no name of %s: it means that there is none", at->text, what);
+    /* Older versions allowed the name "none", so an existing object may keep it. */
+    if (strcasecmp(at->text, "none") == 0 && !table_has_object_named(cluster_of(reader)->table, at->text)) {
+        return config_refuse(reader, at, "'%s' is no name of %s: it means that there is none", at->text,
+                             what);
     }
-    text_fill(ret, NAME_SIZE, at->text, len);
+    text_fill(ret, NAME_SIZE, at->text, strlen(at->text));
     return 0;
 }
 
-int cluster_read_item(struct config_reader *reader, const struct document_node *item, const char *what, const char *example, char *name)
+/* Returns whether a scalar looks like "key:value", which YAML does not read as a map without a blank. */
+static bool lacks_blank_after_colon(const struct document_node *value)
 {
     struct prefix address;
-    const char *colon = item->kind == DOCUMENT_SCALAR && prefix_parse(item->text, &address, NULL) != 0 ? strchr(item->text, ':') : NULL;
-    char with_article[32];
-    int rv = 0;
 
-    TEXT_PRINT(with_article, "a %s", what);
+    if (value->kind != DOCUMENT_SCALAR || prefix_parse(value->text, &address, NULL) == 0) {
+        return false;
+    }
+    const char *colon = strchr(value->text, ':');
+    return colon != NULL && colon[1] != ' ';
+}
+
+int cluster_read_item(struct config_reader *reader, const struct document_node *item, const char *what,
+                      const char *example, char *name)
+{
     if (name != NULL) {
-        rv = cluster_read_name(reader, item->key, with_article, name);
+        char with_article[OBJECT_KIND_SIZE];
+
+        TEXT_PRINT(with_article, "a %s", what);
+        int err = cluster_read_name(reader, item->key, with_article, name);
+        if (err != 0) {
+            return err;
+        }
     }
-    if (rv != 0 || item->kind == DOCUMENT_MAP || config_is_nothing(item)) {
-        return rv;
+    if (item->kind == DOCUMENT_MAP || config_is_nothing(item)) {
+        return 0;
     }
-    return config_refuse(reader, item, "expected a map, like %s for %s '%s', found %s%s", example, what, item->key->text,
-        document_kind_text(item->kind), colon != NULL && colon[1] != ' ' ? "; a blank belongs behind a key's colon" : "");
+    return config_refuse(reader, item, "expected a map, like %s for %s '%s', found %s%s", example, what,
+                         item->key->text, document_kind_text(item->kind),
+                         lacks_blank_after_colon(item) ? "; a blank belongs behind a key's colon" : "");
 }
 
 int cluster_read_scalar(struct config_reader *reader, const struct document_node *value, const char *expected)
@@ -67,13 +104,17 @@ int cluster_read_scalar(struct config_reader *reader, const struct document_node
 
 int cluster_refuse_format(struct cluster_reader *reader, const struct document_node *at, uint32_t since)
 {
-    char why[192];
+    char reason[FORMAT_REASON_SIZE];
 
-    if (!format_lacks(reader->table, since, why)) {
+    if (!format_lacks(reader->table, since, reason)) {
         return 0;
     }
     reader->code = CONTROL_FAILED;
-    return config_refuse(&reader->config, at, "%s", why[0] != '\0' ? why : "the cluster is about to go over to the format that has it; try again in a moment");
+    return config_refuse(
+        &reader->config, at, "%s",
+        reason[0] != '\0'
+            ? reason
+            : "the cluster is about to go over to the format that has it; try again in a moment");
 }
 
 int cluster_hint(struct cluster_reader *reader, enum control_code code, int rv, const char *format, ...)
@@ -87,25 +128,36 @@ int cluster_hint(struct cluster_reader *reader, enum control_code code, int rv, 
     return rv;
 }
 
-int cluster_refuse_unknown(struct config_reader *reader, const struct document_node *at, const char *what, const char *noun, const char *const names[],
-                           int n)
+int cluster_refuse_unknown(struct config_reader *reader, const struct document_node *at, const char *what,
+                           const char *noun, const char *const names[], int n)
 {
-    int rv = n > 0 ? config_refuse_word(reader, at, what, names, n) : config_refuse(reader, at, "'%.63s' is not %s: there is none yet", at->text, what);
+    int err;
 
-    return config_is_request(reader) ? cluster_hint(cluster_of(reader), CONTROL_NOT_FOUND, rv, "vipctl %s list shows what there is", noun) : rv;
+    if (n > 0) {
+        err = config_refuse_word(reader, at, what, names, n);
+    } else {
+        err = config_refuse(reader, at, "'%.63s' is not %s: there is none yet", at->text, what);
+    }
+    if (config_is_request(reader)) {
+        return cluster_hint(cluster_of(reader), CONTROL_NOT_FOUND, err, "vipctl %s list shows what there is",
+                            noun);
+    }
+    return err;
 }
 
 int cluster_read_node(struct config_reader *reader, const struct document_node *at, int *ret)
 {
     const struct table *table = cluster_of(reader)->table;
-    const char *names[NODES_MAX];
-    int node = table_node_find(table, at->text), n = 0;
+    int node = table_node_find(table, at->text);
 
     if (node == SLOT_NONE) {
-        FOR_NODES(i, table) {
-            names[n++] = table->nodes[i].name;
+        const char *names[NODES_MAX];
+        int n_names = 0;
+
+        FOR_NODES(slot, table) {
+            names[n_names++] = table->nodes[slot].name;
         }
-        return cluster_refuse_unknown(reader, at, "a node", "node", names, n);
+        return cluster_refuse_unknown(reader, at, "a node", "node", names, n_names);
     }
     if (table->nodes[node].witness) {
         return config_refuse(reader, at, "node '%s' is a witness: it votes and never holds a VIP", at->text);
@@ -114,44 +166,93 @@ int cluster_read_node(struct config_reader *reader, const struct document_node *
     return 0;
 }
 
-static int compare_to_name(const void *name, const void *vip)
+static int compare_name_with_vip(const void *name, const void *vip)
 {
     return strcmp(name, ((const struct wanted_vip *)vip)->item.spec.name);
 }
 
-#define NAMES_MAX 512 /* that a refusal looks for a near one among */
-
-int cluster_read_vip_name(struct cluster_reader *reader, const struct document_node *at, struct service_vip *ret)
+/* Returns the document's VIP that has `text` as its name or its address, or NULL if there is none. */
+static const struct wanted_vip *find_vip_in_document(const struct cluster_document *document,
+                                                     const char *text)
 {
-    const struct cluster_document *into = reader->into != NULL && reader->into->has_vips ? reader->into : NULL;
-    const struct table *table = reader->table;
-    const char *names[NAMES_MAX];
+    const struct wanted_vip *named =
+        bsearch(text, document->vips, document->n_vips, sizeof document->vips[0], compare_name_with_vip);
     struct prefix prefix;
-    int n = 0, slot = SLOT_NONE;
 
-    if (at->kind != DOCUMENT_SCALAR) {
-        return config_refuse(&reader->config, at, "expected a VIP's name, found %s", document_kind_text(at->kind));
+    if (named != NULL) {
+        return named;
     }
-    const struct wanted_vip *vip = into != NULL ? bsearch(at->text, into->vips, into->n_vips, sizeof into->vips[0], compare_to_name) : NULL;
-    bool is_address = vip == NULL && prefix_parse(at->text, &prefix, NULL) == 0;
-    for (uint32_t i = 0; into != NULL && is_address && vip == NULL && i < into->n_vips; i++) {
-        vip = addr_equal(&into->vips[i].item.spec.address.addr, &prefix.addr) ? &into->vips[i] : NULL;
+    if (prefix_parse(text, &prefix, NULL) != 0) {
+        return NULL;
     }
+    FOR_FIRST(vip, document->vips, document->n_vips) {
+        if (addr_equal(&vip->item.spec.address.addr, &prefix.addr)) {
+            return vip;
+        }
+    }
+    return NULL;
+}
+
+/* Resolves a VIP's name or address among the VIPs of the document. Returns its slot, or a negative errno. */
+static int resolve_vip_in_document(struct cluster_reader *reader, const struct document_node *at,
+                                   struct service_vip *ret)
+{
+    const struct cluster_document *document = reader->into;
+    const struct wanted_vip *vip = find_vip_in_document(document, at->text);
+
     if (vip != NULL) {
         *ret = (struct service_vip){.name = vip->item.spec.name, .addr = vip->item.spec.address.addr};
         return vip->item.slot;
     }
-    slot = into != NULL ? SLOT_NONE : table_vip_find(table, at->text);
-    slot = slot != SLOT_NONE || into != NULL || !is_address ? slot : table_vip_by_addr(table, &prefix.addr);
+    const char *names[SUGGESTED_NAMES_MAX];
+    int n_names = (int)MIN(document->n_vips, SUGGESTED_NAMES_MAX);
+
+    for (int i = 0; i < n_names; i++) {
+        names[i] = document->vips[i].item.spec.name;
+    }
+    return cluster_refuse_unknown(&reader->config, at, "a VIP", "vip", names, n_names);
+}
+
+/* Resolves a VIP's name or address among the VIPs of the table. Returns its slot, or a negative errno. */
+static int resolve_vip_in_table(struct cluster_reader *reader, const struct document_node *at,
+                                struct service_vip *ret)
+{
+    const struct table *table = reader->table;
+    int slot = table_vip_find(table, at->text);
+    struct prefix prefix;
+
+    if (slot == SLOT_NONE && prefix_parse(at->text, &prefix, NULL) == 0) {
+        slot = table_vip_by_addr(table, &prefix.addr);
+    }
     if (slot != SLOT_NONE && !table->vips[slot].deleted) {
         *ret = (struct service_vip){.name = table->vips[slot].name, .addr = table->vips[slot].address.addr};
         return slot;
     }
-    for (uint32_t i = 0; n < NAMES_MAX && i < (into != NULL ? into->n_vips : (uint32_t)table->vips_end); i++) {
-        names[n] = into != NULL ? into->vips[i].item.spec.name : table->vips[i].name;
-        n += into != NULL || (vip_is_there(&table->vips[i]));
+    const char *names[SUGGESTED_NAMES_MAX];
+    int n_names = 0;
+
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (n_names == SUGGESTED_NAMES_MAX) {
+            break;
+        }
+        if (vip_is_there(vip)) {
+            names[n_names++] = vip->name;
+        }
     }
-    return cluster_refuse_unknown(&reader->config, at, "a VIP", "vip", names, n);
+    return cluster_refuse_unknown(&reader->config, at, "a VIP", "vip", names, n_names);
+}
+
+int cluster_read_vip_name(struct cluster_reader *reader, const struct document_node *at,
+                          struct service_vip *ret)
+{
+    if (at->kind != DOCUMENT_SCALAR) {
+        return config_refuse(&reader->config, at, "expected a VIP's name, found %s",
+                             document_kind_text(at->kind));
+    }
+    if (reader->into != NULL && reader->into->has_vips) {
+        return resolve_vip_in_document(reader, at, ret);
+    }
+    return resolve_vip_in_table(reader, at, ret);
 }
 
 int cluster_compare_slots(const void *a, const void *b)
@@ -159,32 +260,59 @@ int cluster_compare_slots(const void *a, const void *b)
     return *(const uint16_t *)a - *(const uint16_t *)b;
 }
 
-int cluster_settle_apart(struct cluster_reader *reader, const struct document_node *map, struct vip_spec *spec, int self)
+/* Returns whether the document puts the VIP `spec` and the VIP in `other_slot` into the same group. */
+static bool vips_share_group(const struct cluster_document *document, const struct vip_spec *spec,
+                             int other_slot)
+{
+    if (spec->group[0] == '\0') {
+        return false;
+    }
+    const struct wanted_vip *other = &document->vips[document->by_slot[other_slot]];
+    return streq(spec->group, other->item.spec.group);
+}
+
+/* Resolves one item of `apart-from`, and adds the slot to the VIP `spec`, whose attributes are in `map`. */
+static int add_apart_vip(struct cluster_reader *reader, const struct document_node *map,
+                         const struct document_node *item, struct vip_spec *spec, int own_slot)
+{
+    struct vip_settings *settings = &spec->settings;
+    struct service_vip vip;
+    int slot = cluster_read_vip_name(reader, item, &vip);
+
+    if (slot < 0) {
+        return slot;
+    }
+    if (slot == own_slot) {
+        return config_refuse(&reader->config, item, "VIP '%s' cannot be apart from itself", item->text);
+    }
+    for (int i = 0; i < settings->n_apart; i++) {
+        if (settings->apart[i] == slot) {
+            return config_refuse(&reader->config, item, "VIP '%s' is listed twice", item->text);
+        }
+    }
+    if (!config_is_request(&reader->config) && vips_share_group(reader->into, spec, slot)) {
+        return config_refuse(&reader->config, item,
+                             "VIPs '%s' and '%s' are in the same group, which moves together: expected one "
+                             "of another group, or of none",
+                             map->key->text, item->text);
+    }
+    settings->apart[settings->n_apart++] = (uint16_t)slot;
+    return 0;
+}
+
+int cluster_settle_apart(struct cluster_reader *reader, const struct document_node *map,
+                         struct vip_spec *spec, int self)
 {
     const struct document_node *list = cluster_place(map, "apart-from");
     struct vip_settings *settings = &spec->settings;
 
-    for (const struct document_node *item = list != map && !config_is_none(list) ? cluster_first(list) : NULL; item != NULL; item = cluster_next(list, item)) {
-        struct service_vip vip;
-        int slot = cluster_read_vip_name(reader, item, &vip);
-
-        if (slot < 0) {
-            return slot;
-        }
-        if (slot == self) {
-            return config_refuse(&reader->config, item, "VIP '%s' cannot be apart from itself", item->text);
-        }
-        for (int i = 0; i < settings->n_apart; i++) {
-            if (settings->apart[i] == slot) {
-                return config_refuse(&reader->config, item, "VIP '%s' is listed twice", item->text);
+    if (list != map && !config_is_none(list)) {
+        FOR_LISTED(item, list) {
+            int err = add_apart_vip(reader, map, item, spec, self);
+            if (err != 0) {
+                return err;
             }
         }
-        if (!config_is_request(&reader->config) && spec->group[0] != '\0' && streq(spec->group, reader->into->vips[reader->into->by_slot[slot]].item.spec.group)) {
-            return config_refuse(&reader->config, item,
-                "VIPs '%s' and '%s' are in the same group, which moves together: expected one of another group, or of none",
-                map->key->text, item->text);
-        }
-        settings->apart[settings->n_apart++] = (uint16_t)slot;
     }
     qsort(settings->apart, settings->n_apart, sizeof settings->apart[0], cluster_compare_slots);
     return 0;

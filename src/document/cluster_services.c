@@ -1,67 +1,90 @@
-/* Of the cluster's document: services. Their attributes are those of table/service_text.c: a key of its own each, or one of `check`. */
+/* Reads and validates the services of a cluster document or a request, and works out which services a
+ * document changes. The attributes are defined in table/service_text.c. In a document, those of the health
+ * check are in the nested map `check`; in a request they are next to the others. */
 
 #include "document/cluster_read_private.h"
 #include "table/service_text.h"
 
-/* ------------------------------------------------------------------ judging */
+/* ------------------------------------------------------------------ reading one service */
 
-static int refuse_as(struct cluster_reader *reader, const struct document_node *at, const struct outcome *outcome)
-{
-    reader->code = outcome->code == OUTCOME_CONFLICT ? CONTROL_CONFLICT : outcome->code == OUTCOME_LIMIT ? CONTROL_FAILED : CONTROL_USAGE;
-    return config_refuse(&reader->config, at, "service '%.63s': %s", at->key->text, outcome->detail);
-}
-
-/* In the order of the slots. */
-static int add_vip(struct cluster_reader *reader, struct service *service, struct service_vip *vips, const struct document_node *item)
+/* Resolves the VIP in `item`, and inserts it into service->vips and the parallel array `vips`. Both arrays
+ * stay sorted by slot. */
+static int insert_service_vip(struct cluster_reader *reader, struct service *service,
+                              struct service_vip *vips, const struct document_node *item)
 {
     struct service_vip vip;
-    int slot = cluster_read_vip_name(reader, item, &vip), at = service->n_vips;
+    int slot = cluster_read_vip_name(reader, item, &vip);
+    int index = service->n_vips;
 
     if (slot < 0) {
         return slot;
     }
     if (service->n_vips == SERVICE_VIPS_MAX) {
-        return config_refuse(&reader->config, item, "one VIP too many: a service has at most %d", SERVICE_VIPS_MAX);
+        return config_refuse(&reader->config, item, "one VIP too many: a service has at most %d",
+                             SERVICE_VIPS_MAX);
     }
-    for (; at > 0 && service->vips[at - 1] >= slot; at--) {
-        if (service->vips[at - 1] == slot) {
+    for (; index > 0 && service->vips[index - 1] >= slot; index--) {
+        if (service->vips[index - 1] == slot) {
             return config_refuse(&reader->config, item, "VIP '%.63s' is listed twice", item->text);
         }
-        service->vips[at] = service->vips[at - 1];
-        vips[at] = vips[at - 1];
+        service->vips[index] = service->vips[index - 1];
+        vips[index] = vips[index - 1];
     }
-    service->vips[at] = (uint16_t)slot;
-    vips[at] = vip;
+    service->vips[index] = (uint16_t)slot;
+    vips[index] = vip;
     service->n_vips++;
     return 0;
 }
 
-/* `vips: web` is one; a request may have several in one text. That there are none is told by service_sound(). */
-static int settle_vips(struct cluster_reader *reader, const struct document_node *map, struct service *service, struct service_vip vips[SERVICE_VIPS_MAX])
+/* Adds the VIPs of one string in a request, which may list several of them, separated by commas. */
+static int insert_comma_separated_vips(struct cluster_reader *reader, struct service *service,
+                                       struct service_vip *vips, const struct document_node *item)
 {
-    const struct document_node *list = cluster_place(map, "vips");
+    struct document_node part = *item;
+    const char *rest = item->text;
     char name[NAME_SIZE];
 
-    for (const struct document_node *item = list != map ? cluster_first(list) : NULL; item != NULL; item = cluster_next(list, item)) {
-        struct document_node one = *item;
-        const char *at = config_is_request(&reader->config) && one.kind == DOCUMENT_SCALAR ? one.text : "";
+    do {
+        if (receiver_next(&rest, name)) {
+            part.text = name + strspn(name, " ");
+        } else {
+            /* The name is empty or too long. The unchanged `part` then causes the error message. */
+            rest = "";
+        }
+        int err = insert_service_vip(reader, service, vips, &part);
+        if (err != 0) {
+            return err;
+        }
+    } while (*rest != '\0');
+    return 0;
+}
 
-        do {
-            if (receiver_next(&at, name)) {
-                one.text = name + strspn(name, " ");
-            } else {
-                at = "";
-            }
-            int rv = add_vip(reader, service, vips, &one);
-            if (rv != 0) {
-                return rv;
-            }
-        } while (*at != '\0');
+/* Resolves the attribute `vips` of a service, which is one VIP or a list. A service without any VIP is
+ * accepted here, and rejected by service_sound(). */
+static int resolve_service_vips(struct cluster_reader *reader, const struct document_node *map,
+                                struct service *service, struct service_vip vips[SERVICE_VIPS_MAX])
+{
+    const struct document_node *list = cluster_place(map, "vips");
+
+    if (list == map) {
+        return 0;
+    }
+    FOR_LISTED(item, list) {
+        int err;
+
+        if (config_is_request(&reader->config) && item->kind == DOCUMENT_SCALAR) {
+            err = insert_comma_separated_vips(reader, service, vips, item);
+        } else {
+            err = insert_service_vip(reader, service, vips, item);
+        }
+        if (err != 0) {
+            return err;
+        }
     }
     return 0;
 }
 
-static bool is_given(const struct document_node *map, const char *key)
+static bool map_has_value_for_key(const struct document_node *map, const char *key)
 {
     const struct document_node *value = cluster_place(map, key);
 
@@ -72,95 +95,162 @@ int cluster_read_service(struct cluster_reader *reader, const struct document_no
 {
     struct service *service = into;
     struct config_reader *config = &reader->config;
-    struct service_vip vips[SERVICE_VIPS_MAX];
     struct config_key keys[ATTRIBUTES_MAX];
-    bool is_request = config_is_request(config);
-    const struct document_node *check = is_request ? map : cluster_place(map, SERVICE_ATTRIBUTES[SERVICE_CHECK].name);
-    int n = cluster_keys(SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N, keys);
+    int n_keys = cluster_keys(SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N, keys);
+    const struct document_node *check = map;
 
-    n += is_request ? cluster_keys(&SERVICE_ATTRIBUTES[SERVICE_HTTP], SERVICE_ATTRIBUTES_N - SERVICE_HTTP, &keys[n]) : 0;
-    int rv = config_read_map(config, map, keys, n, service, NULL);
-    rv = rv != 0 ? rv
-                 : cluster_refuse_both(config, check, &SERVICE_ATTRIBUTES[SERVICE_HTTP], SERVICE_ASKED_PORT - SERVICE_HTTP,
-                                       "a check does one thing");
-    service_settle(service, is_given(check, "every"), is_given(check, "timeout"));
-    if (rv == 0 && is_request && cluster_place(map, "vips") != map) {
+    if (config_is_request(config)) {
+        n_keys += cluster_keys(&SERVICE_ATTRIBUTES[SERVICE_HTTP], SERVICE_ATTRIBUTES_N - SERVICE_HTTP,
+                               &keys[n_keys]);
+    } else {
+        check = cluster_place(map, SERVICE_ATTRIBUTES[SERVICE_CHECK].name);
+    }
+    int err = config_read_map(config, map, keys, n_keys, service, NULL);
+    if (err != 0) {
+        return err;
+    }
+    err = cluster_refuse_both(config, check, &SERVICE_ATTRIBUTES[SERVICE_HTTP],
+                              SERVICE_ASKED_PORT - SERVICE_HTTP, "a check does one thing");
+    if (err != 0) {
+        return err;
+    }
+    service_settle(service, map_has_value_for_key(check, "every"), map_has_value_for_key(check, "timeout"));
+
+    /* The VIPs of a document's service are resolved by cluster_judge_services(), when they have their slots.
+     */
+    if (config_is_request(config) && cluster_place(map, "vips") != map) {
+        struct service_vip vips[SERVICE_VIPS_MAX];
+
         memset(service->vips, 0, sizeof service->vips);
         service->n_vips = 0;
-        rv = settle_vips(reader, map, service, vips);
+        return resolve_service_vips(reader, map, service, vips);
     }
-    return rv;
+    return 0;
 }
 
-static int settle(struct cluster_reader *reader, int i)
+/* ------------------------------------------------------------------ the services of a document */
+
+static enum control_code convert_outcome_to_control_code(enum outcome_code code)
 {
-    struct wanted_service *wanted = &reader->into->services[i];
+    switch (code) {
+    case OUTCOME_CONFLICT:
+        return CONTROL_CONFLICT;
+    case OUTCOME_LIMIT:
+        return CONTROL_FAILED;
+    case OUTCOME_DONE:
+    case OUTCOME_STALE:
+    case OUTCOME_NOT_FOUND:
+    case OUTCOME_INVALID:
+    case OUTCOME_UNSAFE:
+    case OUTCOME_NO_QUORUM:
+    case OUTCOME_TIMEOUT:
+    case OUTCOME_FAILED:
+        break;
+    }
+    return CONTROL_USAGE;
+}
+
+/* Reports the error in `outcome` at the position of a service's map. Returns a negative errno. */
+static int reject_service(struct cluster_reader *reader, const struct document_node *map,
+                          const struct outcome *outcome)
+{
+    reader->code = convert_outcome_to_control_code(outcome->code);
+    return config_refuse(&reader->config, map, "service '%.63s': %s", map->key->text, outcome->detail);
+}
+
+/* Resolves the VIPs of the document's service `index`, and validates the service by itself and for port
+ * conflicts with the services before it. */
+static int validate_document_service(struct cluster_reader *reader, int index)
+{
+    struct wanted_service *wanted = &reader->into->services[index];
     struct service_vip vips[SERVICE_VIPS_MAX];
     struct outcome outcome = {.code = OUTCOME_DONE};
-    int rv = settle_vips(reader, wanted->at, &wanted->service, vips), vip = 0;
 
-    if (rv == 0 && !service_sound(&wanted->service, vips, &outcome)) {
-        rv = refuse_as(reader, wanted->at, &outcome);
+    int err = resolve_service_vips(reader, wanted->at, &wanted->service, vips);
+    if (err != 0) {
+        return err;
     }
-    for (int k = 0; k < i && rv == 0; k++) {
-        uint16_t port = service_clash(&wanted->service, &reader->into->services[k].service, &vip);
+    if (!service_sound(&wanted->service, vips, &outcome)) {
+        return reject_service(reader, wanted->at, &outcome);
+    }
+    FOR_FIRST(earlier, reader->into->services, index) {
+        int vip = 0;
+        uint16_t port = service_clash(&wanted->service, &earlier->service, &vip);
 
         if (port != 0) {
-            service_say_clash(&outcome, &reader->into->services[k].service, port, vips[vip].name);
-            rv = refuse_as(reader, wanted->at, &outcome);
-        }
-    }
-    return rv;
-}
-
-static int compare_items(const void *a, const void *b)
-{
-    return strcmp(((const struct service_item *)a)->spec.name, ((const struct service_item *)b)->spec.name);
-}
-
-/* A service that is not in the document keeps its VIPs. */
-static int check_kept(struct cluster_reader *reader)
-{
-    const struct cluster_document *into = reader->into;
-
-    FOR_FIRST(delete, into->deletes, into->changes.n_deletes) {
-        const struct service *service = table_service_of_vip(reader->table, delete->vip);
-
-        if (service != NULL && !into->has_services) {
-            return cluster_hint(reader, CONTROL_CONFLICT,
-                config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "vips"),
-                    "VIP '%s' is not in vips, so it would be deleted, but service '%s' uses it: expected it to be listed here",
-                    reader->table->vips[delete->vip].name, service->name), "'services' of a document says what services there are");
+            service_say_clash(&outcome, &earlier->service, port, vips[vip].name);
+            return reject_service(reader, wanted->at, &outcome);
         }
     }
     return 0;
 }
 
+static int compare_services_by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct service_item *)a)->spec.name, ((const struct service_item *)b)->spec.name);
+}
+
+/* A document without the section `services` leaves all services as they are, so it must not delete their
+ * VIPs. */
+static int reject_deletion_of_service_vips(struct cluster_reader *reader)
+{
+    const struct cluster_document *document = reader->into;
+
+    FOR_FIRST(deletion, document->deletes, document->changes.n_deletes) {
+        const struct service *service = table_service_of_vip(reader->table, deletion->vip);
+
+        if (service != NULL) {
+            int err =
+                config_refuse(&reader->config, cluster_place(document_root(reader->config.document), "vips"),
+                              "VIP '%s' is not in vips, so it would be deleted, but service '%s' uses it: "
+                              "expected it to be listed here",
+                              reader->table->vips[deletion->vip].name, service->name);
+
+            return cluster_hint(reader, CONTROL_CONFLICT, err,
+                                "'services' of a document says what services there are");
+        }
+    }
+    return 0;
+}
+
+static bool document_lists_service(const struct cluster_document *document, const char *name)
+{
+    FOR_FIRST(wanted, document->services, document->n_services) {
+        if (streq(wanted->service.name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int cluster_judge_services(struct cluster_reader *reader)
 {
-    struct cluster_document *into = reader->into;
+    struct cluster_document *document = reader->into;
     const struct table *table = reader->table;
-    int rv = 0;
 
-    for (int i = 0; i < into->n_services && rv == 0; i++) {
-        const struct service *service = &into->services[i].service;
+    if (!document->has_services) {
+        return reject_deletion_of_service_vips(reader);
+    }
+    for (int i = 0; i < document->n_services; i++) {
+        const struct service *service = &document->services[i].service;
         int slot = table_service_by_name(table, service->name);
 
-        rv = settle(reader, i);
-        if (rv == 0 && (slot == SLOT_NONE || !service_equal(&table->services[slot], service))) {
-            into->changed_services[into->changes.n_services++] = (struct service_item){.spec = *service};
+        int err = validate_document_service(reader, i);
+        if (err != 0) {
+            return err;
+        }
+        if (slot == SLOT_NONE || !service_equal(&table->services[slot], service)) {
+            document->changed_services[document->changes.n_services++] =
+                (struct service_item){.spec = *service};
         }
     }
-    for (int slot = 0; slot < table->services_end && rv == 0 && into->has_services; slot++) {
-        bool listed = table->services[slot].name[0] == '\0';
-
-        for (int i = 0; i < into->n_services && !listed; i++) {
-            listed = streq(into->services[i].service.name, table->services[slot].name);
-        }
-        if (!listed) {
-            into->changed_services[into->changes.n_services++] = (struct service_item){.gone = true, .spec = table->services[slot]};
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (service->name[0] != '\0' && !document_lists_service(document, service->name)) {
+            document->changed_services[document->changes.n_services++] =
+                (struct service_item){.gone = true, .spec = *service};
         }
     }
-    qsort(into->changed_services, into->changes.n_services, sizeof into->changed_services[0], compare_items);
-    return rv != 0 ? rv : check_kept(reader);
+    qsort(document->changed_services, document->changes.n_services, sizeof document->changed_services[0],
+          compare_services_by_name);
+    return 0;
 }

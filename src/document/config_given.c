@@ -1,27 +1,45 @@
-/* What a request gives, as nodes of a document: so one reader judges both.
+/* Converts the arguments of a request to the nodes of a YAML document, so that the same parsers validate
+ * both.
  *
- * A node's `key` leads up to the attribute that it is of: a map's value has the key before the colon, as in a document; an item of a list has that
- * of the list; a key within a value has that of the value. The attribute's own key is in line 1, the object's name in line 0. */
+ * A request has no lines and columns, so an error message names the path of keys instead, as in "prefer.a".
+ * The `key` pointers of the nodes form that path: a map's value points to its key, as in a document; a list's
+ * item points to the list's key; and a nested key points to the key of the enclosing map. All keys have line
+ * 1, except for the object's name, which has line 0 and is not part of the path. */
 
 #include "document/config_schema.h"
 
 #include "document/document_text.h"
 
-static struct document_node *new_node(struct value_arena *arena, const struct document_node *like)
+/* Returns a copy of `node` in the arena, or NULL if the arena is full. */
+static struct document_node *copy_node_to_arena(struct value_arena *arena, const struct document_node *node)
 {
-    struct document_node *node = value_arena_take(arena, sizeof *node);
+    struct document_node *copy = value_arena_take(arena, sizeof *copy);
 
-    if (node != NULL) {
-        *node = *like;
+    if (copy != NULL) {
+        *copy = *node;
     }
-    return node;
+    return copy;
 }
 
-/* NULL: the arena is full. */
-static const char *text_of(struct value_arena *arena, const struct value *value)
+static bool key_has_ms_suffix(const char *key)
 {
-    size_t len = value->key != NULL ? strlen(value->key) : 0;
-    const char *unit = len > 3 && streq(value->key + len - 3, "_ms") ? "ms" : "";
+    static const char SUFFIX[] = "_ms";
+
+    if (key == NULL) {
+        return false;
+    }
+    size_t len = strlen(key);
+    if (len <= strlen(SUFFIX)) {
+        return false;
+    }
+    return streq(key + len - strlen(SUFFIX), SUFFIX);
+}
+
+/* Formats a scalar of a request as it would be written in YAML. An unsigned number whose key ends in "_ms"
+ * gets the unit "ms". Returns NULL if the arena is full. */
+static const char *format_scalar_value(struct value_arena *arena, const struct value *value)
+{
+    const char *unit = key_has_ms_suffix(value->key) ? "ms" : "";
 
     switch (value->type) {
     case VALUE_STRING:
@@ -40,54 +58,109 @@ static const char *text_of(struct value_arena *arena, const struct value *value)
     return "null";
 }
 
-static int convert(struct config_reader *reader, struct value_arena *arena, const struct value *value, const struct document_node *key, struct document_node *ret)
+/* Rejects a key or value that contains characters which a document must not contain, such as control
+ * characters. */
+static int validate_node_characters(struct config_reader *reader, const struct document_node *node)
 {
-    const struct document_node **last = &ret->first;
-    char wrong[DOCUMENT_ERROR_SIZE];
+    char message[DOCUMENT_ERROR_SIZE];
 
-    *ret = (struct document_node){.kind = DOCUMENT_SCALAR, .key = key};
-    if (value->type != VALUE_ARRAY && value->type != VALUE_MAP) {
-        ret->text = text_of(arena, value);
-        if (ret->text == NULL) {
-            return config_refuse(reader, ret, "no memory");
-        }
-        if (strlen(ret->text) > DOCUMENT_TEXT_MAX) {
-            return config_refuse(reader, ret, "text longer than %d bytes", DOCUMENT_TEXT_MAX);
-        }
-        ret->quoted = value->type == VALUE_STRING && config_is_nothing(ret); /* "" and "null" are texts, "5" is as good as 5 */
-        return document_text_complaint(ret->text, strlen(ret->text), true, wrong) ? config_refuse(reader, ret, "%s", wrong) : 0;
-    }
-    ret->kind = value->type == VALUE_ARRAY ? DOCUMENT_LIST : DOCUMENT_MAP;
-    FOR_ITEMS(item, value) {
-        const struct document_node of = {.kind = DOCUMENT_SCALAR, .text = item->key, .key = key->line != 0 ? key : NULL, .line = 1};
-        const struct document_node *name = ret->kind == DOCUMENT_MAP ? new_node(arena, &of) : key;
-        struct document_node *node = new_node(arena, &of);
-
-        if (name == NULL || node == NULL) {
-            return config_refuse(reader, ret, "no memory");
-        }
-        int rv = ret->kind == DOCUMENT_MAP && document_text_complaint(item->key, strlen(item->key), true, wrong) ? config_refuse(reader, name, "%s", wrong) : 0;
-
-        rv = rv != 0 ? rv : convert(reader, arena, item, name, node);
-        if (rv != 0) {
-            return rv;
-        }
-        *last = node;
-        last = &node->next;
-        ret->n++;
+    if (document_text_complaint(node->text, strlen(node->text), true, message)) {
+        return config_refuse(reader, node, "%s", message);
     }
     return 0;
 }
 
-int config_given(struct config_reader *reader, struct value_arena *arena, const char *name, const struct value *map, const struct document_node **ret)
+static int convert_scalar_to_node(struct config_reader *reader, struct value_arena *arena,
+                                  const struct value *value, struct document_node *node)
 {
-    static const struct value none = {.type = VALUE_MAP};
-    const struct document_node object = {.kind = DOCUMENT_SCALAR, .text = name};
-    struct document_node *root = new_node(arena, &object), *key = new_node(arena, &object);
+    node->kind = DOCUMENT_SCALAR;
+    node->text = format_scalar_value(arena, value);
+    if (node->text == NULL) {
+        return config_refuse(reader, node, "no memory");
+    }
+    if (strlen(node->text) > DOCUMENT_TEXT_MAX) {
+        return config_refuse(reader, node, "text longer than %d bytes", DOCUMENT_TEXT_MAX);
+    }
+    /* The strings "" and "null" count as quoted, so that they are not read as YAML's null. Other strings do
+     * not, so that "5" is accepted as a number. */
+    node->quoted = value->type == VALUE_STRING && config_is_nothing(node);
+    return validate_node_characters(reader, node);
+}
+
+static int convert_value_to_node(struct config_reader *reader, struct value_arena *arena,
+                                 const struct value *value, const struct document_node *key,
+                                 struct document_node *node);
+
+/* Converts the items of an array or map to the children of `parent`, whose `kind` and `key` are set already.
+ */
+static int convert_items_to_children(struct config_reader *reader, struct value_arena *arena,
+                                     const struct value *value, struct document_node *parent)
+{
+    const struct document_node *enclosing_key = parent->key->line != 0 ? parent->key : NULL;
+    const struct document_node **link = &parent->first;
+
+    FOR_ITEMS(item, value) {
+        const struct document_node item_key = {
+            .kind = DOCUMENT_SCALAR, .text = item->key, .key = enclosing_key, .line = 1};
+        const struct document_node *key = parent->key;
+
+        if (parent->kind == DOCUMENT_MAP) {
+            key = copy_node_to_arena(arena, &item_key);
+        }
+        struct document_node *child = copy_node_to_arena(arena, &item_key);
+        if (key == NULL || child == NULL) {
+            return config_refuse(reader, parent, "no memory");
+        }
+        if (parent->kind == DOCUMENT_MAP) {
+            int err = validate_node_characters(reader, key);
+            if (err != 0) {
+                return err;
+            }
+        }
+        int err = convert_value_to_node(reader, arena, item, key, child);
+        if (err != 0) {
+            return err;
+        }
+        *link = child;
+        link = &child->next;
+        parent->n++;
+    }
+    return 0;
+}
+
+static int convert_value_to_node(struct config_reader *reader, struct value_arena *arena,
+                                 const struct value *value, const struct document_node *key,
+                                 struct document_node *node)
+{
+    *node = (struct document_node){.key = key};
+    switch (value->type) {
+    case VALUE_ARRAY:
+        node->kind = DOCUMENT_LIST;
+        return convert_items_to_children(reader, arena, value, node);
+    case VALUE_MAP:
+        node->kind = DOCUMENT_MAP;
+        return convert_items_to_children(reader, arena, value, node);
+    case VALUE_NIL:
+    case VALUE_BOOL:
+    case VALUE_UINT:
+    case VALUE_INT:
+    case VALUE_STRING:
+        break;
+    }
+    return convert_scalar_to_node(reader, arena, value, node);
+}
+
+int config_given(struct config_reader *reader, struct value_arena *arena, const char *name,
+                 const struct value *map, const struct document_node **ret)
+{
+    static const struct value EMPTY_MAP = {.type = VALUE_MAP};
+    const struct document_node object_name = {.kind = DOCUMENT_SCALAR, .text = name};
+    struct document_node *root = copy_node_to_arena(arena, &object_name);
+    struct document_node *key = copy_node_to_arena(arena, &object_name);
 
     if (root == NULL || key == NULL) {
-        return config_refuse(reader, &object, "no memory");
+        return config_refuse(reader, &object_name, "no memory");
     }
     *ret = root;
-    return convert(reader, arena, map != NULL ? map : &none, key, root);
+    return convert_value_to_node(reader, arena, map != NULL ? map : &EMPTY_MAP, key, root);
 }

@@ -1,46 +1,57 @@
+/* Compresses and decompresses stored documents with zlib. deflated.h describes the format. */
+
 #include "document/deflated.h"
 
 #include <zlib.h>
 
 #include "base/big_endian.h"
 
-#define HEAD 5
+#define LENGTH_FIELD_SIZE 4
+#define HEADER_SIZE (1 + LENGTH_FIELD_SIZE) /* the zero byte and the length of the text */
 
-static bool is_deflated(const uint8_t *bytes, size_t size)
+static bool is_compressed_document(const uint8_t *bytes, size_t size)
 {
-    return size > HEAD && bytes[0] == 0;
+    if (size <= HEADER_SIZE) {
+        return false;
+    }
+    return bytes[0] == 0;
 }
 
 int deflated_write(const char *text, size_t len, void *ret, size_t size, uint32_t *ret_len)
 {
-    uint8_t *to = ret;
-    uLongf room = size > HEAD ? (uLongf)(size - HEAD) : 0;
+    uint8_t *out = ret;
 
-    if (len > UINT32_MAX || room == 0) {
+    if (len > UINT32_MAX) {
         return -ENOBUFS;
     }
-    int r = compress2(to + HEAD, &room, (const Bytef *)text, (uLong)len, Z_BEST_SPEED);
-    if (r != Z_OK) {
-        return r == Z_MEM_ERROR ? -ENOMEM : -ENOBUFS;
+    if (size <= HEADER_SIZE) {
+        return -ENOBUFS;
     }
-    to[0] = 0;
-    big_endian_put(to + 1, len, HEAD - 1);
-    *ret_len = (uint32_t)(HEAD + room);
+    uLongf stream_size = (uLongf)(size - HEADER_SIZE);
+    int err = compress2(out + HEADER_SIZE, &stream_size, (const Bytef *)text, (uLong)len, Z_BEST_SPEED);
+    if (err != Z_OK) {
+        return err == Z_MEM_ERROR ? -ENOMEM : -ENOBUFS;
+    }
+    out[0] = 0;
+    big_endian_put(out + 1, len, LENGTH_FIELD_SIZE);
+    *ret_len = (uint32_t)(HEADER_SIZE + stream_size);
     return 0;
 }
 
 size_t deflated_len(const void *bytes, size_t size)
 {
-    const uint8_t *from = bytes;
+    const uint8_t *stored = bytes;
 
-    return is_deflated(from, size) ? big_endian_get(from + 1, HEAD - 1) : size;
+    if (!is_compressed_document(stored, size)) {
+        return size;
+    }
+    return big_endian_get(stored + 1, LENGTH_FIELD_SIZE);
 }
 
 int deflated_read(const void *bytes, size_t size, size_t max, char **ret, size_t *ret_len)
 {
-    const uint8_t *from = bytes;
+    const uint8_t *stored = bytes;
     size_t len = deflated_len(bytes, size);
-    uLongf got = (uLongf)len;
 
     if (len > max) {
         return -EFBIG;
@@ -49,11 +60,16 @@ int deflated_read(const void *bytes, size_t size, size_t max, char **ret, size_t
     if (text == NULL) {
         return -ENOMEM;
     }
-    if (!is_deflated(from, size)) {
+    if (is_compressed_document(stored, size)) {
+        uLongf actual_len = (uLongf)len;
+        int err = uncompress((Bytef *)text, &actual_len, stored + HEADER_SIZE, (uLong)(size - HEADER_SIZE));
+
+        if (err != Z_OK || actual_len != len) {
+            free(text);
+            return -EBADMSG;
+        }
+    } else {
         memcpy(text, bytes, size);
-    } else if (uncompress((Bytef *)text, &got, from + HEAD, (uLong)(size - HEAD)) != Z_OK || got != len) {
-        free(text);
-        return -EBADMSG;
     }
     text[len] = '\0';
     *ret = text;

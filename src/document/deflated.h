@@ -1,16 +1,23 @@
 #ifndef VIPD_DOCUMENT_DEFLATED_H
 #define VIPD_DOCUMENT_DEFLATED_H
 
-/* Documents of earlier revisions take a tenth of their room: a zero, their length (4 bytes, big endian), and zlib's bytes. A text never begins
- * with a zero, so what was kept before this is told apart. */
+/* Compresses the documents of earlier revisions, which the table keeps, to about a tenth of their size.
+ *
+ * The compressed form is a zero byte, the length of the text (4 bytes, big endian), and a zlib stream. The
+ * table may also hold uncompressed documents. These are easy to recognize, because text never begins with a
+ * zero. */
 
 #include "base/base.h"
 
-/* Into `size` bytes. -ENOBUFS: it does not fit; -ENOMEM. */
+/* Compresses `len` bytes of text into the buffer `ret` of `size` bytes, and stores the compressed size in
+ * *ret_len. Returns 0, -ENOBUFS if the result does not fit, or -ENOMEM. */
 NODISCARD int deflated_write(const char *text, size_t len, void *ret, size_t size, uint32_t *ret_len);
-/* How long the text is. */
+
+/* Returns the length of the text in a stored document, which may be compressed or not. */
 size_t deflated_len(const void *bytes, size_t size);
-/* The text, which the caller frees. -EBADMSG; -EFBIG: longer than `max`; -ENOMEM. */
+
+/* Extracts the text of a stored document, which may be compressed or not. Returns 0, -EBADMSG if the data is
+ * corrupt, -EFBIG if the text is longer than `max`, or -ENOMEM. The caller frees the NUL-terminated *ret. */
 NODISCARD int deflated_read(const void *bytes, size_t size, size_t max, char **ret, size_t *ret_len);
 
 #endif
