@@ -1,4 +1,6 @@
-/* A table of four nodes and documents that are judged against it: what the tests of the cluster's document share. */
+/* The fixture that the tests of the cluster document share: a table with four nodes, and functions that
+ * validate, apply and export documents. */
+
 #ifndef VIPD_TESTS_DOCUMENT_BED_H
 #define VIPD_TESTS_DOCUMENT_BED_H
 
@@ -14,13 +16,14 @@
 #include "document/cluster_document.h"
 
 #define TEXT_MAX (1024 * 1024)
+#define FIXTURE_NODES 4
 
 static struct table table;
 static struct cluster_document wanted;
 static char error[CONFIG_ERROR_SIZE];
 static char text[TEXT_MAX];
 
-static inline struct prefix prefix_of(const char *address)
+static inline struct prefix parse_test_prefix(const char *address)
 {
     struct prefix prefix;
 
@@ -28,15 +31,16 @@ static inline struct prefix prefix_of(const char *address)
     return prefix;
 }
 
-/* Nodes a to d, the last a witness; eth0 in 10.0.0.0/8 and fd00::/64. */
-static inline int start(void **state)
+/* Bootstraps `table` with the nodes a to d, of which d is a witness. Each node has the interface eth0 in the
+ * subnets 10.0.0.0/8 and fd00::/64. Returns 0, as cmocka expects of a setup function. */
+static inline int set_up_four_node_table(void **state)
 {
-    static struct found_node nodes[4];
+    static struct found_node nodes[FIXTURE_NODES];
     struct command command = {.type = COMMAND_FOUND, .format = 2};
     struct outcome outcome;
 
     table_init(&table);
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < FIXTURE_NODES; i++) {
         nodes[i] = (struct found_node){.id = (uint64_t)i + 1};
         nodes[i].name[0] = (char)('a' + i);
         assert_int_equal(endpoint_parse("192.168.0.1:7400", &nodes[i].at), 0);
@@ -47,41 +51,44 @@ static inline int start(void **state)
     command.found.cluster_id = 7;
     command.found.timing = (struct timing){100, 400, 515, 5, 600};
     command.found.settings = table_settings_default();
-    command.found.n_nodes = 4;
+    command.found.n_nodes = FIXTURE_NODES;
     command.found.nodes = nodes;
     table_apply(&table, 1, &command, &outcome);
     assert_int_equal(outcome.code, OUTCOME_DONE);
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < FIXTURE_NODES; i++) {
         struct node *node = &table.nodes[i];
 
         node->n_links = 1;
         strcpy(node->links[0].name, "eth0");
         node->links[0].up = true;
         node->links[0].n_prefixes = 2;
-        node->links[0].prefixes[0] = prefix_of("10.255.0.1/8");
-        node->links[0].prefixes[1] = prefix_of("fd00::ffff/64");
+        node->links[0].prefixes[0] = parse_test_prefix("10.255.0.1/8");
+        node->links[0].prefixes[1] = parse_test_prefix("fd00::ffff/64");
     }
     table.nodes[3].witness = true;
     return 0;
 }
 
-/* 0 with `wanted` judged, or the code of the refusal with `error` written. */
-static inline enum control_code judge(const char *yaml, bool force)
+/* Parses a document and validates it against `table`. Returns CONTROL_DONE with the result in `wanted`, or
+ * the code of the rejection with its message in `error`. */
+static inline enum control_code validate_document(const char *yaml, bool force)
 {
     struct document *document;
     struct cluster_reader reader = {.config.error = error, .table = &table, .into = &wanted, .force = force};
-    int rv = document_parse("c.yaml", yaml, strlen(yaml), &document, error);
+    int err = document_parse("c.yaml", yaml, strlen(yaml), &document, error);
 
-    assert_int_equal(rv, 0);
+    assert_int_equal(err, 0);
     reader.config.document = document;
-    rv = cluster_read(&reader);
-    rv = rv != 0 ? rv : cluster_judge(&reader);
+    err = cluster_read(&reader);
+    if (err == 0) {
+        err = cluster_judge(&reader);
+    }
     document_free(document);
-    return rv != 0 ? reader.code : CONTROL_DONE;
+    return err != 0 ? reader.code : CONTROL_DONE;
 }
 
-/* What was judged, as the entry of the log that it becomes. */
-static inline void apply(void)
+/* Applies the changes in `wanted` to `table`, as a committed entry of the Raft log would. */
+static inline void apply_validated_document(void)
 {
     struct command command = {.type = COMMAND_APPLY, .format = table.format, .at_ms = 1000};
     struct outcome outcome;
@@ -92,12 +99,12 @@ static inline void apply(void)
     assert_int_equal(outcome.code, OUTCOME_DONE);
 }
 
-static inline bool changes(void)
+static inline bool document_changes_table(void)
 {
     return cluster_changes(&wanted.changes);
 }
 
-static inline const char *exported(char to[TEXT_MAX])
+static inline const char *export_document(char to[TEXT_MAX])
 {
     struct cluster_text out = {.to = buffer_of(to, TEXT_MAX)};
 

@@ -39,8 +39,8 @@ static char again[TEXT_MAX];
 
 static void every_key_arrives(void **state)
 {
-    assert_int_equal(judge(SAMPLE, false), CONTROL_DONE);
-    apply();
+    assert_int_equal(validate_document(SAMPLE, false), CONTROL_DONE);
+    apply_validated_document();
     int web = table_vip_find(&table, "web-v4"), db = table_vip_find(&table, "db"), last = table_vip_find(&table, "fd00::61");
     assert_true(table.settings.announce_count == 7 && table.settings.announce_refresh_ms == 0);
     assert_true(table.settings.failback_ms == 600000 && table.settings.hold_after == 2);
@@ -85,9 +85,9 @@ static void names_stay_texts(void **state)
         used += (size_t)snprintf(document + used, sizeof document - used, "  \"%s\": {address: 10.0.0.%zu/24, group: \"%s\"}\n", names[i],
                                  i + 100, names[i]);
     }
-    assert_int_equal(judge(document, false), CONTROL_DONE);
-    apply();
-    exported(text);
+    assert_int_equal(validate_document(document, false), CONTROL_DONE);
+    apply_validated_document();
+    export_document(text);
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         bool plain = strcmp(names[i], "null1") == 0 || strcmp(names[i], "a.b") == 0;
         char quoted[32], group[48];
@@ -97,30 +97,30 @@ static void names_stay_texts(void **state)
         assert_non_null(strstr(text, quoted));
         assert_non_null(strstr(text, group));
     }
-    assert_int_equal(judge(text, false), CONTROL_DONE);
-    assert_false(changes());
+    assert_int_equal(validate_document(text, false), CONTROL_DONE);
+    assert_false(document_changes_table());
 }
 
 static void none_is_nothing_everywhere(void **state)
 {
-    assert_int_equal(judge("vips:\n  x: {address: 10.0.0.9/24, group: none, dev: none, nodes: none, prefer: none, require: None,\n"
+    assert_int_equal(validate_document("vips:\n  x: {address: 10.0.0.9/24, group: none, dev: none, nodes: none, prefer: none, require: None,\n"
                            "      apart-from: null, hooks: ~}\n  y:\n    address: 10.0.0.10/24\n    group:\n",
                            false),
                      CONTROL_DONE);
-    apply();
+    apply_validated_document();
     const struct vip *vip = &table.vips[table_vip_find(&table, "x")];
     assert_int_equal(vip->group, SLOT_NONE);
     assert_int_equal(table_group_by_name(&table, "none"), SLOT_NONE);
     assert_string_equal(vip->settings.dev, "");
     assert_true(vip->settings.nodes == 0 && vip->settings.checks == 0 && vip->settings.n_prefers == 0 && vip->settings.n_apart == 0);
-    assert_int_not_equal(judge("vips: {none: {address: 10.0.0.11/24}}", false), CONTROL_DONE);
-    assert_int_not_equal(judge("groups: {none: {}}", false), CONTROL_DONE);
+    assert_int_not_equal(validate_document("vips: {none: {address: 10.0.0.11/24}}", false), CONTROL_DONE);
+    assert_int_not_equal(validate_document("groups: {none: {}}", false), CONTROL_DONE);
 }
 
 static void services_arrive_whole(void **state)
 {
-    assert_int_equal(judge(SAMPLE, false), CONTROL_DONE);
-    apply();
+    assert_int_equal(validate_document(SAMPLE, false), CONTROL_DONE);
+    apply_validated_document();
     const struct service *web = &table.services[table_service_by_name(&table, "web")], *dns = &table.services[table_service_by_name(&table, "dns")];
     assert_true(web->n_vips == 2 && web->n_ports == 1 && web->ports[0] == 443 && web->protocol == SERVICE_TCP && web->keep);
     assert_true(web->n_backends == 3 && web->backends[0].at.port == 8443 && web->backends[1].weight == 50 && web->backends[0].weight == 100);
@@ -129,9 +129,9 @@ static void services_arrive_whole(void **state)
     assert_true(dns->check.kind == SERVICE_CHECK_PORT && dns->created == table.applied && dns->backends[0].added == table.applied);
     /* a drained backend stays so, and one that stays is no new one */
     table.services[table_service_by_name(&table, "dns")].backends[1].draining = true;
-    assert_int_equal(judge("services: {dns: {vips: [db], ports: [53/udp], to: [10.0.0.20, 10.0.0.22]}}", false), CONTROL_DONE);
+    assert_int_equal(validate_document("services: {dns: {vips: [db], ports: [53/udp], to: [10.0.0.20, 10.0.0.22]}}", false), CONTROL_DONE);
     assert_true(wanted.changes.n_services == 2 && wanted.changed_services[1].gone);
-    apply();
+    apply_validated_document();
     dns = &table.services[table_service_by_name(&table, "dns")];
     assert_true(dns->backends[1].draining && !dns->backends[0].draining && dns->backends[0].added > dns->backends[1].added);
     assert_int_equal(table_service_by_name(&table, "web"), SLOT_NONE);
@@ -159,10 +159,10 @@ static void what_is_wrong_with_a_service_is_told_at_its_place(void **state)
         {"vips: {web-v4: {address: 10.0.0.50/24}}", "VIP 'db' is not in vips, so it would be deleted, but service 'dns' uses it", CONTROL_CONFLICT},
     };
 
-    assert_int_equal(judge(SAMPLE, false), CONTROL_DONE);
-    apply();
+    assert_int_equal(validate_document(SAMPLE, false), CONTROL_DONE);
+    apply_validated_document();
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_int_equal(judge(cases[i].yaml, false), cases[i].code);
+        assert_int_equal(validate_document(cases[i].yaml, false), cases[i].code);
         if (strstr(error, cases[i].error) == NULL) {
             fail_msg("%s\nsays: %s\nnot:  %s", cases[i].yaml, error, cases[i].error);
         }
@@ -171,73 +171,73 @@ static void what_is_wrong_with_a_service_is_told_at_its_place(void **state)
 
 static void the_same_again_changes_nothing(void **state)
 {
-    assert_int_equal(judge(SAMPLE, false), CONTROL_DONE);
-    apply();
-    assert_int_equal(judge(SAMPLE, false), CONTROL_DONE);
-    assert_false(changes());
-    assert_int_equal(judge(exported(text), false), CONTROL_DONE);
-    assert_false(changes());
-    apply(); /* even as a command it would change no VIP */
-    assert_string_equal(exported(again), text);
+    assert_int_equal(validate_document(SAMPLE, false), CONTROL_DONE);
+    apply_validated_document();
+    assert_int_equal(validate_document(SAMPLE, false), CONTROL_DONE);
+    assert_false(document_changes_table());
+    assert_int_equal(validate_document(export_document(text), false), CONTROL_DONE);
+    assert_false(document_changes_table());
+    apply_validated_document(); /* even as a command it would change no VIP */
+    assert_string_equal(export_document(again), text);
 }
 
 static void a_section_that_is_left_out_stays(void **state)
 {
-    assert_int_equal(judge(SAMPLE, false), CONTROL_DONE);
-    apply();
-    assert_int_equal(judge("settings: {}\n", false), CONTROL_DONE);
+    assert_int_equal(validate_document(SAMPLE, false), CONTROL_DONE);
+    apply_validated_document();
+    assert_int_equal(validate_document("settings: {}\n", false), CONTROL_DONE);
     assert_true(wanted.changes.has_settings && wanted.changes.n_vips == 0 && wanted.changes.n_deletes == 0 && wanted.changes.n_groups == 0);
-    apply();
+    apply_validated_document();
     assert_true(table.settings.announce_count == 5);
-    assert_int_equal(judge("groups: {}\n", false), CONTROL_DONE);
+    assert_int_equal(validate_document("groups: {}\n", false), CONTROL_DONE);
     assert_true(wanted.changes.n_groups == 1 && wanted.changes.n_vips == 0); /* web loses its preferences; bare has none */
-    apply();
+    apply_validated_document();
     assert_int_equal(table.groups[table_group_by_name(&table, "web")].n_prefers, 0);
 }
 
 /* One entry makes a check and what requires it, in whatever order they stand; and ends both. */
 static void checks_come_and_go_with_what_requires_them(void **state)
 {
-    assert_int_equal(judge("vips: {x: {address: 10.0.0.9/24, require: [new]}}\nchecks: {new: {tcp: \"127.0.0.1:80\"}}", false),
+    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, require: [new]}}\nchecks: {new: {tcp: \"127.0.0.1:80\"}}", false),
                      CONTROL_DONE);
-    apply();
+    apply_validated_document();
     int check = table_check_by_name(&table, "new"), vip = table_vip_find(&table, "x");
     uint64_t index = table.checks_index;
     assert_true(check != SLOT_NONE && table.vips[vip].settings.checks == 1ull << check && table.revision == table.applied);
     assert_true(table.n_kept == 0 && index == table.applied);
     /* what passes stays known when the document changes something else */
     table.checks[check].passing = 3;
-    assert_int_equal(judge("checks: {new: {tcp: \"127.0.0.1:80\"}, more: {ping: gateway}}", false), CONTROL_DONE);
+    assert_int_equal(validate_document("checks: {new: {tcp: \"127.0.0.1:80\"}, more: {ping: gateway}}", false), CONTROL_DONE);
     assert_int_equal(wanted.changes.n_checks, 1);
-    apply();
+    apply_validated_document();
     assert_true(table.checks[check].passing == 3 && table_check_by_name(&table, "more") != SLOT_NONE);
     /* changed: what was known of it is no longer */
-    assert_int_equal(judge("checks: {new: {tcp: \"127.0.0.1:81\"}}", false), CONTROL_DONE);
+    assert_int_equal(validate_document("checks: {new: {tcp: \"127.0.0.1:81\"}}", false), CONTROL_DONE);
     assert_int_equal(wanted.changes.n_checks, 2);
-    apply();
+    apply_validated_document();
     assert_true(table.checks[check].passing == 0 && table_check_by_name(&table, "more") == SLOT_NONE);
     /* required by what the document does not speak of: refused, with the place and the remedy */
-    assert_int_equal(judge("settings: {}\nchecks: {other: {file: /ok}}", false), CONTROL_CONFLICT);
+    assert_int_equal(validate_document("settings: {}\nchecks: {other: {file: /ok}}", false), CONTROL_CONFLICT);
     assert_string_equal(error, "c.yaml:2:9: check 'new' is not in checks, so it would be deleted, but VIP 'x' requires it: "
                                "expected it to be listed here");
-    assert_int_equal(judge("checks: {}\nvips: {x: {address: 10.0.0.9/24, require: [new]}}", false), CONTROL_USAGE);
-    assert_int_equal(judge("checks: {}\nvips: {x: {address: 10.0.0.9/24}}", false), CONTROL_DONE);
-    apply();
+    assert_int_equal(validate_document("checks: {}\nvips: {x: {address: 10.0.0.9/24, require: [new]}}", false), CONTROL_USAGE);
+    assert_int_equal(validate_document("checks: {}\nvips: {x: {address: 10.0.0.9/24}}", false), CONTROL_DONE);
+    apply_validated_document();
     assert_true(table_check_by_name(&table, "new") == SLOT_NONE && table.vips[vip].settings.checks == 0);
     /* by a group */
-    assert_int_equal(judge("checks: {c: {file: /ok}}\ngroups: {g: {require: [c]}}", false), CONTROL_DONE);
-    apply();
-    assert_int_equal(judge("checks: {}", false), CONTROL_CONFLICT);
+    assert_int_equal(validate_document("checks: {c: {file: /ok}}\ngroups: {g: {require: [c]}}", false), CONTROL_DONE);
+    apply_validated_document();
+    assert_int_equal(validate_document("checks: {}", false), CONTROL_CONFLICT);
     assert_non_null(strstr(error, "but group 'g' requires it"));
-    assert_int_equal(judge("checks: {}\ngroups: {}", false), CONTROL_DONE);
-    apply();
+    assert_int_equal(validate_document("checks: {}\ngroups: {}", false), CONTROL_DONE);
+    apply_validated_document();
     assert_int_equal(table_group_by_name(&table, "g"), SLOT_NONE);
     /* with the VIPs that required it, a check may go as well */
-    assert_int_equal(judge("checks: {c: {file: /ok}}\nvips: {x: {address: 10.0.0.9/24}, y: {address: 10.0.0.8/24, require: [c]}}",
+    assert_int_equal(validate_document("checks: {c: {file: /ok}}\nvips: {x: {address: 10.0.0.9/24}, y: {address: 10.0.0.8/24, require: [c]}}",
                            false), CONTROL_DONE);
-    apply();
-    assert_int_equal(judge("checks: {}\nvips: {x: {address: 10.0.0.9/24}}", false), CONTROL_DONE);
-    apply();
+    apply_validated_document();
+    assert_int_equal(validate_document("checks: {}\nvips: {x: {address: 10.0.0.9/24}}", false), CONTROL_DONE);
+    apply_validated_document();
     assert_true(table.checks[0].spec.name[0] == '\0' && table.required == 0);
     for (int i = 0; i < table.vips_end; i++) {
         assert_int_equal(table.vips[i].settings.checks, 0);
@@ -251,55 +251,55 @@ static void as_many_checks_as_there_may_be(void **state)
     for (int i = 0; i < CHECKS_MAX; i++) {
         at += (size_t)sprintf(text + at, "  c%d: {file: /run/%d}\n", i, i);
     }
-    assert_int_equal(judge(text, false), CONTROL_DONE);
-    apply();
+    assert_int_equal(validate_document(text, false), CONTROL_DONE);
+    apply_validated_document();
     sprintf(text + at, "  more: {file: /run/more}\n");
-    assert_int_equal(judge(text, false), CONTROL_USAGE);
+    assert_int_equal(validate_document(text, false), CONTROL_USAGE);
     assert_non_null(strstr(error, "c.yaml:66:3: no room for check 'more'"));
-    assert_int_equal(judge("checks: {more: {file: /ok}}", false), CONTROL_USAGE); /* in two documents it can */
-    assert_int_equal(judge("checks: {}", false), CONTROL_DONE);
-    apply();
-    assert_int_equal(judge("checks: {more: {file: /ok}}", false), CONTROL_DONE);
+    assert_int_equal(validate_document("checks: {more: {file: /ok}}", false), CONTROL_USAGE); /* in two documents it can */
+    assert_int_equal(validate_document("checks: {}", false), CONTROL_DONE);
+    apply_validated_document();
+    assert_int_equal(validate_document("checks: {more: {file: /ok}}", false), CONTROL_DONE);
 }
 
 static void known_by_its_address(void **state)
 {
-    assert_int_equal(judge("vips:\n  a: {address: 10.0.0.1/24}\n  b: {address: 10.0.0.2/24}\n", false), CONTROL_DONE);
-    apply();
+    assert_int_equal(validate_document("vips:\n  a: {address: 10.0.0.1/24}\n  b: {address: 10.0.0.2/24}\n", false), CONTROL_DONE);
+    apply_validated_document();
     int first = table_vip_find(&table, "a"), second = table_vip_find(&table, "b");
-    assert_int_equal(judge("vips:\n  b: {address: 10.0.0.1/24}\n  a: {address: 10.0.0.2/24}\n", false), CONTROL_DONE);
+    assert_int_equal(validate_document("vips:\n  b: {address: 10.0.0.1/24}\n  a: {address: 10.0.0.2/24}\n", false), CONTROL_DONE);
     assert_true(wanted.changes.n_vips == 2 && wanted.changes.n_deletes == 0 && wanted.items[0].set == VIP_SET_NAME);
-    apply();
+    apply_validated_document();
     assert_int_equal(table_vip_find(&table, "a"), second);
     assert_int_equal(table_vip_find(&table, "b"), first);
     /* the same name with another address: a new VIP, and the end of the old one */
-    assert_int_equal(judge("vips:\n  b: {address: 10.0.0.3/24}\n  a: {address: 10.0.0.2/16}\n", false), CONTROL_DONE);
+    assert_int_equal(validate_document("vips:\n  b: {address: 10.0.0.3/24}\n  a: {address: 10.0.0.2/16}\n", false), CONTROL_DONE);
     assert_true(wanted.changes.n_vips == 2 && wanted.changes.n_deletes == 1 && wanted.deletes[0].vip == first);
-    apply();
+    apply_validated_document();
     assert_int_equal(table.vips[second].address.len, 16);
     assert_true(table_vip_find(&table, "b") != first);
 }
 
 static void what_nodes_cannot_honour(void **state)
 {
-    table.nodes[2].links[0].prefixes[0] = prefix_of("172.16.0.1/16");
-    assert_int_equal(judge("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", false), CONTROL_UNSAFE);
+    table.nodes[2].links[0].prefixes[0] = parse_test_prefix("172.16.0.1/16");
+    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", false), CONTROL_UNSAFE);
     assert_string_equal(error, "c.yaml:1:41: node 'c' has no interface whose subnet contains 10.0.0.9/24: expected another "
                                "address, a dev, or other nodes");
-    assert_int_equal(judge("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", true), CONTROL_DONE);
-    assert_int_equal(judge("vips: {x: {address: 10.0.0.9/24}}", false), CONTROL_DONE); /* some node can */
-    assert_int_equal(judge("vips: {x: {address: 10.0.0.9/24, prefer: {c: 1}}}", false), CONTROL_UNSAFE);
-    assert_int_equal(judge("vips: {x: {address: 203.0.113.9/24}}", false), CONTROL_UNSAFE);
-    assert_int_equal(judge("vips: {x: {address: 203.0.113.9/24, dev: eth0}}", false), CONTROL_DONE);
-    assert_int_equal(judge("vips: {x: {address: 203.0.113.9/24, dev: eht0}}", false), CONTROL_UNSAFE);
+    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", true), CONTROL_DONE);
+    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24}}", false), CONTROL_DONE); /* some node can */
+    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, prefer: {c: 1}}}", false), CONTROL_UNSAFE);
+    assert_int_equal(validate_document("vips: {x: {address: 203.0.113.9/24}}", false), CONTROL_UNSAFE);
+    assert_int_equal(validate_document("vips: {x: {address: 203.0.113.9/24, dev: eth0}}", false), CONTROL_DONE);
+    assert_int_equal(validate_document("vips: {x: {address: 203.0.113.9/24, dev: eht0}}", false), CONTROL_UNSAFE);
     assert_non_null(strstr(error, "did you mean 'eth0'"));
-    assert_int_equal(judge("groups: {g: {prefer: {c: 1}}}\nvips: {x: {address: 10.0.0.9/24, group: g}}", false),
+    assert_int_equal(validate_document("groups: {g: {prefer: {c: 1}}}\nvips: {x: {address: 10.0.0.9/24, group: g}}", false),
                      CONTROL_UNSAFE);
     assert_non_null(strstr(error, "c.yaml:1:22: "));
     /* what is so already may be so although a node has lost its interface since */
-    assert_int_equal(judge("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", true), CONTROL_DONE);
-    apply();
-    assert_int_equal(judge("settings: {announce: {count: 9}}\nvips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", false),
+    assert_int_equal(validate_document("vips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", true), CONTROL_DONE);
+    apply_validated_document();
+    assert_int_equal(validate_document("settings: {announce: {count: 9}}\nvips: {x: {address: 10.0.0.9/24, nodes: [a, c]}}", false),
                      CONTROL_DONE);
 }
 
@@ -318,7 +318,7 @@ static void bad_hooks(void **state)
     };
 
     for (size_t i = 0; i < sizeof BAD / sizeof BAD[0]; i++) {
-        assert_int_equal(judge(BAD[i][0], false), CONTROL_USAGE);
+        assert_int_equal(validate_document(BAD[i][0], false), CONTROL_USAGE);
         if (strstr(error, BAD[i][1]) == NULL) {
             fail_msg("%s\n%s", BAD[i][0], error);
         }
@@ -328,14 +328,14 @@ static void bad_hooks(void **state)
 /* One that goes together with its group is released with what the group ran, and with its own where it has one. */
 static void a_group_leaves_its_hooks(void **state)
 {
-    assert_int_equal(judge("groups: {g: {hooks: {before-release: {run: stop, timeout: 1s}, after-release: gone}}}\n"
+    assert_int_equal(validate_document("groups: {g: {hooks: {before-release: {run: stop, timeout: 1s}, after-release: gone}}}\n"
                            "vips:\n  x: {address: 10.0.0.1/24, group: g, hooks: {after-release: own}}\n"
                            "  y: {address: 10.0.0.2/24}\n", false), CONTROL_DONE);
-    apply();
+    apply_validated_document();
     const struct vip *x = &table.vips[table_vip_by_name(&table, "x")];
     assert_string_equal(table_hook(&table, x, HOOK_BEFORE_RELEASE)->program, "stop");
-    assert_int_equal(judge("groups: {}\nvips: {y: {address: 10.0.0.2/24}}\n", false), CONTROL_DONE);
-    apply();
+    assert_int_equal(validate_document("groups: {}\nvips: {y: {address: 10.0.0.2/24}}\n", false), CONTROL_DONE);
+    apply_validated_document();
     assert_true(x->used && x->deleted);
     assert_string_equal(table_hook(&table, x, HOOK_BEFORE_RELEASE)->program, "stop");
     assert_int_equal(table_hook(&table, x, HOOK_BEFORE_RELEASE)->timeout_ms, 1000);
@@ -345,13 +345,13 @@ static void a_group_leaves_its_hooks(void **state)
 
 static void not_all_at_once(void **state)
 {
-    assert_int_equal(judge("vips:\n  a: {address: 10.0.0.1/24}\n  b: {address: 10.0.0.2/24}\n", false), CONTROL_DONE);
-    apply();
-    assert_int_equal(judge("vips: {c: {address: 10.0.0.3/24}}\n", false), CONTROL_UNSAFE);
-    assert_int_equal(judge("vips: {}\n", false), CONTROL_UNSAFE);
-    assert_int_equal(judge("vips: {}\n", true), CONTROL_DONE);
-    apply();
-    assert_int_equal(judge("vips: {c: {address: 10.0.0.1/24}}\n", false), CONTROL_CONFLICT); /* not released yet */
+    assert_int_equal(validate_document("vips:\n  a: {address: 10.0.0.1/24}\n  b: {address: 10.0.0.2/24}\n", false), CONTROL_DONE);
+    apply_validated_document();
+    assert_int_equal(validate_document("vips: {c: {address: 10.0.0.3/24}}\n", false), CONTROL_UNSAFE);
+    assert_int_equal(validate_document("vips: {}\n", false), CONTROL_UNSAFE);
+    assert_int_equal(validate_document("vips: {}\n", true), CONTROL_DONE);
+    apply_validated_document();
+    assert_int_equal(validate_document("vips: {c: {address: 10.0.0.1/24}}\n", false), CONTROL_CONFLICT); /* not released yet */
     assert_non_null(strstr(error, "still being released"));
 }
 
@@ -464,7 +464,7 @@ static void some_vips(struct apply_command *ret)
         } else {
             snprintf(address, sizeof address, "fd00::%x/64", 9 + i);
         }
-        spec->address = prefix_of(address);
+        spec->address = parse_test_prefix(address);
         some_name(spec->name, 'v', i);
         if (below(9) == 0) {
             memset(spec->name, 0, sizeof spec->name);
@@ -503,7 +503,7 @@ static void some_table(void)
     struct settings *settings = &ret->settings;
     struct outcome outcome;
 
-    start(NULL);
+    set_up_four_node_table(NULL);
     *ret = (struct apply_command){.revision = table.revision, .vips = some_items, .checks = some_checks, .groups = some_groups,
                                   .nodes = some_nodes, .n_vips = below(41), .n_checks = below(9), .n_groups = below(6)};
     ret->has_settings = below(4) != 0;
@@ -546,25 +546,25 @@ static void export_and_apply_of_random_tables(void **state)
     for (int i = 0; i < 1500; i++) {
         seed = 0x9e3779b97f4a7c15ull * ((uint64_t)i + 1);
         some_table();
-        exported(text);
-        if (judge(text, false) != CONTROL_DONE || changes()) {
+        export_document(text);
+        if (validate_document(text, false) != CONTROL_DONE || document_changes_table()) {
             print_message("%s\nin:\n%s\n", error, text);
             fail_msg("of the text that the table has made %d", i);
         }
-        start(NULL);
-        assert_int_equal(judge(text, false), CONTROL_DONE);
-        if (changes()) {
-            apply();
+        set_up_four_node_table(NULL);
+        assert_int_equal(validate_document(text, false), CONTROL_DONE);
+        if (document_changes_table()) {
+            apply_validated_document();
         }
-        assert_string_equal(exported(again), text);
+        assert_string_equal(export_document(again), text);
         some_table(); /* from whatever it was */
-        if (judge(text, true) != CONTROL_DONE) {
+        if (validate_document(text, true) != CONTROL_DONE) {
             fail_msg("%s", error);
         }
-        apply();
-        assert_string_equal(exported(again), text);
-        assert_int_equal(judge(text, false), CONTROL_DONE);
-        assert_false(changes());
+        apply_validated_document();
+        assert_string_equal(export_document(again), text);
+        assert_int_equal(validate_document(text, false), CONTROL_DONE);
+        assert_false(document_changes_table());
     }
 }
 
@@ -584,19 +584,19 @@ static void groups_of_deleted_vips(void **state)
 {
     int slot;
 
-    assert_int_equal(judge("groups: {bare: {}, says: {hooks: {after-release: gone}}}\nvips:\n"
+    assert_int_equal(validate_document("groups: {bare: {}, says: {hooks: {after-release: gone}}}\nvips:\n"
                            "  x: {address: 10.0.0.8/24, group: bare}\n  y: {address: 10.0.0.9/24, group: says}\n", false),
                      CONTROL_DONE);
-    apply();
-    assert_non_null(strstr(exported(text), "  bare: {}\n"));
+    apply_validated_document();
+    assert_non_null(strstr(export_document(text), "  bare: {}\n"));
     slot = table_vip_find(&table, "y");
     delete_vip(table_vip_find(&table, "x"));
     delete_vip(slot);
     assert_string_equal(table_hook(&table, &table.vips[slot], HOOK_AFTER_RELEASE)->program, "gone");
-    assert_null(strstr(exported(text), "bare"));
+    assert_null(strstr(export_document(text), "bare"));
     assert_non_null(strstr(text, "groups:\n  says: {hooks: {after-release: gone}}\n"));
-    assert_int_equal(judge(text, false), CONTROL_DONE);
-    assert_false(changes());
+    assert_int_equal(validate_document(text, false), CONTROL_DONE);
+    assert_false(document_changes_table());
 }
 
 /* Every VIP that a cluster can have, out and in again. */
@@ -607,16 +607,16 @@ static void as_many_as_there_may_be(void **state)
     for (int i = 0; i < VIPS_MAX; i++) {
         at += (size_t)sprintf(text + at, "  v%d: {address: 10.1.%d.%d/16}\n", i, i / 250, i % 250 + 1);
     }
-    assert_int_equal(judge(text, false), CONTROL_DONE);
+    assert_int_equal(validate_document(text, false), CONTROL_DONE);
     assert_int_equal(wanted.changes.n_vips, VIPS_MAX);
-    apply();
+    apply_validated_document();
     clock_t begun = clock();
-    assert_int_equal(judge(exported(again), false), CONTROL_DONE);
+    assert_int_equal(validate_document(export_document(again), false), CONTROL_DONE);
     printf("    %d VIPs written, parsed and judged in %.1f ms of processor time\n", VIPS_MAX,
            1000.0 * (double)(clock() - begun) / CLOCKS_PER_SEC);
-    assert_false(changes());
+    assert_false(document_changes_table());
     strcat(text, "  one-more: {address: 10.200.0.1/16}\n");
-    assert_int_equal(judge(text, false), CONTROL_USAGE);
+    assert_int_equal(validate_document(text, false), CONTROL_USAGE);
 }
 
 /* What is kept comes back as it was, however it was kept; what was damaged is told. */
@@ -648,23 +648,23 @@ static void kept_documents_are_small(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(every_key_arrives, start),
-        cmocka_unit_test_setup(names_stay_texts, start),
-        cmocka_unit_test_setup(none_is_nothing_everywhere, start),
-        cmocka_unit_test_setup(services_arrive_whole, start),
-        cmocka_unit_test_setup(what_is_wrong_with_a_service_is_told_at_its_place, start),
-        cmocka_unit_test_setup(the_same_again_changes_nothing, start),
-        cmocka_unit_test_setup(a_section_that_is_left_out_stays, start),
-        cmocka_unit_test_setup(checks_come_and_go_with_what_requires_them, start),
-        cmocka_unit_test_setup(as_many_checks_as_there_may_be, start),
-        cmocka_unit_test_setup(known_by_its_address, start),
-        cmocka_unit_test_setup(what_nodes_cannot_honour, start),
-        cmocka_unit_test_setup(bad_hooks, start),
-        cmocka_unit_test_setup(a_group_leaves_its_hooks, start),
-        cmocka_unit_test_setup(not_all_at_once, start),
+        cmocka_unit_test_setup(every_key_arrives, set_up_four_node_table),
+        cmocka_unit_test_setup(names_stay_texts, set_up_four_node_table),
+        cmocka_unit_test_setup(none_is_nothing_everywhere, set_up_four_node_table),
+        cmocka_unit_test_setup(services_arrive_whole, set_up_four_node_table),
+        cmocka_unit_test_setup(what_is_wrong_with_a_service_is_told_at_its_place, set_up_four_node_table),
+        cmocka_unit_test_setup(the_same_again_changes_nothing, set_up_four_node_table),
+        cmocka_unit_test_setup(a_section_that_is_left_out_stays, set_up_four_node_table),
+        cmocka_unit_test_setup(checks_come_and_go_with_what_requires_them, set_up_four_node_table),
+        cmocka_unit_test_setup(as_many_checks_as_there_may_be, set_up_four_node_table),
+        cmocka_unit_test_setup(known_by_its_address, set_up_four_node_table),
+        cmocka_unit_test_setup(what_nodes_cannot_honour, set_up_four_node_table),
+        cmocka_unit_test_setup(bad_hooks, set_up_four_node_table),
+        cmocka_unit_test_setup(a_group_leaves_its_hooks, set_up_four_node_table),
+        cmocka_unit_test_setup(not_all_at_once, set_up_four_node_table),
         cmocka_unit_test(export_and_apply_of_random_tables),
-        cmocka_unit_test_setup(groups_of_deleted_vips, start),
-        cmocka_unit_test_setup(as_many_as_there_may_be, start),
+        cmocka_unit_test_setup(groups_of_deleted_vips, set_up_four_node_table),
+        cmocka_unit_test_setup(as_many_as_there_may_be, set_up_four_node_table),
         cmocka_unit_test(kept_documents_are_small),
     };
 

@@ -1,12 +1,15 @@
-/* The cluster's document as people and other programs write it: another notation means the same, or is refused with its cause. */
+/* Tests the notations in which people and other programs write a cluster document. Each notation either means
+ * the same as the canonical one, or is rejected with a message that names the cause. */
 
 #include "document_bed.h"
 
+/* clang-format off */
 static const struct
 {
-    const char *written, *means;
-} SAME[] = {
-    /* nothing, in every spelling and place, is what leaving the key out is */
+    const char *variant;
+    const char *canonical;
+} EQUIVALENT_DOCUMENTS[] = {
+    /* A null value, in any spelling and position, means the same as leaving the key out. */
     {"vips: {x: {address: 10.0.0.9/24, group: NULL, dev: Null, failback: null, vmac: ~}}", "vips: {x: {address: 10.0.0.9/24}}"},
     {"vips: {x: {address: 10.0.0.9/24, hooks: {after-take: none, before-take: ~}}}", "vips: {x: {address: 10.0.0.9/24}}"},
     {"vips: {x: {address: 10.0.0.9/24, failback: default}}", "vips: {x: {address: 10.0.0.9/24}}"},
@@ -17,58 +20,67 @@ static const struct
      "vips: {x: {address: 10.0.0.9/24}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1]}}"},
     {"vips: {x: {address: 10.0.0.9/24}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1], check: {http: null, exec: none, every: ~}}}",
      "vips: {x: {address: 10.0.0.9/24}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1]}}"},
-    /* upper and lower case of what YAML has in both */
+    /* YAML's booleans may be written in upper or lower case. */
     {"vips: {x: {address: 10.0.0.9/24, vmac: True, enabled: FALSE}}", "vips: {x: {address: 10.0.0.9/24, vmac: true, enabled: false}}"},
     {"vips: {x: {address: 10.0.0.9/24}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1], check: {tcp: True}}}",
      "vips: {x: {address: 10.0.0.9/24}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1], check: {tcp: true}}}"},
-    /* a time in any notation, and one item in place of a list */
+    /* A duration may use any unit, and a single item may replace a list. */
     {"vips: {x: {address: 10.0.0.9/24, failback: after 1.5h, nodes: a}}", "vips: {x: {address: 10.0.0.9/24, failback: after 90m, nodes: [a]}}"},
     {"checks: {c: {file: /a, every: 1m30s, timeout: 0.25s}, d: {file: /a, every: 2 sec}}", "checks: {c: {file: /a, every: 90s, timeout: 250ms}, d: {file: /a}}"},
     {"vips: {x: {address: 10.0.0.9/24, apart-from: y}, y: {address: 10.0.0.8/24, track: eth1}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1], check: {every: 2 sec}}}",
      "vips: {x: {address: 10.0.0.9/24, apart-from: [y]}, y: {address: 10.0.0.8/24, track: [eth1]}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1], check: {every: 2s}}}"},
-    /* addresses, also in place of names */
+    /* An address may have another notation, and may replace the name of a VIP or node. */
     {"vips: {x: {address: 10.0.0.9/24, apart-from: [10.0.0.8], nodes: [192.168.0.1, \"192.168.0.2:7400\"]}, y: {address: 10.0.0.8/24}}",
      "vips: {x: {address: 10.0.0.9/24, apart-from: [y], nodes: [a, b]}, y: {address: 10.0.0.8/24}}"},
     {"vips: {x: {address: 10.0.0.9/255.255.255.0}}", "vips: {x: {address: 10.0.0.9/24}}"},
     {"vips: {x: {address: \"FD00:0:0:0:0:0:0:9/64\"}}", "vips: {x: {address: \"fd00::9/64\"}}"},
-    /* editors and other systems */
+    /* A byte order mark, CRLF line endings and JSON's syntax are accepted. */
     {"\xef\xbb\xbfvips:\r\n  x: {address: 10.0.0.9/24}   \r\n", "vips: {x: {address: 10.0.0.9/24}}"},
     {"{\n\t\"vips\": {\n\t\t\"x\": {\"address\": \"10.0.0.9\\/24\", \"nodes\": null}\n\t}\n}", "vips: {x: {address: 10.0.0.9/24}}"},
     {"{\"checks\": {\"c\": {\"file\": \"/\\ud83d\\ude00\\\\ud83d\\\\ude00\\u00e9\"}}}", "checks: {c: {file: '/\xf0\x9f\x98\x80\\ud83d\\ude00\xc3\xa9'}}"},
-    /* what other programs write for nothing */
+    /* The empty values that other programs generate mean the same as leaving the key out. */
     {"vips: {x: {address: 10.0.0.9/24, nodes: [none], track: [None], require: [null], route: [''], apart-from: [~]}}",
      "vips: {x: {address: 10.0.0.9/24}}"},
     {"vips: {x: {address: 10.0.0.9/24, group: \"\", dev: '', nodes: all, prefer: [], require: {}, hooks: [], track: {}, vmac: off}}",
      "vips: {x: {address: 10.0.0.9/24}}"},
 };
+/* clang-format on */
 
-static void another_notation_means_the_same(void **state)
+/* Applies a document to a fresh table, and exports the table into `ret`. */
+static void apply_and_export(void **state, const char *yaml, char ret[TEXT_MAX])
 {
-    static char one[TEXT_MAX];
+    (void)set_up_four_node_table(state);
+    if (validate_document(yaml, false) != CONTROL_DONE) {
+        fail_msg("%s\nsays: %s", yaml, error);
+    }
+    apply_validated_document();
+    (void)export_document(ret);
+}
 
-    for (size_t i = 0; i < sizeof SAME / sizeof SAME[0]; i++) {
-        for (int k = 0; k < 2; k++) {
-            (void)start(state);
-            if (judge(k == 0 ? SAME[i].means : SAME[i].written, false) != CONTROL_DONE) {
-                fail_msg("%s\nsays: %s", k == 0 ? SAME[i].means : SAME[i].written, error);
-            }
-            apply();
-            (void)exported(k == 0 ? one : text);
-        }
-        if (strcmp(one, text) != 0) {
-            fail_msg("%s\nbecomes:\n%s\nnot:\n%s", SAME[i].written, text, one);
+static void test_equivalent_notations_export_the_same_document(void **state)
+{
+    static char expected[TEXT_MAX];
+
+    FOR_ALL(pair, EQUIVALENT_DOCUMENTS) {
+        apply_and_export(state, pair->canonical, expected);
+        apply_and_export(state, pair->variant, text);
+        if (strcmp(expected, text) != 0) {
+            fail_msg("%s\nbecomes:\n%s\nnot:\n%s", pair->variant, text, expected);
         }
     }
 }
 
 #define VIP(rest) "vips: {x: {address: 10.0.0.9/24, " rest "}}"
-#define SERVICE(rest) "vips: {x: {address: 10.0.0.9/24}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1], " rest "}}"
+#define SERVICE(rest)                                                                                        \
+    "vips: {x: {address: 10.0.0.9/24}}\nservices: {s: {vips: [x], ports: [80], to: [10.0.0.1], " rest "}}"
 #define CHECK(rest) "checks: {c: {tcp: \"127.0.0.1:80\", " rest "}}"
 
+/* clang-format off */
 static const struct
 {
-    const char *yaml, *cause;
-} WRONG[] = {
+    const char *yaml;
+    const char *cause; /* string that the error message must contain */
+} INVALID_DOCUMENTS[] = {
     {"vips: {x: {address: 10.0.0.009/24}}", "leave out the zeros"},
     {"vips: {x: {address: \"[fd00::9]/64\"}}", "brackets"},
     {"vips: {x: {address: \"fd00::9%eth0/64\"}}", "the interface is 'dev'"},
@@ -116,13 +128,14 @@ static const struct
     {"notifications: {ops: {mail: none}}", "goes nowhere"},
     {SERVICE("check: {every: 500}"), "did you mean 500ms?"},
 };
+/* clang-format on */
 
-static void a_refusal_names_the_cause(void **state)
+static void test_error_message_names_the_cause(void **state)
 {
-    for (size_t i = 0; i < sizeof WRONG / sizeof WRONG[0]; i++) {
-        assert_int_equal(judge(WRONG[i].yaml, false), CONTROL_USAGE);
-        if (strstr(error, WRONG[i].cause) == NULL) {
-            fail_msg("%s\nsays: %s\nnot:  %s", WRONG[i].yaml, error, WRONG[i].cause);
+    for (size_t i = 0; i < LENGTH(INVALID_DOCUMENTS); i++) {
+        assert_int_equal(validate_document(INVALID_DOCUMENTS[i].yaml, false), CONTROL_USAGE);
+        if (strstr(error, INVALID_DOCUMENTS[i].cause) == NULL) {
+            fail_msg("%s\nsays: %s\nnot:  %s", INVALID_DOCUMENTS[i].yaml, error, INVALID_DOCUMENTS[i].cause);
         }
     }
 }
@@ -130,8 +143,8 @@ static void a_refusal_names_the_cause(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_notation_means_the_same),
-        cmocka_unit_test_setup(a_refusal_names_the_cause, start),
+        cmocka_unit_test(test_equivalent_notations_export_the_same_document),
+        cmocka_unit_test_setup(test_error_message_names_the_cause, set_up_four_node_table),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
