@@ -1,7 +1,13 @@
+/* The arena allocator of the importer: small allocations are cut from shared blocks, and a large allocation
+ * gets a block of its own. */
+
 #include "import/arena.h"
 
-#define BLOCK_SIZE 65536
-#define FIRST_ROOM 4 /* elements of an array; then it doubles */
+#define BLOCK_BYTES 65536
+#define LARGE_ALLOCATION_BYTES (BLOCK_BYTES / 4)
+#define ARRAY_FIRST_CAPACITY                                                                                 \
+    4 /* elements of a new array; the capacity doubles whenever the array is full                            \
+       */
 
 struct arena_block
 {
@@ -11,39 +17,44 @@ struct arena_block
 
 void *arena_take(struct arena *arena, size_t size)
 {
-    size_t whole = (size + sizeof(max_align_t) - 1) / sizeof(max_align_t) * sizeof(max_align_t);
+    size_t aligned_size = (size + sizeof(max_align_t) - 1) / sizeof(max_align_t) * sizeof(max_align_t);
 
-    if (arena->left < whole) {
-        size_t room = whole > BLOCK_SIZE / 4 ? whole : BLOCK_SIZE;
-        struct arena_block *block = calloc(1, sizeof *block + room);
+    if (arena->free_bytes < aligned_size) {
+        size_t capacity = aligned_size > LARGE_ALLOCATION_BYTES ? aligned_size : BLOCK_BYTES;
+        struct arena_block *block = calloc(1, sizeof *block + capacity);
 
-        if (block == NULL || whole < size) {
+        if (block == NULL || aligned_size < size) {
             abort();
         }
         block->next = arena->blocks;
         arena->blocks = block;
-        if (room != BLOCK_SIZE) {
-            return block->bytes; /* the block before it still has room */
+        if (capacity != BLOCK_BYTES) {
+            /* Later allocations go on using the free space of the current block. */
+            return block->bytes;
         }
         arena->next = (char *)block->bytes;
-        arena->left = room;
+        arena->free_bytes = capacity;
     }
-    void *taken = arena->next;
-    arena->next += whole;
-    arena->left -= whole;
-    return taken;
+    void *memory = arena->next;
+    arena->next += aligned_size;
+    arena->free_bytes -= aligned_size;
+    return memory;
 }
 
 void arena_free(struct arena *arena)
 {
-    for (struct arena_block *block = arena->blocks, *next; block != NULL; block = next) {
-        next = block->next;
+    struct arena_block *block = arena->blocks;
+
+    while (block != NULL) {
+        struct arena_block *next = block->next;
+
         free(block);
+        block = next;
     }
     *arena = (struct arena){0};
 }
 
-char *arena_copy(struct arena *arena, const char *text, size_t len)
+char *arena_copy_string(struct arena *arena, const char *text, size_t len)
 {
     char *copy = arena_take(arena, len + 1);
 
@@ -51,13 +62,13 @@ char *arena_copy(struct arena *arena, const char *text, size_t len)
     return copy;
 }
 
-char *arena_vprint(struct arena *arena, const char *format, va_list args)
+char *arena_vprintf(struct arena *arena, const char *format, va_list args)
 {
-    va_list again;
+    va_list args_copy;
 
-    va_copy(again, args);
-    int len = vsnprintf(NULL, 0, format, again);
-    va_end(again);
+    va_copy(args_copy, args);
+    int len = vsnprintf(NULL, 0, format, args_copy);
+    va_end(args_copy);
     if (len < 0) {
         abort();
     }
@@ -66,28 +77,29 @@ char *arena_vprint(struct arena *arena, const char *format, va_list args)
     return text;
 }
 
-char *arena_print(struct arena *arena, const char *format, ...)
+char *arena_printf(struct arena *arena, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    char *text = arena_vprint(arena, format, args);
+    char *text = arena_vprintf(arena, format, args);
     va_end(args);
     return text;
 }
 
-void *arena_room(struct arena *arena, void *array, size_t n, size_t size)
+void *arena_grow_array(struct arena *arena, void *array, size_t n, size_t size)
 {
-    bool is_full = n == 0 || (n >= FIRST_ROOM && (n & (n - 1)) == 0);
+    /* An array's capacity is not stored: it is always a power of two. */
+    bool is_full = n == 0 || (n >= ARRAY_FIRST_CAPACITY && (n & (n - 1)) == 0);
 
     if (!is_full) {
         return array;
     }
-    size_t room = n == 0 ? FIRST_ROOM : 2 * n;
-    if (room > SIZE_MAX / size) {
+    size_t capacity = n == 0 ? ARRAY_FIRST_CAPACITY : 2 * n;
+    if (capacity > SIZE_MAX / size) {
         abort();
     }
-    void *larger = arena_take(arena, room * size);
+    void *larger = arena_take(arena, capacity * size);
     if (n > 0) {
         memcpy(larger, array, n * size);
     }

@@ -1,28 +1,38 @@
 #ifndef VIPD_IMPORT_ARENA_H
 #define VIPD_IMPORT_ARENA_H
 
-/* Memory that lives as long as one import and is given back at once. There is no failure to handle: a program that reads files
- * of a few hundred kilobytes and finds no memory for them ends. */
+/* An arena allocator: all memory of one import is freed at once, by arena_free().
+ *
+ * No allocation returns an error. The importer runs in vipctl and reads files of a few hundred kilobytes, so
+ * it aborts if there is no memory for them. */
 
 #include "base/base.h"
 
 struct arena_block;
 
+/* A zeroed struct is an empty arena. */
 struct arena
 {
-    struct arena_block *blocks;
-    char *next;
-    size_t left;
+    struct arena_block *blocks; /* list of all allocated blocks */
+    char *next;                 /* start of the free space in the current block */
+    size_t free_bytes;          /* size of the free space in the current block */
 };
 
-void *arena_take(struct arena *arena, size_t size); /* zeroed, aligned for anything */
+/* Allocates `size` bytes in the arena. Returns zeroed memory that is aligned for any type. */
+void *arena_take(struct arena *arena, size_t size);
+
+/* Frees everything that was allocated in the arena, which is then empty and can be used again. */
 void arena_free(struct arena *arena);
 
-char *arena_copy(struct arena *arena, const char *text, size_t len); /* with a NUL behind it */
-char *arena_print(struct arena *arena, const char *format, ...) PRINTF(2, 3);
-char *arena_vprint(struct arena *arena, const char *format, va_list args);
+/* Copies exactly `len` bytes into the arena. Returns the copy, which is NUL-terminated. */
+char *arena_copy_string(struct arena *arena, const char *text, size_t len);
 
-/* An array of n elements of that size, with room for one more: itself, or a copy. Arrays begin as NULL with n 0. */
-void *arena_room(struct arena *arena, void *array, size_t n, size_t size);
+/* Formats a string like sprintf(). Returns the string, which the arena owns. */
+char *arena_printf(struct arena *arena, const char *format, ...) PRINTF(2, 3);
+char *arena_vprintf(struct arena *arena, const char *format, va_list args);
+
+/* Makes space for one more element in an array that has `n` elements of `size` bytes. A new array is NULL,
+ * with `n` 0. Returns the array itself, or a larger copy if the array was full. */
+void *arena_grow_array(struct arena *arena, void *array, size_t n, size_t size);
 
 #endif

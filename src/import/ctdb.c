@@ -1,105 +1,156 @@
-/* CTDB's files: `nodes`, an address a line, and `public_addresses`, "ADDRESS/LENGTH [INTERFACE[,INTERFACE]]" a line. Each node has a
- * file of public addresses of its own, usually all the same; CTDB spreads them, as vipd does with VIPs that prefer no node. */
+/* Reads the two files of CTDB. `nodes` has one node address on each line, and `public_addresses` has
+ * "ADDRESS/LENGTH [INTERFACE[,INTERFACE]]" on each line.
+ *
+ * Each node has its own public_addresses, usually with the same content. CTDB spreads these addresses over
+ * the nodes, as vipd does with VIPs that prefer no node. */
 
 #include "import/import_private.h"
 
 #define BLANKS " \t"
 
-struct line
+struct ctdb_line
 {
     struct place at;
-    const char *first, *second; /* words; "" */
+    const char *address;    /* first word of the line */
+    const char *interfaces; /* second word of the line, or "" */
 };
 
-/* The next line that says something; *text moves behind it. */
-static bool next_line(struct import *import, const char **text, struct line *ret)
+/* Reads the next line that is neither empty nor a comment, and advances *cursor and line->at past it.
+ * Returns false at the end of the file. */
+static bool read_next_line(struct import *import, const char **cursor, struct ctdb_line *line)
 {
-    while (**text != '\0') {
-        const char *at = *text + strspn(*text, BLANKS);
-        size_t len = strcspn(at, BLANKS "\n");
+    while (**cursor != '\0') {
+        const char *word = *cursor + strspn(*cursor, BLANKS);
+        size_t len = strcspn(word, BLANKS "\n");
 
-        ret->at.line++;
-        ret->first = IMPORT_COPY(import, at, len);
-        at += len + strspn(at + len, BLANKS);
-        ret->second = IMPORT_COPY(import, at, strcspn(at, BLANKS "\n"));
-        *text = at + strcspn(at, "\n");
-        *text += **text == '\n';
-        if (len > 0 && ret->first[0] != '#') {
+        line->at.line++;
+        line->address = IMPORT_COPY(import, word, len);
+        word += len + strspn(word + len, BLANKS);
+        line->interfaces = IMPORT_COPY(import, word, strcspn(word, BLANKS "\n"));
+        *cursor = string_skip_past(word, '\n');
+        if (len > 0 && line->address[0] != '#') {
             return true;
         }
     }
     return false;
 }
 
-static void read_nodes(struct import *import, const struct source *source)
+static void read_nodes_file(struct import *import, const struct import_source *source)
 {
-    struct line line = {.at = {source->path, 0}};
+    struct ctdb_line line = {.at = {source->path, 0}};
+    const char *cursor = source->bytes;
     struct addr addr;
 
-    for (const char *text = source->bytes; next_line(import, &text, &line);) {
-        if (addr_parse(line.first, &addr) != 0) {
-            note(import, IMPORT_WARNING, line.at, line.first, "this is no address of a node");
+    while (read_next_line(import, &cursor, &line)) {
+        if (addr_parse(line.address, &addr) != 0) {
+            import_add_note(import, IMPORT_WARNING, line.at, line.address, "this is no address of a node");
             continue;
         }
         APPEND(import, import->draft.peers, import->draft.n_peers, addr);
     }
 }
 
-static void read_address(struct import *import, const struct line *line, int node)
+static bool is_single_interface_name(const char *word)
 {
-    struct draft *draft = &import->draft;
+    if (strlen(word) >= DEV_SIZE) {
+        return false;
+    }
+    return word[0] != '\0' && strpbrk(word, ",:/") == NULL;
+}
+
+/* Adds the VIP for one line of public_addresses. `node` is DRAFT_NO_NODE if the file applies to all nodes. */
+static void add_public_address(struct import *import, const struct ctdb_line *line, int node)
+{
+    uint64_t nodes = node >= 0 ? 1ull << node : 0;
     struct prefix prefix;
     bool has_length;
-    uint64_t nodes = node >= 0 ? 1ull << node : 0;
 
-    if (prefix_parse(line->first, &prefix, &has_length) < 0 || !prefix_is_host(&prefix)) {
-        note(import, IMPORT_WARNING, line->at, line->first, "this is no address that a host can have");
+    if (prefix_parse(line->address, &prefix, &has_length) < 0 || !prefix_is_host(&prefix)) {
+        import_add_note(import, IMPORT_WARNING, line->at, line->address,
+                        "this is no address that a host can have");
         return;
     }
     if (!has_length) {
-        note(import, IMPORT_WARNING, line->at, line->first, "without the length of its subnet, with which CTDB does not start: /%u is taken", prefix.len);
+        import_add_note(import, IMPORT_WARNING, line->at, line->address,
+                        "without the length of its subnet, with which CTDB does not start: /%u is taken",
+                        prefix.len);
     }
-    struct draft_vip *known = draft_vip_of(draft, &prefix.addr);
-    if (known != NULL) {
-        if ((known->nodes & nodes) != 0 || nodes == 0) {
-            note(import, IMPORT_WARNING, line->at, line->first, "this address is there twice: the first one counts");
+    struct draft_vip *existing = draft_find_vip(&import->draft, &prefix.addr);
+    if (existing != NULL) {
+        if ((existing->nodes & nodes) != 0 || nodes == 0) {
+            import_add_note(import, IMPORT_WARNING, line->at, line->address,
+                            "this address is there twice: the first one counts");
         }
-        known->nodes |= nodes;
+        existing->nodes |= nodes;
         return;
     }
-    if (strchr(line->second, ',') != NULL) {
-        note(import, IMPORT_NOTE, line->at, line->second, "several interfaces: the document names none, and each node takes the one whose subnet contains the address");
+    if (strchr(line->interfaces, ',') != NULL) {
+        import_add_note(import, IMPORT_NOTE, line->at, line->interfaces,
+                        "several interfaces: the document names none, and each node takes the one whose "
+                        "subnet contains the address");
     }
-    draft_add_vip(import, &(struct draft_vip){.name = NEW_NAME(import, vips, IMPORT_PRINT(import, "ip-%s", ADDR_TEXT(&prefix.addr))), .address = prefix,
-                           .dev = line->second[0] != '\0' && strpbrk(line->second, ",:/") == NULL && strlen(line->second) < DEV_SIZE ? line->second : NULL,
-                           .group = -1, .nodes = nodes, .wish.failback_ms = DRAFT_FAILBACK_UNSAID, .at = line->at});
+    struct draft_vip vip = {
+        .name = UNIQUE_NAME(import, vips, IMPORT_PRINT(import, "ip-%s", ADDR_TEXT(&prefix.addr))),
+        .address = prefix,
+        .dev = is_single_interface_name(line->interfaces) ? line->interfaces : NULL,
+        .group = DRAFT_NO_GROUP,
+        .nodes = nodes,
+        .wish.failback_ms = DRAFT_FAILBACK_UNSAID,
+        .at = line->at,
+    };
+    draft_add_vip(import, &vip);
 }
 
-void ctdb_read(struct import *import)
+/* Reads one public_addresses file. If it is the only one and the user named no node, it applies to all nodes.
+ */
+static void read_public_addresses_file(struct import *import, const struct import_source *source,
+                                       bool is_only_file)
 {
-    size_t n_files = 0;
+    struct ctdb_line line = {.at = {source->path, 0}};
+    const char *cursor = source->bytes;
+    int node = DRAFT_NO_NODE;
 
-    for (size_t i = 0; i < import->n_sources; i++) {
-        n_files += import->sources[i].kind == SOURCE_CTDB_ADDRESSES;
+    import->draft.origin = "CTDB";
+    if (source->node != NULL) {
+        node = draft_find_or_add_node(import, source->node, true, line.at);
+    } else if (!is_only_file) {
+        node =
+            draft_find_or_add_node(import, source_guess_node_name(import, "", source->path), false, line.at);
+    }
+    while (!import->failed && read_next_line(import, &cursor, &line)) {
+        add_public_address(import, &line, node);
+    }
+}
+
+void ctdb_read_sources(struct import *import)
+{
+    size_t n_address_files = 0;
+
+    FOR_FIRST(source, import->sources, import->n_sources) {
+        if (source->kind == SOURCE_CTDB_ADDRESSES) {
+            n_address_files++;
+        }
     }
     for (size_t i = 0; i < import->n_sources && !import->failed; i++) {
-        const struct source *source = &import->sources[i];
-        struct line line = {.at = {source->path, 0}};
+        const struct import_source *source = &import->sources[i];
 
-        if (source->kind == SOURCE_CTDB_NODES) {
-            read_nodes(import, source);
-        }
-        if (source->kind != SOURCE_CTDB_ADDRESSES) {
-            continue;
-        }
-        import->draft.origin = "CTDB";
-        const char *name = source->node != NULL || n_files == 1 ? source->node : source_name(import, "", source->path); /* one file is that of all nodes */
-        int node = name != NULL ? draft_node(import, name, source->node != NULL, line.at) : DRAFT_NO_NODE;
-        for (const char *text = source->bytes; next_line(import, &text, &line) && !import->failed;) {
-            read_address(import, &line, node);
+        switch (source->kind) {
+        case SOURCE_CTDB_NODES:
+            read_nodes_file(import, source);
+            break;
+        case SOURCE_CTDB_ADDRESSES:
+            read_public_addresses_file(import, source, n_address_files == 1);
+            break;
+        case SOURCE_KEEPALIVED:
+        case SOURCE_CIB:
+        case SOURCE_PACEMAKER_TEXT:
+        case SOURCE_KUBE_VIP:
+        case SOURCE_DOCUMENT:
+        case SOURCE_UNKNOWN:
+            break;
         }
     }
-    if (n_files > 1) {
-        source_names_tell(import);
+    if (n_address_files > 1) {
+        source_report_guessed_names(import);
     }
 }

@@ -1,22 +1,41 @@
-/* Names, nodes and programs of a draft. */
+/* Adds nodes, VIPs, checks and generated programs to the draft, and makes valid, unique names for them. */
 
 #include "import/import_private.h"
 
-#define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+#define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+#define NAME_PUNCTUATION ".-_" /* characters that a name may contain but not begin with */
 
-const char *draft_name(struct import *import, const char *text)
+/* A name is shortened by this many characters to make space for a suffix such as "-2". */
+#define NAME_SUFFIX_LEN 8
+#define PROGRAM_SUFFIX_LEN 6
+
+static bool is_valid_name(const char *text)
 {
     size_t len = strlen(text);
 
-    if (len > 0 && len <= NAME_MAX_LEN && strspn(text, NAME_BYTES) == len && strchr(".-_", text[0]) == NULL) {
+    if (len == 0) {
+        return false;
+    }
+    if (len > NAME_MAX_LEN) {
+        return false;
+    }
+    return strspn(text, NAME_CHARS) == len && strchr(NAME_PUNCTUATION, text[0]) == NULL;
+}
+
+const char *draft_sanitize_name(struct import *import, const char *text)
+{
+    if (is_valid_name(text)) {
         return text;
     }
+    size_t len = strlen(text);
     char *name = arena_take(&import->arena, len + 2);
     size_t n = 0;
-    for (size_t i = 0; i < len && n < NAME_MAX_LEN; i++) {
-        bool fits = strchr(NAME_BYTES, text[i]) != NULL && (n > 0 || strchr(".-_", text[i]) == NULL);
 
-        if (fits) {
+    for (size_t i = 0; i < len && n < NAME_MAX_LEN; i++) {
+        if (n == 0 && strchr(NAME_PUNCTUATION, text[i]) != NULL) {
+            continue;
+        }
+        if (strchr(NAME_CHARS, text[i]) != NULL) {
             name[n++] = text[i];
         } else if (n > 0 && name[n - 1] != '-') {
             name[n++] = '-';
@@ -29,38 +48,66 @@ const char *draft_name(struct import *import, const char *text)
     return n > 0 ? name : "x";
 }
 
-const char *draft_unlike(struct import *import, const char *text, const void *rows, size_t n, size_t size)
+_Static_assert(offsetof(struct draft_vip, name) == 0 && offsetof(struct draft_group, name) == 0 &&
+                   offsetof(struct draft_check, name) == 0 && offsetof(struct draft_service, name) == 0,
+               "is_name_in_use() reads the name from the start of a row");
+
+static bool is_name_in_use(const char *name, const void *rows, size_t n, size_t size)
 {
-    const char *name = draft_name(import, text), *other = name;
+    for (size_t i = 0; i < n; i++) {
+        const char *const *row_name = (const char *const *)((const char *)rows + i * size);
 
-    for (int number = 2;; number++) {
-        size_t i = 0;
-
-        while (i < n && !streq(*(const char *const *)((const char *)rows + i * size), other)) { /* the name comes first */
-            i++;
+        if (streq(*row_name, name)) {
+            return true;
         }
-        if (i == n) {
-            return other;
-        }
-        other = IMPORT_PRINT(import, "%.*s-%d", NAME_MAX_LEN - 8, name, number);
     }
+    return false;
 }
 
-int draft_node(struct import *import, const char *name, bool is_named, struct place at)
+const char *draft_make_unique_name(struct import *import, const char *text, const void *rows, size_t n,
+                                   size_t size)
 {
-    struct draft *draft = &import->draft;
+    const char *base_name = draft_sanitize_name(import, text);
+    const char *name = base_name;
 
+    for (int number = 2; is_name_in_use(name, rows, n, size); number++) {
+        name = IMPORT_PRINT(import, "%.*s-%d", NAME_MAX_LEN - NAME_SUFFIX_LEN, base_name, number);
+    }
+    return name;
+}
+
+static int find_node_index(const struct draft *draft, const char *name)
+{
     for (int i = 0; i < draft->n_nodes; i++) {
         if (streq(draft->nodes[i].name, name)) {
             return i;
         }
     }
+    return DRAFT_NO_NODE;
+}
+
+bool draft_has_node(const struct draft *draft, const char *name)
+{
+    return find_node_index(draft, name) != DRAFT_NO_NODE;
+}
+
+int draft_find_or_add_node(struct import *import, const char *name, bool has_explicit_name, struct place at)
+{
+    struct draft *draft = &import->draft;
+    int node = find_node_index(draft, name);
+
+    if (node != DRAFT_NO_NODE) {
+        return node;
+    }
     if (draft->n_nodes == NODES_MAX) {
-        note(import, IMPORT_ERROR, at, "", "more than %d nodes: a cluster has no room for them", NODES_MAX);
+        import_add_note(import, IMPORT_ERROR, at, "", "more than %d nodes: a cluster has no room for them",
+                        NODES_MAX);
         return DRAFT_NO_NODE;
     }
-    draft->nodes[draft->n_nodes] = (struct draft_node){.name = name, .is_named = is_named, .at = at};
-    return draft->n_nodes++;
+    node = draft->n_nodes;
+    draft->nodes[node] = (struct draft_node){.name = name, .has_explicit_name = has_explicit_name, .at = at};
+    draft->n_nodes++;
+    return node;
 }
 
 struct draft_vip *draft_add_vip(struct import *import, const struct draft_vip *vip)
@@ -68,14 +115,15 @@ struct draft_vip *draft_add_vip(struct import *import, const struct draft_vip *v
     struct draft *draft = &import->draft;
 
     if (draft->n_vips == VIPS_MAX) {
-        note(import, IMPORT_ERROR, vip->at, "", "more than %d addresses: a cluster has no room for them", VIPS_MAX);
+        import_add_note(import, IMPORT_ERROR, vip->at, "",
+                        "more than %d addresses: a cluster has no room for them", VIPS_MAX);
         return NULL;
     }
     APPEND(import, draft->vips, draft->n_vips, *vip);
     return &draft->vips[draft->n_vips - 1];
 }
 
-struct draft_vip *draft_vip_of(const struct draft *draft, const struct addr *addr)
+struct draft_vip *draft_find_vip(const struct draft *draft, const struct addr *addr)
 {
     FOR_FIRST(vip, draft->vips, draft->n_vips) {
         if (addr_equal(&vip->address.addr, addr)) {
@@ -90,53 +138,67 @@ const char *draft_add_check(struct import *import, const struct draft_check *che
     struct draft *draft = &import->draft;
 
     if (draft->n_checks == CHECKS_MAX) {
-        note(import, IMPORT_LOST, check->at, check->name, "a cluster has at most %d checks", CHECKS_MAX);
+        import_add_note(import, IMPORT_LOST, check->at, check->name, "a cluster has at most %d checks",
+                        CHECKS_MAX);
         return NULL;
     }
     APPEND(import, draft->checks, draft->n_checks, *check);
     return check->name;
 }
 
-void draft_product(struct import *import, const char *path, bool is_program, const char *text)
+void draft_add_output_file(struct import *import, const char *path, bool is_program, const char *text)
 {
-    APPEND(import, import->products, import->n_products, (struct import_product){.path = path, .is_program = is_program, .text = text});
+    struct import_product file = {.path = path, .is_program = is_program, .text = text};
+
+    APPEND(import, import->products, import->n_products, file);
 }
 
-/* Debian's sh does not know these, and most of them make it pass whatever the command says: `[[ -f x ]] && exit 1 || exit 0`, `pgrep x &>/dev/null`. */
-static bool needs_bash(const char *text)
+static const struct import_product *find_output_file(const struct import *import, const char *path)
 {
-    static const char *const SIGNS[] = {"[[ ", "((", "&>", "|&", "<(", "<<<", "/dev/tcp/", "/dev/udp/", "source "};
-    bool needs = false;
-
-    FOR_ALL(sign, SIGNS) {
-        needs |= strstr(text, *sign) != NULL;
+    FOR_FIRST(file, import->products, import->n_products) {
+        if (streq(file->path, path)) {
+            return file;
+        }
     }
-    return needs;
+    return NULL;
 }
 
-const char *draft_program(struct import *import, const char *folder, const char *name, const char *text)
+/* Returns whether a script uses syntax of bash that Debian's sh lacks. With sh, most of this syntax makes the
+ * script succeed whatever it tests, as in `[[ -f x ]] && exit 1 || exit 0` or `pgrep x &>/dev/null`. */
+static bool script_needs_bash(const char *text)
 {
-    static const char SH[] = "#!/bin/sh\n";
-    const char *plain = draft_name(import, name);
+    static const char *const BASH_SYNTAX[] = {"[[ ", "((",        "&>",        "|&",     "<(",
+                                              "<<<", "/dev/tcp/", "/dev/udp/", "source "};
 
-    if (strncmp(text, SH, strlen(SH)) == 0 && needs_bash(text)) {
-        text = IMPORT_PRINT(import, "#!/bin/bash\n%s", text + strlen(SH));
+    FOR_ALL(syntax, BASH_SYNTAX) {
+        if (strstr(text, *syntax) != NULL) {
+            return true;
+        }
     }
+    return false;
+}
 
-    for (int i = 1;; i++) {
-        const char *own = i == 1 ? IMPORT_PRINT(import, "%.*s", HOOK_PROGRAM_MAX_LEN, plain)
-                                 : IMPORT_PRINT(import, "%.*s-%d", HOOK_PROGRAM_MAX_LEN - 6, plain, i);
-        const char *path = IMPORT_PRINT(import, "%s/%s", folder, own);
-        const struct import_product *same = NULL;
+const char *draft_add_program(struct import *import, const char *folder, const char *name, const char *text)
+{
+    static const char SH_SHEBANG[] = "#!/bin/sh\n";
+    const char *base_name = draft_sanitize_name(import, name);
+    const char *file_name = IMPORT_PRINT(import, "%.*s", HOOK_PROGRAM_MAX_LEN, base_name);
 
-        for (size_t j = 0; j < import->n_products && same == NULL; j++) {
-            same = streq(import->products[j].path, path) ? &import->products[j] : NULL;
+    if (string_has_prefix(text, SH_SHEBANG) && script_needs_bash(text)) {
+        text = IMPORT_PRINT(import, "#!/bin/bash\n%s", text + strlen(SH_SHEBANG));
+    }
+    for (int number = 2;; number++) {
+        const char *path = IMPORT_PRINT(import, "%s/%s", folder, file_name);
+        const struct import_product *existing = find_output_file(import, path);
+
+        if (existing == NULL) {
+            draft_add_output_file(import, path, true, text);
+            return file_name;
         }
-        if (same == NULL) {
-            draft_product(import, path, true, text);
+        if (streq(existing->text, text)) {
+            return file_name;
         }
-        if (same == NULL || streq(same->text, text)) {
-            return own;
-        }
+        file_name =
+            IMPORT_PRINT(import, "%.*s-%d", HOOK_PROGRAM_MAX_LEN - PROGRAM_SUFFIX_LEN, base_name, number);
     }
 }

@@ -1,48 +1,69 @@
 #ifndef VIPD_IMPORT_DRAFT_H
 #define VIPD_IMPORT_DRAFT_H
 
-/* The content of a document, before it is written as text. Nodes are represented by their index, and sets of nodes by the bits of one word. All
- * texts are in the import's arena; lists of names are arrays of arena_room(). */
+/* The draft: the content of a cluster document as structs. The readers fill it, and draft_write() prints it
+ * as YAML.
+ *
+ * A node is identified by its index in draft.nodes, and a set of nodes is a 64-bit mask of these indexes. All
+ * strings and arrays are in the import's arena, and the arrays grow by APPEND(). */
 
 #include "table/target.h"
 
 struct import;
 
+/* A position in an input file. */
 struct place
 {
     const char *file;
-    int line; /* 0: the whole file */
+    int line; /* line number from 1, or 0 for the file as a whole */
 };
 
 #define DRAFT_NO_NODE (-1)
-#define DRAFT_FAILBACK_UNSAID (-1)
+#define DRAFT_NO_GROUP (-1)
+
+/* These values of failback_ms are special. A larger value is the delay before the failback. */
+#define DRAFT_FAILBACK_UNSAID (-1) /* The document has no `failback` attribute. */
+#define DRAFT_FAILBACK_NEVER 0
+#define DRAFT_FAILBACK_AT_ONCE 1
 
 struct draft_node
 {
     const char *name;
-    bool is_named;    /* the user, or a condition of the file, says so */
-    struct addr addr; /* by which the others reach it; family 0: unknown */
+    bool has_explicit_name; /* The user or the input gave the name; the importer did not guess it. */
+    struct addr addr;       /* address at which the other nodes reach this node; family 0 if unknown */
     struct place at;
+};
+
+/* The kind of keepalived definition that a health check was made from. */
+enum draft_check_origin
+{
+    DRAFT_ORIGIN_OTHER = 0,
+    DRAFT_ORIGIN_VRRP_SCRIPT,
+    DRAFT_ORIGIN_VRRP_TRACK_PROCESS,
 };
 
 struct draft_check
 {
-    const char *name, *target;
+    const char *name;
+    const char *target;
     enum check_kind kind;
-    uint32_t every_ms, timeout_ms; /* 0: the default */
-    unsigned fall, rise, weight;
+    uint32_t every_ms;   /* interval of the check, or 0 for the default */
+    uint32_t timeout_ms; /* timeout of the check, or 0 for the default */
+    unsigned fall;
+    unsigned rise;
+    unsigned weight;
     struct place at;
-    const char *origin; /* what it is called where it comes from, and as what */
-    int origin_kind;
+    const char *origin_name; /* name of the check in the imported configuration */
+    enum draft_check_origin origin_kind;
 };
 
-/* What VIPs and groups have in common. */
+/* The placement attributes that both VIPs and groups have. */
 struct draft_wish
 {
-    uint32_t prefer[NODES_MAX]; /* by node, 0 = none */
-    const char **require;
+    uint32_t prefer[NODES_MAX]; /* preference of each node, or 0 for none */
+    const char **require;       /* names of the required health checks */
     size_t n_require;
-    int64_t failback_ms; /* DRAFT_FAILBACK_UNSAID, 0 = never, 1 = at once, else after so long */
+    int64_t failback_ms; /* one of DRAFT_FAILBACK_*, or the delay before the failback */
 };
 
 struct draft_group
@@ -52,7 +73,8 @@ struct draft_group
     struct place at;
 };
 
-struct draft_paths /* routes or rules, as table/route.h has them */
+/* The routes or the rules of a VIP, each in the syntax of table/route.h. */
+struct draft_route_list
 {
     const char **of;
     size_t n;
@@ -62,54 +84,63 @@ struct draft_vip
 {
     const char *name;
     struct prefix address;
-    const char *dev; /* or NULL */
-    int group;       /* or -1 */
-    uint64_t nodes;  /* 0 = all */
-    struct draft_wish wish; /* of one without a group */
-    const char *after_take, *after_release; /* programs of hooks, or NULL */
-    const char **track; /* further interfaces that its node needs */
+    const char *dev;           /* interface of the VIP, or NULL if each node chooses it by the subnet */
+    int group;                 /* index in draft.groups, or DRAFT_NO_GROUP */
+    uint64_t nodes;            /* nodes that may hold the VIP, or 0 for all nodes */
+    struct draft_wish wish;    /* placement attributes; used only if the VIP has no group */
+    const char *after_take;    /* program of the user hook `after-take`, or NULL */
+    const char *after_release; /* program of the user hook `after-release`, or NULL */
+    const char **track;        /* other interfaces that must be up on the node that holds the VIP */
     size_t n_track;
-    struct draft_paths routes, rules;
-    const char *apart[APART_MAX]; /* names of VIPs */
+    struct draft_route_list routes;
+    struct draft_route_list rules;
+    const char *apart[APART_MAX]; /* names of the VIPs that must be on other nodes than this VIP */
     unsigned n_apart;
     bool is_bgp;
-    bool is_disabled, is_source; /* what its node sends comes from it */
-    unsigned vmac; /* the number in its virtual MAC address; 0 = none */
+    bool is_disabled;
+    bool is_source; /* The node that holds the VIP uses it as the source address of its packets. */
+    unsigned vmac;  /* last byte of the virtual MAC address, or 0 if the VIP has none */
     struct place at;
 };
 
 struct draft_backend
 {
     struct addr addr;
-    unsigned port, weight; /* port 0: that of the service */
+    unsigned port; /* port of the backend, or 0 if it is the same as the service's port */
+    unsigned weight;
 };
 
 struct draft_service
 {
     const char *name;
-    const char **vips; /* their names */
+    const char **vips; /* names of the service's VIPs */
     size_t n_vips;
     unsigned *ports;
     size_t n_ports;
-    bool is_udp, is_direct, is_sticky;
-    bool keeps; /* the connections of a backend that failed */
+    bool is_udp;
+    bool is_direct;
+    bool is_sticky;
+    bool keeps; /* Existing connections stay with a backend that has failed (`on-fail: keep`). */
     struct draft_backend *backends;
     size_t n_backends;
-    const char *check, *check_target; /* "http", "/healthz"; "tcp", NULL; NULL: what the protocol suggests */
-    unsigned check_port;              /* 0: the backend's */
-    uint32_t every_ms, timeout_ms;    /* 0: the default */
+    const char *check; /* kind of the backends' check: "http", "tcp", "exec", or NULL for the default */
+    const char *check_target; /* HTTP path or program of the check, or NULL */
+    unsigned check_port;      /* port that is checked, or 0 for the backend's own port */
+    uint32_t every_ms;        /* interval of the check, or 0 for the default */
+    uint32_t timeout_ms;      /* timeout of the check, or 0 for the default */
     unsigned fall;
     struct place at;
 };
 
 struct draft
 {
-    const char *cluster; /* or NULL: no files of nodes */
-    const char *origin; /* "keepalived" */
-    bool no_probe;
+    const char *cluster; /* cluster name for the nodes' files, or NULL if these files are not wanted */
+    const char *origin;  /* name of the program whose configuration is imported, such as "keepalived" */
+    bool no_probe;       /* Every VIP gets `probe: false`. */
     struct draft_node nodes[NODES_MAX];
     int n_nodes;
-    struct addr *peers; /* addresses of nodes, which may have a file or not */
+    struct addr
+        *peers; /* node addresses that the input mentions, whether or not the node has an input file */
     size_t n_peers;
     struct draft_check *checks;
     size_t n_checks;
@@ -119,37 +150,62 @@ struct draft
     size_t n_vips;
     struct draft_service *services;
     size_t n_services;
-    uint32_t bgp_as; /* 0: not said */
-    uint32_t announce_count, announce_interval_ms, announce_refresh_s; /* 0: not said */
-    const char **mails; /* addresses that are told what happens */
+
+    /* Each of these cluster settings is 0 if the input does not set it. */
+    uint32_t bgp_as;
+    uint32_t announce_count;
+    uint32_t announce_interval_ms;
+    uint32_t announce_refresh_s;
+
+    const char **mails; /* recipients of notification mails */
     size_t n_mails;
     struct place mails_at;
-    const char *mail_from, *mail_relay; /* of the nodes' files; or NULL */
+    const char *mail_from;  /* sender address for the nodes' files, or NULL */
+    const char *mail_relay; /* URL of the SMTP relay for the nodes' files, or NULL */
 };
 
-/* The node of that name, a new one where there is none; DRAFT_NO_NODE after a note: there are too many. */
-int draft_node(struct import *import, const char *name, bool is_named, struct place at);
+/* Looks up a node by name, and adds it if the draft does not have it yet.
+ * Returns the node's index, or DRAFT_NO_NODE after an error note if there are too many nodes. */
+int draft_find_or_add_node(struct import *import, const char *name, bool has_explicit_name, struct place at);
 
-/* As a value of YAML: in quotes where the text could be taken for something else than a word. */
+/* Returns whether the draft has a node with this name. */
+bool draft_has_node(const struct draft *draft, const char *name);
+
+/* Formats a string as a YAML scalar. Returns `text` itself, or a copy in double quotes if YAML could read
+ * `text` as something other than a string. */
 const char *draft_word(struct import *import, const char *text);
-/* A name as VIPs, groups and checks may have it: what else is in the text becomes '-'. `text` itself where it is one. */
-const char *draft_name(struct import *import, const char *text);
-/* Likewise, and unlike those of n rows of that size, which begin with their name. */
-const char *draft_unlike(struct import *import, const char *text, const void *rows, size_t n, size_t size);
-/* For `vips`, `groups`, `checks` or `services`. */
-#define NEW_NAME(import, rows, text) draft_unlike(import, text, (import)->draft.rows, (import)->draft.n_##rows, sizeof *(import)->draft.rows)
 
-/* The VIP once the draft has it; NULL after a note: there are too many. */
+/* Converts a string to a valid name of a VIP, group or check, by replacing invalid characters with '-'.
+ * Returns `text` itself if it is a valid name already. */
+const char *draft_sanitize_name(struct import *import, const char *text);
+
+/* Converts a string to a valid name that none of `n` rows has, by appending "-2", "-3" and so on if needed.
+ * Each row has `size` bytes, and its first member must be its name. Returns the name. */
+const char *draft_make_unique_name(struct import *import, const char *text, const void *rows, size_t n,
+                                   size_t size);
+
+/* Makes a name for a new element of the draft's array `rows`: vips, groups, checks or services. */
+#define UNIQUE_NAME(import, rows, text)                                                                      \
+    draft_make_unique_name(import, text, (import)->draft.rows, (import)->draft.n_##rows,                     \
+                           sizeof *(import)->draft.rows)
+
+/* Adds a copy of `vip` to the draft. Returns the copy, which is valid until the next VIP is added, or NULL
+ * after an error note if there are too many VIPs. */
 struct draft_vip *draft_add_vip(struct import *import, const struct draft_vip *vip);
-/* The VIP that has the address, or NULL. */
-struct draft_vip *draft_vip_of(const struct draft *draft, const struct addr *addr);
 
-/* The check's name once the draft has it; NULL after a note: there are too many. */
+/* Returns the draft's VIP that has this address, or NULL if there is none. */
+struct draft_vip *draft_find_vip(const struct draft *draft, const struct addr *addr);
+
+/* Adds a copy of `check` to the draft. Returns its name, or NULL after a note if there are too many checks.
+ */
 const char *draft_add_check(struct import *import, const struct draft_check *check);
 
-/* A file that belongs to the document. */
-void draft_product(struct import *import, const char *path, bool is_program, const char *text);
-/* The program of that name and text, of "checks.d" or "hooks.d"; its name, which may be shorter. One for sh is for bash where its commands need that. */
-const char *draft_program(struct import *import, const char *folder, const char *name, const char *text);
+/* Adds a file that the user is to install together with the document. */
+void draft_add_output_file(struct import *import, const char *path, bool is_program, const char *text);
+
+/* Adds a script as an output file in `folder`, which is "checks.d" or "hooks.d". A script for /bin/sh is
+ * changed to /bin/bash if it uses the syntax of bash. Returns the script's file name, which is `name` made
+ * valid, short enough and unique. */
+const char *draft_add_program(struct import *import, const char *folder, const char *name, const char *text);
 
 #endif

@@ -1,199 +1,252 @@
-/* Removes from the draft, or changes, what a cluster would refuse, each with a note, so that the document can be applied without changes. */
+/* Removes or changes the parts of the draft that a cluster would reject, and adds notes about them, so that
+ * the document can be applied as it is. */
 
 #include "import/import_private.h"
 
-#define TIME_MAX_MS 3600000
-#define PATH_MAX_LEN (SERVICE_TARGET_SIZE - 1)
+#define CHECK_TIME_MAX_MS 3600000 /* longest interval and timeout of a service's health check */
+#define HTTP_PATH_MAX_LEN (SERVICE_TARGET_SIZE - 1)
 
 /* ------------------------------------------------------------------ backends */
 
-static uint8_t family_of(const struct draft *draft, const char *vip)
+/* Returns the address family of the VIP with this name, or 0 if the draft has no such VIP. */
+static uint8_t get_vip_family(const struct draft *draft, const char *vip_name)
 {
-    for (size_t i = 0; i < draft->n_vips; i++) {
-        if (streq(draft->vips[i].name, vip)) {
-            return draft->vips[i].address.addr.family;
+    FOR_FIRST(vip, draft->vips, draft->n_vips) {
+        if (streq(vip->name, vip_name)) {
+            return vip->address.addr.family;
         }
     }
     return 0;
 }
 
-static bool has_port(const struct draft_service *service, unsigned port)
+static bool service_has_port(const struct draft_service *service, unsigned port)
 {
-    bool has = false;
-
     for (size_t i = 0; i < service->n_ports; i++) {
-        has |= service->ports[i] == port;
-    }
-    return has;
-}
-
-static bool has_vip(const struct draft_service *service, const char *vip)
-{
-    bool has = false;
-
-    for (size_t i = 0; i < service->n_vips; i++) {
-        has |= streq(service->vips[i], vip);
-    }
-    return has;
-}
-
-/* Another VIP may be a backend, like that of an HAProxy, unless a service has the port there. */
-static bool leads_to_service(const struct draft *draft, const struct draft_service *service, const struct draft_backend *backend, const char *vip)
-{
-    bool leads = has_vip(service, vip);
-
-    for (size_t i = 0; i < draft->n_services && !leads; i++) {
-        const struct draft_service *other = &draft->services[i];
-
-        FOR_FIRST(port, service->ports, service->n_ports) {
-            leads |= other->is_udp == service->is_udp && has_vip(other, vip) && has_port(other, backend->port != 0 ? backend->port : *port);
+        if (service->ports[i] == port) {
+            return true;
         }
     }
-    return leads;
+    return false;
 }
 
-/* Why the backend cannot be one, behind `n` that are; NULL: it can. */
-static const char *why_not(const struct draft *draft, const struct draft_service *service, const struct draft_backend *backend, size_t n)
+static bool service_has_vip(const struct draft_service *service, const char *vip_name)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (addr_equal(&service->backends[i].addr, &backend->addr) && service->backends[i].port == backend->port) {
+    for (size_t i = 0; i < service->n_vips; i++) {
+        if (streq(service->vips[i], vip_name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether a backend, whose address is the VIP `vip_name`, would pass connections to a service again.
+ * A VIP may be a backend, for example with HAProxy listening on it, but only if it is not one of this
+ * service's VIPs and no service has the backend's port on it. */
+static bool backend_leads_to_service(const struct draft *draft, const struct draft_service *service,
+                                     const struct draft_backend *backend, const char *vip_name)
+{
+    if (service_has_vip(service, vip_name)) {
+        return true;
+    }
+    FOR_FIRST(other, draft->services, draft->n_services) {
+        if (other->is_udp != service->is_udp || !service_has_vip(other, vip_name)) {
+            continue;
+        }
+        FOR_FIRST(port, service->ports, service->n_ports) {
+            if (service_has_port(other, backend->port != 0 ? backend->port : *port)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Validates a backend, given that the service's first `n_accepted` backends are kept.
+ * Returns the reason for rejecting the backend, or NULL if it is valid. */
+static const char *validate_backend(const struct draft *draft, const struct draft_service *service,
+                                    const struct draft_backend *backend, size_t n_accepted)
+{
+    FOR_FIRST(accepted, service->backends, n_accepted) {
+        if (addr_equal(&accepted->addr, &backend->addr) && accepted->port == backend->port) {
             return "is there twice: the first one counts";
         }
     }
-    const struct draft_vip *vip = draft_vip_of(draft, &backend->addr);
-    if (vip != NULL && leads_to_service(draft, service, backend, vip->name)) {
+    const struct draft_vip *vip = draft_find_vip(draft, &backend->addr);
+    if (vip != NULL && backend_leads_to_service(draft, service, backend, vip->name)) {
         return "is a VIP itself, and no server: what listens there on its node needs no service";
     }
     if (!addr_is_unicast(&backend->addr)) {
         return "is no address that every node reaches";
     }
-    if (family_of(draft, service->vips[0]) != backend->addr.family) {
+    if (get_vip_family(draft, service->vips[0]) != backend->addr.family) {
         return "is of another family than the VIP, and nothing translates between them";
     }
-    return n == BACKENDS_MAX ? "is one too many: a service has at most 32 backends" : NULL;
+    if (n_accepted == BACKENDS_MAX) {
+        return "is one too many: a service has at most 32 backends";
+    }
+    return NULL;
 }
 
-static void fit_backends(struct import *import, struct draft_service *service)
+static void remove_invalid_backends(struct import *import, struct draft_service *service)
 {
-    size_t n = 0;
+    size_t n_kept = 0;
 
     FOR_FIRST(backend, service->backends, service->n_backends) {
-        const char *why = why_not(&import->draft, service, backend, n);
+        const char *reason = validate_backend(&import->draft, service, backend, n_kept);
 
-        if (why == NULL) {
-            service->backends[n++] = *backend;
+        if (reason == NULL) {
+            service->backends[n_kept++] = *backend;
         } else {
-            note(import, IMPORT_LOST, service->at, IMPORT_PRINT(import, "%s", ADDR_TEXT(&backend->addr)), "this real_server %s", why);
+            const char *address = IMPORT_PRINT(import, "%s", ADDR_TEXT(&backend->addr));
+
+            import_add_note(import, IMPORT_LOST, service->at, address, "this real_server %s", reason);
         }
     }
-    service->n_backends = n;
+    service->n_backends = n_kept;
 }
 
 /* ------------------------------------------------------------------ VIPs and ports of services */
 
-static void fit_vips(struct import *import, struct draft_service *service)
+static void remove_invalid_service_vips(struct import *import, struct draft_service *service)
 {
-    uint8_t family = family_of(&import->draft, service->vips[0]);
-    size_t n = 0;
+    uint8_t family = get_vip_family(&import->draft, service->vips[0]);
+    size_t n_kept = 0;
 
     FOR_FIRST(vip, service->vips, service->n_vips) {
-        bool same = family_of(&import->draft, *vip) == family;
-
-        if (same && n < SERVICE_VIPS_MAX) {
-            service->vips[n++] = *vip;
+        if (get_vip_family(&import->draft, *vip) != family) {
+            import_add_note(import, IMPORT_LOST, service->at, *vip,
+                            "a service is for VIPs of one family: make another one for this");
+        } else if (n_kept >= SERVICE_VIPS_MAX) {
+            import_add_note(import, IMPORT_LOST, service->at, *vip,
+                            "a service has at most 16 VIPs: make another one for this");
         } else {
-            note(import, IMPORT_LOST, service->at, *vip, same ? "a service has at most 16 VIPs: make another one for this" : "a service is for VIPs of one family: make another one for this");
+            service->vips[n_kept++] = *vip;
         }
     }
-    service->n_vips = n;
+    service->n_vips = n_kept;
 }
 
-static bool shares_vip(const struct draft_service *a, const struct draft_service *b)
+static bool services_share_vip(const struct draft_service *a, const struct draft_service *b)
 {
-    bool shares = false;
-
     FOR_FIRST(vip, a->vips, a->n_vips) {
-        shares |= has_vip(b, *vip);
+        if (service_has_vip(b, *vip)) {
+            return true;
+        }
     }
-    return shares;
+    return false;
 }
 
-static void fit_ports(struct import *import, struct draft_service *service, size_t before)
+/* Searches the draft's first `n_earlier` services for one that has `port` with the same protocol on one of
+ * the VIPs of `service`. Returns that service, or NULL. */
+static const struct draft_service *find_service_using_port(const struct draft *draft, size_t n_earlier,
+                                                           const struct draft_service *service, unsigned port)
 {
-    size_t n = 0;
+    FOR_FIRST(earlier, draft->services, n_earlier) {
+        if (earlier->is_udp == service->is_udp && service_has_port(earlier, port) &&
+            services_share_vip(earlier, service)) {
+            return earlier;
+        }
+    }
+    return NULL;
+}
+
+static void remove_invalid_service_ports(struct import *import, struct draft_service *service,
+                                         size_t n_earlier)
+{
+    size_t n_kept = 0;
 
     FOR_FIRST(port, service->ports, service->n_ports) {
-        const struct draft_service *other = NULL;
+        const struct draft_service *other =
+            find_service_using_port(&import->draft, n_earlier, service, *port);
+        const char *port_text = IMPORT_PRINT(import, "%u", *port);
 
-        for (size_t j = 0; j < before && other == NULL; j++) {
-            const struct draft_service *earlier = &import->draft.services[j];
-
-            other = earlier->is_udp == service->is_udp && has_port(earlier, *port) && shares_vip(earlier, service) ? earlier : NULL;
-        }
-        if (other == NULL && n < SERVICE_PORTS_MAX) {
-            service->ports[n++] = *port;
+        if (other != NULL) {
+            import_add_note(import, IMPORT_LOST, service->at, port_text,
+                            "this port belongs to the service %s, which stands before", other->name);
+        } else if (n_kept >= SERVICE_PORTS_MAX) {
+            import_add_note(import, IMPORT_LOST, service->at, port_text,
+                            "a service has at most 16 ports: make another one for this");
         } else {
-            note(import, IMPORT_LOST, service->at, IMPORT_PRINT(import, "%u", *port),
-                 other != NULL ? "this port belongs to the service %s, which stands before" : "a service has at most 16 ports: make another one for this%s",
-                 other != NULL ? other->name : "");
+            service->ports[n_kept++] = *port;
         }
     }
-    service->n_ports = n;
+    service->n_ports = n_kept;
 }
 
-static void fit_check(struct import *import, struct draft_service *service)
+static bool is_valid_http_path(const char *path)
 {
-    if (service->check != NULL && streq(service->check, "http") &&
-        (service->check_target[0] != '/' || strlen(service->check_target) > PATH_MAX_LEN || strpbrk(service->check_target, " \t\"") != NULL)) {
-        note(import, IMPORT_LOST, service->at, "path", "the check asks for /: a path has at most %d bytes, and no blanks", PATH_MAX_LEN);
+    if (strlen(path) > HTTP_PATH_MAX_LEN) {
+        return false;
+    }
+    return path[0] == '/' && strpbrk(path, " \t\"") == NULL;
+}
+
+static void limit_service_check(struct import *import, struct draft_service *service)
+{
+    bool is_http = service->check != NULL && streq(service->check, "http");
+
+    if (is_http && !is_valid_http_path(service->check_target)) {
+        import_add_note(import, IMPORT_LOST, service->at, "path",
+                        "the check asks for /: a path has at most %d bytes, and no blanks",
+                        HTTP_PATH_MAX_LEN);
         service->check_target = "/";
     }
-    service->every_ms = MIN(service->every_ms, TIME_MAX_MS);
-    service->timeout_ms = MIN(service->timeout_ms, TIME_MAX_MS);
+    service->every_ms = MIN(service->every_ms, CHECK_TIME_MAX_MS);
+    service->timeout_ms = MIN(service->timeout_ms, CHECK_TIME_MAX_MS);
 }
 
-static void fit_services(struct import *import)
+static void enforce_service_limits(struct import *import)
 {
     struct draft *draft = &import->draft;
-    size_t n = 0;
+    size_t n_kept = 0;
 
     FOR_FIRST(service, draft->services, draft->n_services) {
-        fit_vips(import, service);
-        fit_ports(import, service, n);
-        fit_backends(import, service);
-        fit_check(import, service);
-        if (n == SERVICES_MAX) {
-            note(import, IMPORT_LOST, service->at, service->name, "a cluster has at most %d services", SERVICES_MAX);
+        remove_invalid_service_vips(import, service);
+        remove_invalid_service_ports(import, service, n_kept);
+        remove_invalid_backends(import, service);
+        limit_service_check(import, service);
+        if (n_kept == SERVICES_MAX) {
+            import_add_note(import, IMPORT_LOST, service->at, service->name,
+                            "a cluster has at most %d services", SERVICES_MAX);
         } else if (service->n_ports > 0 && service->n_backends > 0) {
-            draft->services[n++] = *service;
+            draft->services[n_kept++] = *service;
         } else {
-            note(import, IMPORT_LOST, service->at, service->name, "nothing is left of this service");
+            import_add_note(import, IMPORT_LOST, service->at, service->name,
+                            "nothing is left of this service");
         }
     }
-    draft->n_services = n;
+    draft->n_services = n_kept;
 }
 
 /* ------------------------------------------------------------------ VIPs */
 
-static void fit_track(struct import *import, struct draft_vip *vip)
+/* The table stores a VIP's tracked interfaces as one string with separators, so their total length is
+ * limited. */
+static void limit_tracked_interfaces(struct import *import, struct draft_vip *vip)
 {
-    size_t used = 1, n = 0;
+    size_t used_bytes = 0;
+    size_t n_kept = 0;
 
     for (size_t i = 0; i < vip->n_track; i++) {
-        if (used + strlen(vip->track[i]) + (n > 0) <= TRACK_SIZE) {
-            used += strlen(vip->track[i]) + (n > 0);
-            vip->track[n++] = vip->track[i];
-        } else {
-            note(import, IMPORT_LOST, vip->at, vip->track[i], "the names of the interfaces that %s tracks have at most %d characters in all", vip->name, TRACK_SIZE - 1);
+        /* A separator or the final NUL follows each name. */
+        size_t size = strlen(vip->track[i]) + 1;
+
+        if (used_bytes + size > TRACK_SIZE) {
+            import_add_note(import, IMPORT_LOST, vip->at, vip->track[i],
+                            "the names of the interfaces that %s tracks have at most %d characters in all",
+                            vip->name, TRACK_SIZE - 1);
+            continue;
         }
+        used_bytes += size;
+        vip->track[n_kept++] = vip->track[i];
     }
-    vip->n_track = n;
+    vip->n_track = n_kept;
 }
 
-void draft_fit(struct import *import)
+void draft_enforce_limits(struct import *import)
 {
     FOR_FIRST(vip, import->draft.vips, import->draft.n_vips) {
-        fit_track(import, vip);
+        limit_tracked_interfaces(import, vip);
     }
-    fit_services(import);
+    enforce_service_limits(import);
 }

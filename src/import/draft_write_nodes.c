@@ -1,42 +1,58 @@
-/* The nodes' own files (docs/configuration.md). What a configuration does not say stands there in capitals, which vipd refuses. */
+/* Generates the configuration file of each node (docs/configuration.md). An address that the input does not
+ * contain is written as the placeholder ADDRESS, which vipd rejects until the user replaces it. */
 
 #include "import/import_private.h"
 
-#define PORT 7400
+#define CLUSTER_PORT 7400
 
-static const char *endpoint(struct import *import, const struct addr *addr)
+/* Returns a node's address and port as a YAML value. */
+static const char *format_node_endpoint(struct import *import, const struct addr *addr)
 {
-    struct endpoint at = {.addr = *addr, .port = PORT};
+    struct endpoint endpoint = {.addr = *addr, .port = CLUSTER_PORT};
 
-    return addr->family == 0   ? IMPORT_PRINT(import, "ADDRESS:%d", PORT)
-           : addr->family == 6 ? IMPORT_PRINT(import, "\"%s\"", ENDPOINT_TEXT(&at))
-                               : IMPORT_PRINT(import, "%s", ENDPOINT_TEXT(&at));
+    if (addr->family == 0) {
+        return IMPORT_PRINT(import, "ADDRESS:%d", CLUSTER_PORT);
+    }
+    if (addr->family == 6) {
+        return IMPORT_PRINT(import, "\"%s\"", ENDPOINT_TEXT(&endpoint));
+    }
+    return IMPORT_PRINT(import, "%s", ENDPOINT_TEXT(&endpoint));
 }
 
-/* The peers that all nodes have: those with a file, and those that files speak of. */
-static const char *peers(struct import *import)
+static bool is_address_of_named_node(const struct draft *draft, const struct addr *addr)
+{
+    FOR_FIRST(node, draft->nodes, draft->n_nodes) {
+        if (addr_equal(&node->addr, addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the entries of `peers`, which are the same in every node's file: first the draft's nodes, then the
+ * peers of which the input has only an address. */
+static const char *format_peer_list(struct import *import)
 {
     const struct draft *draft = &import->draft;
     struct text text = {.arena = &import->arena};
+    size_t n_unnamed = 0;
 
     FOR_FIRST(node, draft->nodes, draft->n_nodes) {
-        text_print(&text, "  %s: %s\n", draft_word(import, node->name), endpoint(import, &node->addr));
+        text_print(&text, "  %s: %s\n", draft_word(import, node->name),
+                   format_node_endpoint(import, &node->addr));
     }
-    for (size_t i = 0, n = 0; i < draft->n_peers; i++) {
-        bool has_file = false;
-
-        for (int j = 0; j < draft->n_nodes; j++) {
-            has_file |= addr_equal(&draft->nodes[j].addr, &draft->peers[i]);
-        }
-        if (!has_file) {
-            text_print(&text, "  peer-%zu: %s   # the name that its own file gives\n", ++n, endpoint(import, &draft->peers[i]));
+    FOR_FIRST(peer, draft->peers, draft->n_peers) {
+        if (!is_address_of_named_node(draft, peer)) {
+            n_unnamed++;
+            text_print(&text, "  peer-%zu: %s   # the name that its own file gives\n", n_unnamed,
+                       format_node_endpoint(import, peer));
         }
     }
     return text_get(&text);
 }
 
-/* How the node sends mails. */
-static const char *notify(struct import *import)
+/* Returns the `notify` line of a node's file, with the SMTP relay and the sender, or "" if it needs none. */
+static const char *format_mail_settings(struct import *import)
 {
     const struct draft *draft = &import->draft;
     struct text text = {.arena = &import->arena};
@@ -46,7 +62,8 @@ static const char *notify(struct import *import)
     }
     text_print(&text, "notify: {");
     if (draft->mail_relay != NULL) {
-        text_print(&text, "relay: %s%s", draft_word(import, draft->mail_relay), draft->mail_from != NULL ? ", " : "");
+        text_print(&text, "relay: %s%s", draft_word(import, draft->mail_relay),
+                   draft->mail_from != NULL ? ", " : "");
     }
     if (draft->mail_from != NULL) {
         text_print(&text, "from: %s", draft_word(import, draft->mail_from));
@@ -55,31 +72,42 @@ static const char *notify(struct import *import)
     return text_get(&text);
 }
 
-void draft_write_nodes(struct import *import)
+static const char *format_node_file(struct import *import, const struct draft_node *node)
+{
+    return IMPORT_PRINT(
+        import,
+        "# /etc/vipd/vipd.yaml of node %s\n"
+        "cluster: %s\n"
+        "node: %s\n"
+        "listen: %s\n"
+        "data: /var/lib/vipd\n"
+        "key-file: /etc/vipd/cluster.key   # vipctl keygen; the same on every node, mode 0600\n"
+        "peers:                            # the same on every node\n%s%s",
+        node->name, draft_word(import, import->draft.cluster), draft_word(import, node->name),
+        format_node_endpoint(import, &node->addr), format_peer_list(import), format_mail_settings(import));
+}
+
+void draft_write_node_files(struct import *import)
 {
     const struct draft *draft = &import->draft;
-    bool lacks = false;
+    bool is_address_missing = false;
 
     FOR_FIRST(node, draft->nodes, draft->n_nodes) {
-        lacks |= node->addr.family == 0;
-        draft_product(import, IMPORT_PRINT(import, "%s.yaml", node->name), false,
-                      IMPORT_PRINT(import,
-                                  "# /etc/vipd/vipd.yaml of node %s\n"
-                                  "cluster: %s\n"
-                                  "node: %s\n"
-                                  "listen: %s\n"
-                                  "data: /var/lib/vipd\n"
-                                  "key-file: /etc/vipd/cluster.key   # vipctl keygen; the same on every node, mode 0600\n"
-                                  "peers:                            # the same on every node\n%s%s",
-                                  node->name, draft_word(import, draft->cluster), draft_word(import, node->name), endpoint(import, &node->addr), peers(import),
-                                  notify(import)));
+        const char *path = IMPORT_PRINT(import, "%s.yaml", node->name);
+
+        draft_add_output_file(import, path, false, format_node_file(import, node));
+        if (node->addr.family == 0) {
+            is_address_missing = true;
+        }
     }
-    if (lacks) {
-        note(import, IMPORT_NOTE, (struct place){import->sources[0].path, 0}, "--nodes",
-             "the nodes' own addresses are not in these files (unicast_src_ip would say them): fill in ADDRESS, the one that the other nodes reach");
+    if (is_address_missing) {
+        import_add_note(import, IMPORT_NOTE, (struct place){import->sources[0].path, 0}, "--nodes",
+                        "the nodes' own addresses are not in these files (unicast_src_ip would say them): "
+                        "fill in ADDRESS, the one that the other nodes reach");
     }
     if (draft->n_nodes + (int)draft->n_peers <= 2) {
-        note(import, IMPORT_NOTE, (struct place){import->sources[0].path, 0}, "--nodes",
-             "a cluster needs three nodes, or two and a witness, to survive the loss of one: add it to `peers` of every file");
+        import_add_note(import, IMPORT_NOTE, (struct place){import->sources[0].path, 0}, "--nodes",
+                        "a cluster needs three nodes, or two and a witness, to survive the loss of one: add "
+                        "it to `peers` of every file");
     }
 }

@@ -1,3 +1,5 @@
+/* The public functions of the importer: they run the readers, then write the draft. */
+
 #include "import/import.h"
 
 #include "import/import_private.h"
@@ -31,10 +33,13 @@ void import_free(struct import *import)
 
 void import_file(struct import *import, const char *node, const char *path, const void *bytes, size_t size)
 {
-    struct source source = {.node = node, .path = source_path(import, path)};
+    struct import_source source = {.node = node, .path = source_sanitize_path(import, path)};
 
-    source.bytes = source_text(import, source.path, bytes, size, &source.size);
-    if (source.bytes == NULL || !source_kind(import, &source)) {
+    source.bytes = source_decode_text(import, source.path, bytes, size, &source.size);
+    if (source.bytes == NULL) {
+        return;
+    }
+    if (!source_detect_kind(import, &source)) {
         return;
     }
     APPEND(import, import->sources, import->n_sources, source);
@@ -43,22 +48,23 @@ void import_file(struct import *import, const char *node, const char *path, cons
 bool import_finish(struct import *import)
 {
     if (!import->failed) {
-        keepalived_read(import);
-        ctdb_read(import);
-        pacemaker_read(import);
-        kube_vip_read(import);
+        keepalived_read_sources(import);
+        ctdb_read_sources(import);
+        pacemaker_read_sources(import);
+        kube_vip_read_sources(import);
     }
     if (!import->failed && import->draft.n_vips == 0 && import->n_sources > 0) {
-        note(import, IMPORT_ERROR, (struct place){import->sources[0].path, 0}, "", "there is no address in it that could become a VIP");
+        import_add_note(import, IMPORT_ERROR, (struct place){import->sources[0].path, 0}, "",
+                        "there is no address in it that could become a VIP");
     }
     if (!import->failed) {
-        draft_fit(import);
+        draft_enforce_limits(import);
         draft_write(import);
         if (import->draft.cluster != NULL) {
-            draft_write_nodes(import);
+            draft_write_node_files(import);
         }
     }
-    notes_sort(import);
+    import_sort_notes(import);
     return !import->failed;
 }
 

@@ -1,81 +1,103 @@
 #ifndef VIPD_IMPORT_IMPORT_H
 #define VIPD_IMPORT_IMPORT_H
 
-/* Configurations of other programs as a document of the cluster (docs/cluster-document.md): text to text, without a cluster,
- * and without I/O but what the caller does for it.
+/* The importer converts the configuration of another program to a cluster document
+ * (docs/cluster-document.md). It needs no running cluster, and all its I/O goes through the caller.
  *
- *     import_new(), import_file() for each file, import_finish(), then what it made and what it has to say, import_free().
+ * Call import_new(), then import_file() for each file, then import_finish(). Fetch the results with
+ * import_document(), import_notes() and import_products(), and end with import_free().
  *
- * What a file is, is told by its content: keepalived.conf(5), CTDB's nodes and public_addresses, Pacemaker's CIB, or
- * kube-vip's manifest. Each kind is read by files of its own into a draft (draft.h), from which draft_write.c makes the document. */
+ * The kind of a file is detected from its content: keepalived.conf(5), CTDB's nodes and public_addresses,
+ * Pacemaker's CIB, or kube-vip's manifest. Each kind has a reader that fills the draft (draft.h), from which
+ * draft_write.c makes the document. See docs/design/import.md. */
 
 #include "base/base.h"
 
-#define IMPORT_FILE_MAX (4u << 20) /* bytes of one file */
-#define IMPORT_FILES_MAX 256       /* files, included ones too */
+#define IMPORT_FILE_MAX (4u << 20) /* maximum size of one input file, in bytes */
+#define IMPORT_FILES_MAX 256       /* maximum number of included files */
 #ifndef IMPORT_LINES_MAX
-#define IMPORT_LINES_MAX 300000    /* lines of all, with those that are included several times */
+#define IMPORT_LINES_MAX 300000 /* maximum lines of a keepalived.conf, counting those of every include */
 #endif
 
-/* What a configuration includes. Each returns 0, or a negative errno. */
+/* Callbacks through which the importer reads the files that a configuration includes. */
 struct import_access
 {
     void *user;
-    /* The file's bytes, in memory that the import frees. */
+
+    /* Reads a whole file into memory from malloc(), which the importer frees.
+     * Returns 0 or a negative errno. */
     int (*read)(void *user, const char *path, char **ret_bytes, size_t *ret_size);
-    /* The paths that the pattern matches, in their order, in memory that the import frees, as the array; n 0: none. */
+
+    /* Expands a glob pattern to a sorted array of paths, which may be empty. The importer frees the array and
+     * each path. Returns 0 or a negative errno. */
     int (*match)(void *user, const char *pattern, char ***ret_paths, size_t *ret_n);
 };
 
-enum import_weight
+enum import_severity
 {
-    IMPORT_NOTE = 0, /* something to know */
-    IMPORT_LOST,     /* what the document does not have */
-    IMPORT_WARNING,  /* a mistake that the other program puts up with */
-    IMPORT_ERROR,    /* there is no document */
+    IMPORT_NOTE = 0, /* The note is for the user's information only. */
+    IMPORT_LOST,     /* A part of the input is not in the document. */
+    IMPORT_WARNING,  /* The input has a mistake that the other program tolerates. */
+    IMPORT_ERROR,    /* The import fails and produces no document. */
 };
 
+/* A message for the user about one line of the input. */
 struct import_note
 {
-    enum import_weight weight;
+    enum import_severity weight;
     const char *file;
-    int line;            /* 0: it is about the whole file */
-    const char *keyword; /* or "" */
+    int line;            /* line number from 1, or 0 if the note is about the whole file */
+    const char *keyword; /* word of the input that the note is about, or "" */
     const char *text;
 };
 
-/* A file that belongs to the document: a node's own, or a program for checks or hooks. */
+/* A file that is generated besides the document: a node's configuration file, the program of a health check
+ * or user hook, or a systemd unit. */
 struct import_product
 {
-    const char *path; /* relative: "a.yaml", "checks.d/chk_web" */
+    const char *path; /* relative path, such as "a.yaml" or "checks.d/chk_web" */
     bool is_program;
     const char *text;
 };
 
-struct import; /* opaque */
+struct import;
 
-/* `cluster`: its name in the files of the nodes, or NULL: these are not made. */
+/* Starts an import. `cluster` is the cluster name for the nodes' configuration files; with NULL these files
+ * are not generated. Returns the import, which the caller frees with import_free(). */
 struct import *import_new(const struct import_access *access, const char *cluster);
+
+/* Frees the import together with its document, notes and output files. `import` may be NULL. */
 void import_free(struct import *import);
-/* VIPs with `probe: false`. */
+
+/* Gives every VIP of the document the attribute `probe: false`. */
 void import_no_probe(struct import *import);
 
-/* One file that the user named. `node`: whose it is, or NULL when that is to be found out. */
+/* Adds an input file that the user named. `node` is the name of the node that the file belongs to, or NULL if
+ * the importer is to guess it. The bytes are copied; `node` must stay valid until import_free(). */
 void import_file(struct import *import, const char *node, const char *path, const void *bytes, size_t size);
 
-/* Whether there is a document; then what it is made of stays until import_free(). */
+/* Converts all input files. Returns true if there is a document, or false if there is an error note. */
 bool import_finish(struct import *import);
+
+/* Returns the document as YAML. The import owns the string. */
 const char *import_document(const struct import *import);
-const struct import_note *import_notes(const struct import *import, size_t *ret_n); /* by file and line */
+
+/* Returns the notes, sorted by file and line, and stores their number in *ret_n. The import owns them. */
+const struct import_note *import_notes(const struct import *import, size_t *ret_n);
+
+/* Returns the generated files and stores their number in *ret_n. The import owns them. */
 const struct import_product *import_products(const struct import *import, size_t *ret_n);
 
-/* Whether the text is a configuration that is imported, and no document of vipd. */
+/* Returns whether `text` looks like the configuration of another program that the importer knows, as opposed
+ * to a cluster document or an unknown file. */
 bool import_reads(const char *text);
 
-/* The table of keepalived's keywords, row i from 0 until false: names with blanks between, and what takes their place. */
+/* Reads row `i` of the table of keepalived's keywords: the space-separated keywords, and the description of
+ * what replaces them in vipd. Returns false if `i` is past the last row. */
 bool import_keywords(size_t i, const char **ret_names, const char **ret_instead);
 
-/* A text file in UTF-16 as UTF-8, with a NUL behind it, which the caller frees; NULL: it is none, or there is no memory. */
+/* Converts a file from UTF-16 to UTF-8. Returns a NUL-terminated string that the caller frees, or NULL if the
+ * file is not UTF-16 or there is no memory. */
 char *import_utf16(const char *bytes, size_t size, size_t *ret_size);
 
 #endif

@@ -1,49 +1,59 @@
 #ifndef VIPD_IMPORT_PRIVATE_H
 #define VIPD_IMPORT_PRIVATE_H
 
-/* Shared by the readers of this folder. */
+/* The state of an import, and the functions that the files of this folder share. */
 
 #include "import/draft.h"
 #include "import/import.h"
 #include "import/text.h"
 
-/* Adds an element to an array in the arena, which begins as NULL with n 0. */
-#define APPEND(import, array, n, ...) ((array) = arena_room(&(import)->arena, (array), (n), sizeof *(array)), (array)[n] = __VA_ARGS__, (n)++)
+/* Appends an element to an array in the import's arena, and increments `n`. A new array is NULL with `n` 0.
+ * The array may move, so pointers to its elements become stale. */
+#define APPEND(import, array, n, ...)                                                                        \
+    do {                                                                                                     \
+        (array) = arena_grow_array(&(import)->arena, (array), (n), sizeof *(array));                         \
+        (array)[n] = __VA_ARGS__;                                                                            \
+        (n)++;                                                                                               \
+    } while (0)
 
-/* Texts in the arena. */
-#define IMPORT_PRINT(import, ...) arena_print(&(import)->arena, __VA_ARGS__)
-#define IMPORT_COPY(import, text, len) arena_copy(&(import)->arena, text, len)
+/* These macros format or copy a string into the import's arena. */
+#define IMPORT_PRINT(import, ...) arena_printf(&(import)->arena, __VA_ARGS__)
+#define IMPORT_COPY(import, text, len) arena_copy_string(&(import)->arena, text, len)
 
-struct source /* a file that the user named */
+enum source_kind
 {
-    const char *node; /* NULL: not said */
-    const char *path, *bytes; /* NUL-terminated UTF-8 with plain line ends */
+    SOURCE_KEEPALIVED = 0,
+    SOURCE_CTDB_NODES,
+    SOURCE_CTDB_ADDRESSES,
+    SOURCE_CIB,
+    SOURCE_PACEMAKER_TEXT, /* output of `pcs config` or `crm configure show`, which cannot be imported */
+    SOURCE_KUBE_VIP,
+    SOURCE_DOCUMENT, /* a cluster document of vipd, which needs no import */
+    SOURCE_UNKNOWN,
+};
+
+/* An input file that the user named. */
+struct import_source
+{
+    const char *node; /* node that the file belongs to, or NULL if the user did not name one */
+    const char *path;
+    const char *bytes; /* content of the file as NUL-terminated UTF-8 with "\n" line endings */
     size_t size;
-    enum source_kind
-    {
-        SOURCE_KEEPALIVED = 0,
-        SOURCE_CTDB_NODES,
-        SOURCE_CTDB_ADDRESSES,
-        SOURCE_CIB,
-        SOURCE_PACEMAKER_TEXT, /* of `pcs config` or `crm configure show`, for which there is the CIB */
-        SOURCE_KUBE_VIP,
-        SOURCE_DOCUMENT, /* vipd's own */
-        SOURCE_UNKNOWN,
-    } kind;
+    enum source_kind kind;
 };
 
 struct import
 {
     struct arena arena;
     struct import_access access;
-    unsigned n_files; /* opened, those that were included too */
-    unsigned n_unknown; /* lines that begin with no keyword */
-    struct source *sources;
+    unsigned n_included_files;
+    unsigned n_unknown_keywords; /* lines of keepalived.conf that begin with an unknown word */
+    struct import_source *sources;
     size_t n_sources;
     struct import_note *notes;
     size_t n_notes;
-    bool failed; /* an error was noted */
-    bool scripts_told; /* what holds for all programs that run keepalived's scripts */
+    bool failed;           /* A note of severity IMPORT_ERROR was added. */
+    bool has_scripts_note; /* The general advice on keepalived's check scripts was added to the notes. */
     struct draft draft;
     struct text document;
     struct import_product *products;
@@ -52,37 +62,52 @@ struct import
 
 /* ------------------------------------------------------------------ notes.c */
 
-void note(struct import *import, enum import_weight weight, struct place at, const char *keyword, const char *format, ...)
-    PRINTF(5, 6);
-void notes_sort(struct import *import);
+/* Adds a note about `keyword` at a position of the input. The severity IMPORT_ERROR makes the import fail. */
+void import_add_note(struct import *import, enum import_severity severity, struct place at,
+                     const char *keyword, const char *format, ...) PRINTF(5, 6);
+
+/* Removes duplicate notes, limits the repetitions of one message, and sorts the notes by file and line. */
+void import_sort_notes(struct import *import);
 
 /* ------------------------------------------------------------------ source.c */
 
-/* The bytes as NUL-terminated UTF-8 without a mark at the start and with plain line ends; NULL after a note. */
-const char *source_text(struct import *import, const char *path, const void *bytes, size_t size, size_t *ret_size);
-/* A path as it can stand in comments and messages. */
-const char *source_path(struct import *import, const char *path);
+/* Converts the content of a file to NUL-terminated UTF-8 with "\n" line endings and no byte order mark.
+ * Returns a string in the arena, or NULL after an error note if the file is binary or too large. */
+const char *source_decode_text(struct import *import, const char *path, const void *bytes, size_t size,
+                               size_t *ret_size);
 
-/* Finds out what the source is; false after a note. */
-bool source_kind(struct import *import, struct source *source);
+/* Returns a copy of `path` in which '?' replaces control characters, for use in comments and messages. */
+const char *source_sanitize_path(struct import *import, const char *path);
 
-/* The name of the node whose file that is: what it says itself, or "", the file's name, or its folder's; the first that no other node has. */
-const char *source_name(struct import *import, const char *said, const char *path);
-bool source_name_is_taken(const struct import *import, const char *name);
-/* Notes which file was taken for whose. */
-void source_names_tell(struct import *import);
+/* Sets source->kind from the file's content. Returns false after an error note if the file cannot be
+ * imported. */
+bool source_detect_kind(struct import *import, struct import_source *source);
 
-/* ------------------------------------------------------------------ readers: all sources of one kind into the draft */
+/* Guesses the name of the node that a file belongs to. The candidates are `configured_name`, which may be "",
+ * the dot-separated parts of the file's name, and the name of its folder.
+ * Returns the first candidate that is neither generic nor in use, or else "node-N". */
+const char *source_guess_node_name(struct import *import, const char *configured_name, const char *path);
 
-void keepalived_read(struct import *import);
-void ctdb_read(struct import *import);
-void pacemaker_read(struct import *import);
-void kube_vip_read(struct import *import);
+/* Adds a note for each node whose name was guessed, if there is more than one node. */
+void source_report_guessed_names(struct import *import);
 
-/* ------------------------------------------------------------------ the document */
+/* ------------------------------------------------------------------ readers */
 
-void draft_fit(struct import *import); /* before it is written */
+/* Each of these functions reads all input files of one program into the draft. */
+void keepalived_read_sources(struct import *import);
+void ctdb_read_sources(struct import *import);
+void pacemaker_read_sources(struct import *import);
+void kube_vip_read_sources(struct import *import);
+
+/* ------------------------------------------------------------------ output */
+
+/* Removes or changes the parts of the draft that a cluster would reject, and adds notes about them. */
+void draft_enforce_limits(struct import *import);
+
+/* Prints the draft as YAML into import->document. */
 void draft_write(struct import *import);
-void draft_write_nodes(struct import *import);
+
+/* Generates the configuration file of each node as an output file. */
+void draft_write_node_files(struct import *import);
 
 #endif

@@ -1,12 +1,14 @@
 #ifndef VIPD_IMPORT_KEEPALIVED_H
 #define VIPD_IMPORT_KEEPALIVED_H
 
-/* keepalived.conf(5), in four steps:
+/* The syntax tree and the keywords of keepalived.conf(5). The import of such files has four steps:
  *
- *     keepalived_read.c       files into statements, and blocks of them
- *     keepalived_keywords.c   what is said of each keyword, from one table, which is also a page of the manual
- *     keepalived_config.c     statements into what one node is to do
- *     keepalived_merge.c      what all nodes are to do, into the draft */
+ *     keepalived_read.c       parses each file into a tree of statements
+ *     keepalived_keywords.c   validates the keywords against a table, which is also printed in vipctl(1)
+ *     keepalived_config.c     extracts the VRRP instances of one node from the tree
+ *     keepalived_merge.c      merges the instances of all nodes into the draft
+ *
+ * The prefix "ka" stands for keepalived. */
 
 #include "import/import_private.h"
 
@@ -14,47 +16,78 @@
 
 /* ------------------------------------------------------------------ statements */
 
-struct statement
+/* A keyword with its arguments. The statements of its block, if it has one, are its children. */
+struct ka_statement
 {
     struct place at;
-    const char *raw;    /* as it is written, for scripts, whose quotes are their own */
-    const char **words; /* n_words > 0, but of the outermost one */
+    const char *raw;    /* the statement before it is split into words, which preserves a script's quotes */
+    const char **words; /* keyword and arguments; only the root of the tree has no words */
     int n_words;
-    bool has_block; /* braces follow it */
-    struct statement *parent, *first, *last, *next;
+    bool has_block; /* A '{' follows the statement. */
+    struct ka_statement *parent;
+    struct ka_statement *first_child;
+    struct ka_statement *last_child;
+    struct ka_statement *next;
 };
 
-/* The file and those that it includes; the outermost statement has all others. */
-struct statement *keepalived_source(struct import *import, const struct source *source);
+/* Parses a keepalived.conf and the files that it includes. Returns the root of the tree, whose children are
+ * the top-level statements. A syntax error adds a note and sets import->failed. */
+struct ka_statement *keepalived_parse_file(struct import *import, const struct import_source *source);
 
-/* The first statement of that name below a block; the next one behind `after`, if that is not NULL; or NULL. */
-const struct statement *statement_find(const struct statement *block, const char *word, const struct statement *after);
-/* The last one, which counts where a keyword is there twice; `block` may be NULL. */
-const struct statement *statement_last(const struct statement *block, const char *word);
-/* Its word i, or "". */
-const char *statement_word(const struct statement *statement, int i);
-/* The word behind the last statement of that name, or "". */
-const char *statement_value(const struct statement *block, const char *word);
+/* Searches the children of `block` for a keyword, starting after the child `after`, or at the first child if
+ * `after` is NULL. Returns the first match, or NULL. */
+const struct ka_statement *statement_find(const struct ka_statement *block, const char *keyword,
+                                          const struct ka_statement *after);
 
-/* The last statement of that name in any global_defs, or NULL. */
-const struct statement *global_last(const struct statement *root, const char *word);
+/* Returns the last child of `block` with this keyword, which is the one that keepalived uses. Returns NULL if
+ * there is none, or if `block` is NULL. */
+const struct ka_statement *statement_find_last(const struct ka_statement *block, const char *keyword);
 
-#define FOR_STATEMENTS(at, block, word) for (const struct statement *at = statement_find(block, word, NULL); at != NULL; at = statement_find(block, word, at))
-#define FOR_LINES(line, block) for (const struct statement *line = (block)->first; line != NULL; line = line->next)
+/* Returns the first child of `block` that begins with "KEYWORD NAME", or NULL if there is none. */
+const struct ka_statement *statement_find_named(const struct ka_statement *block, const char *keyword,
+                                                const char *name);
 
-/* A note at a statement, about its keyword. */
-#define NOTE_STATEMENT(import, weight, statement, ...) note(import, weight, (statement)->at, (statement)->words[0], __VA_ARGS__)
+/* Returns the last statement with this keyword in any global_defs block, or NULL. */
+const struct ka_statement *statement_find_global(const struct ka_statement *root, const char *keyword);
 
-/* A number of that range in word i, or fallback after a warning. */
-unsigned value_number(struct import *import, const struct statement *statement, int i, unsigned min, unsigned max, unsigned fallback);
-/* Seconds, with a fraction, as milliseconds; fallback where there is no statement. */
-uint32_t value_seconds(struct import *import, const struct statement *statement, uint32_t fallback_ms);
-/* A command in quotes or without, and nothing that follows it: "/path/x arg" root. */
-const char *value_command(struct import *import, const struct statement *statement);
+/* Returns word `i` of a statement, where word 0 is the keyword. Returns "" if the statement is NULL or has no
+ * such word. */
+const char *statement_get_word(const struct ka_statement *statement, int i);
+
+/* Returns the first argument of the last child of `block` with this keyword, or "" if there is none. */
+const char *statement_get_value(const struct ka_statement *block, const char *keyword);
+
+/* Declares `child`, and iterates over those children of `block` that have this keyword. */
+#define FOR_STATEMENTS(child, block, keyword)                                                                \
+    for (const struct ka_statement *child = statement_find(block, keyword, NULL); child != NULL;             \
+         child = statement_find(block, keyword, child))
+
+/* Declares `line`, and iterates over all children of `block`. */
+#define FOR_LINES(line, block)                                                                               \
+    for (const struct ka_statement *line = (block)->first_child; line != NULL; line = line->next)
+
+/* Adds a note that has the position and the keyword of a statement. */
+#define NOTE_STATEMENT(import, severity, statement, ...)                                                     \
+    import_add_note(import, severity, (statement)->at, (statement)->words[0], __VA_ARGS__)
+
+/* Parses a statement's first argument as a number from `min` to `max`. Returns the number. Returns `fallback`
+ * if `statement` is NULL, or after a warning if the argument is invalid. */
+unsigned statement_parse_number(struct import *import, const struct ka_statement *statement, unsigned min,
+                                unsigned max, unsigned fallback);
+
+/* Parses a statement's first argument as seconds with an optional fraction. Returns milliseconds. Returns
+ * `fallback_ms` if `statement` is NULL, or after a warning if the argument is invalid. */
+uint32_t statement_parse_duration_ms(struct import *import, const struct ka_statement *statement,
+                                     uint32_t fallback_ms);
+
+/* Extracts the shell command from a statement such as `script "/path/x arg" root`. Returns the text between
+ * the quotes, or everything after the keyword if the command is not quoted. */
+const char *statement_parse_command(struct import *import, const struct ka_statement *statement);
 
 /* ------------------------------------------------------------------ keywords */
 
-enum block /* whose keywords are told apart; a set of them is one word */
+/* The kinds of block, each of which allows its own keywords. The values are bits, so they can form a set. */
+enum ka_block
 {
     BLOCK_NONE = 0,
     BLOCK_TOP = 1 << 0,
@@ -63,33 +96,37 @@ enum block /* whose keywords are told apart; a set of them is one word */
     BLOCK_SYNC = 1 << 3,
     BLOCK_SCRIPT = 1 << 4,
     BLOCK_PROCESS = 1 << 5,
-    BLOCK_VS = 1 << 6,
-    BLOCK_RS = 1 << 7,
+    BLOCK_VS = 1 << 6, /* the block of a virtual_server */
+    BLOCK_RS = 1 << 7, /* the block of a real_server */
     BLOCK_CHECKER = 1 << 8,
     BLOCK_URL = 1 << 9,
-    BLOCK_ADDRESS = 1 << 10, /* the words behind an address */
-    BLOCK_LOST = 1 << 11,    /* one that is left out as a whole */
+    BLOCK_ADDRESS = 1 << 10,   /* the options that follow an address on its line */
+    BLOCK_UNCHECKED = 1 << 11, /* a block whose lines are not validated as keywords */
 };
 
 enum keyword_use
 {
-    KEYWORD_TAKEN = 0, /* the import makes something of it */
-    KEYWORD_NEEDLESS,  /* vipd does without, and nothing is lost */
-    KEYWORD_LOST,      /* something else, or nothing, takes its place: who imports it is told */
+    KEYWORD_IMPORTED = 0, /* The importer converts the keyword. */
+    KEYWORD_NEEDLESS,     /* vipd does not need the keyword, so it is skipped without a note. */
+    KEYWORD_LOST,         /* The keyword is not converted, and a note names its replacement. */
 };
 
-struct keyword_row /* keywords for which the same holds */
+/* A row of the keyword table: keywords that the importer treats alike. */
+struct keyword_row
 {
-    unsigned in; /* set of enum block */
+    unsigned allowed_in; /* set of enum ka_block: the blocks in which the keywords may appear */
     enum keyword_use use;
-    enum block opens;
-    const char *names;   /* with blanks between */
-    const char *instead; /* what takes their place */
+    enum ka_block opens; /* kind of block that follows the keywords, or BLOCK_NONE */
+    const char *names;   /* the keywords, separated by spaces */
+    const char *instead; /* description of what replaces the keywords in vipd */
 };
 
-/* The row of a keyword in a block, or NULL. */
-const struct keyword_row *keyword_find(enum block in, const char *name);
-/* Notes what is not known, and what has no counterpart. */
-void keywords_judge(struct import *import, const struct statement *block, enum block in);
+/* Looks up a keyword of one kind of block. Returns its row of the table, or NULL if it is unknown there. */
+const struct keyword_row *keyword_find(enum ka_block block_kind, const char *name);
+
+/* Validates the statements of a block and its nested blocks. Adds notes about unknown keywords, misplaced
+ * braces, and keywords that have no equivalent in vipd. */
+void keywords_validate_block(struct import *import, const struct ka_statement *block,
+                             enum ka_block block_kind);
 
 #endif

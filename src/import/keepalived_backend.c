@@ -1,173 +1,296 @@
-/* keepalived checks each real server in ways of its own; a service has one check for all its backends. Where vipd has none that asks the same, a program
- * does, and tells the backends apart by $VIPD_BACKEND. */
+/* Converts the checkers of keepalived's real servers to the health check of a service.
+ *
+ * In keepalived each real server has its own checker, but a service has one check for all its backends. If no
+ * built-in check tests the same, a program is generated, which identifies the backend by $VIPD_BACKEND. */
 
 #include "import/keepalived_service.h"
 
-#define DELAY_LOOP_MS 60000     /* keepalived's default between two checks */
-#define CONNECT_TIMEOUT_MS 5000 /* its default for an answer */
+/* These are keepalived's defaults for delay_loop, connect_timeout and delay_before_retry. */
+#define DELAY_LOOP_DEFAULT_MS 60000
+#define CONNECT_TIMEOUT_DEFAULT_MS 5000
+#define RETRY_DELAY_DEFAULT_MS 1000
+#define HTTP_RETRY_DELAY_DEFAULT_MS 3000
+
 #define RETRIES_MAX 99
+#define INTERVAL_STEP_MS 50 /* An interval of more than a second is rounded down to a multiple of this. */
 
-/* What is said in the block, or in those around it. */
-static const struct statement *inherited(const struct statement *block, const char *keyword)
+/* Looks up a keyword in a block, and then in the blocks that enclose it. Returns the statement, or NULL. */
+static const struct ka_statement *find_inherited_statement(const struct ka_statement *block,
+                                                           const char *keyword)
 {
-    const struct statement *found = NULL;
+    for (; block->parent != NULL; block = block->parent) {
+        const struct ka_statement *found = statement_find_last(block, keyword);
 
-    for (; block->parent != NULL && found == NULL; block = block->parent) {
-        found = statement_last(block, keyword);
+        if (found != NULL) {
+            return found;
+        }
     }
-    return found;
+    return NULL;
 }
 
-/* ------------------------------------------------------------------ one backend */
+/* ------------------------------------------------------------------ the check of one backend */
 
-/* Lines for a shell, which end it with 1 where a page is not as it should be. */
-static const char *page_lines(struct import *import, const struct statement *checker)
+/* Returns shell lines that fetch each URL of an HTTP_GET or SSL_GET checker, and exit with 1 on a failure. */
+static const char *format_curl_commands(struct import *import, const struct ka_statement *checker)
 {
     struct arena *arena = &import->arena;
     struct text lines = {.arena = arena};
-    const char *port = statement_value(checker, "connect_port"), *scheme = streq(checker->words[0], "SSL_GET") ? "https" : "http";
-    const char *at = port[0] == '\0' ? "$VIPD_BACKEND" : arena_print(arena, "${VIPD_BACKEND%%:*}:%u", (unsigned)strtoul(port, NULL, 10));
+    const char *port = statement_get_value(checker, "connect_port");
+    const char *scheme = streq(checker->words[0], "SSL_GET") ? "https" : "http";
+    const char *endpoint = "$VIPD_BACKEND";
 
-    FOR_STATEMENTS(url, checker, "url")
-    {
-        const char *host = statement_word(inherited(url, "virtualhost"), 1), *digest = statement_value(url, "digest");
+    if (port[0] != '\0') {
+        endpoint = IMPORT_PRINT(import, "${VIPD_BACKEND%%:*}:%u", (unsigned)strtoul(port, NULL, 10));
+    }
+    FOR_STATEMENTS(url, checker, "url") {
+        const char *host = statement_get_word(find_inherited_statement(url, "virtualhost"), 1);
+        const char *digest = statement_get_value(url, "digest");
 
-        text_print(&lines, "curl -fgks %s%s\"%s://%s\"%s", host[0] != '\0' ? "-H " : "", host[0] != '\0' ? arena_print(arena, "%s ", shell_word(arena, arena_print(arena, "Host: %s", host))) : "",
-                   scheme, at, shell_word(arena, statement_value(url, "path")));
-        text_print(&lines, digest[0] != '\0' ? " | md5sum | grep -q ^%s || exit 1\n" : " >/dev/null || exit 1\n", shell_word(arena, digest));
+        text_print(&lines, "curl -fgks ");
+        if (host[0] != '\0') {
+            text_print(&lines, "-H %s ", shell_quote_word(arena, IMPORT_PRINT(import, "Host: %s", host)));
+        }
+        text_print(&lines, "\"%s://%s\"%s", scheme, endpoint,
+                   shell_quote_word(arena, statement_get_value(url, "path")));
+        if (digest[0] != '\0') {
+            text_print(&lines, " | md5sum | grep -q ^%s || exit 1\n", shell_quote_word(arena, digest));
+        } else {
+            text_print(&lines, " >/dev/null || exit 1\n");
+        }
     }
     return text_get(&lines);
 }
 
-static void read_times(struct import *import, const struct statement *checker, struct look *look)
+/* Sets the interval, timeout and `fall` of a backend's check from the timing of its checker. */
+static void read_checker_timing(struct import *import, struct ka_backend_check *check)
 {
-    const char *kind = checker->words[0];
-    bool is_program = streq(kind, "MISC_CHECK");
-    const struct statement *retry = inherited(checker, "retry") != NULL ? inherited(checker, "retry") : inherited(checker, "nb_get_retry");
-    uint32_t loop_ms = value_seconds(import, inherited(checker, "delay_loop"), DELAY_LOOP_MS);
-    uint32_t again_ms = value_seconds(import, inherited(checker, "delay_before_retry"), strstr(kind, "_GET") != NULL ? 3000 : 1000);
-    uint32_t timeout_ms = value_seconds(import, inherited(checker, is_program ? "misc_timeout" : "connect_timeout"), is_program ? loop_ms : CONNECT_TIMEOUT_MS);
-    unsigned retries = retry != NULL ? value_number(import, retry, 1, 0, RETRIES_MAX, !is_program) : !is_program;
+    const struct ka_statement *checker = check->checker;
+    const struct ka_statement *retry = find_inherited_statement(checker, "retry");
+    bool is_misc = streq(checker->words[0], "MISC_CHECK");
+    bool is_http = strstr(checker->words[0], "_GET") != NULL;
 
-    look->timeout_ms = timeout_ms < loop_ms && timeout_ms > 0 ? timeout_ms : loop_ms;
-    /* keepalived looks again sooner after a failure. Evenly spaced, as many looks take as long. */
-    look->every_ms = (uint32_t)((loop_ms + (uint64_t)retries * again_ms) / (1 + retries));
-    look->every_ms = look->every_ms > 1000 ? look->every_ms - look->every_ms % 50 : look->every_ms;
-    look->every_ms = MAX(look->every_ms, look->timeout_ms);
-    look->fall = 1 + retries;
+    if (retry == NULL) {
+        retry = find_inherited_statement(checker, "nb_get_retry");
+    }
+    uint32_t loop_ms = statement_parse_duration_ms(import, find_inherited_statement(checker, "delay_loop"),
+                                                   DELAY_LOOP_DEFAULT_MS);
+    uint32_t retry_delay_ms =
+        statement_parse_duration_ms(import, find_inherited_statement(checker, "delay_before_retry"),
+                                    is_http ? HTTP_RETRY_DELAY_DEFAULT_MS : RETRY_DELAY_DEFAULT_MS);
+    const struct ka_statement *timeout =
+        find_inherited_statement(checker, is_misc ? "misc_timeout" : "connect_timeout");
+    uint32_t timeout_ms =
+        statement_parse_duration_ms(import, timeout, is_misc ? loop_ms : CONNECT_TIMEOUT_DEFAULT_MS);
+    unsigned retries = statement_parse_number(import, retry, 0, RETRIES_MAX, is_misc ? 0 : 1);
+
+    check->timeout_ms = timeout_ms > 0 && timeout_ms < loop_ms ? timeout_ms : loop_ms;
+    check->fall = 1 + retries;
+
+    /* After a failure keepalived retries at a shorter interval, whereas vipd has only one interval. With the
+     * average of keepalived's intervals, vipd detects a dead backend after the same time. */
+    check->every_ms = (uint32_t)((loop_ms + (uint64_t)retries * retry_delay_ms) / check->fall);
+    if (check->every_ms > 1000) {
+        check->every_ms -= check->every_ms % INTERVAL_STEP_MS;
+    }
+    check->every_ms = MAX(check->every_ms, check->timeout_ms);
 }
 
-struct look look_read(struct import *import, const struct statement *real, bool is_udp)
+/* Returns the first supported checker of a real_server, or NULL. A second checker gets a note. */
+static const struct ka_statement *find_first_checker(struct import *import,
+                                                     const struct ka_statement *real_server)
 {
-    struct look look = {.checker = NULL};
+    const struct ka_statement *first = NULL;
 
-    FOR_LINES(at, real)
-    {
-        if (!text_lists("TCP_CHECK HTTP_GET SSL_GET MISC_CHECK", at->words[0])) {
+    FOR_LINES(line, real_server) {
+        if (!text_lists("TCP_CHECK HTTP_GET SSL_GET MISC_CHECK", line->words[0])) {
             continue;
         }
-        if (look.checker != NULL) {
-            NOTE_STATEMENT(import, IMPORT_LOST, at, "a backend has one check, that of line %d: a program (`exec`) can test several things", look.checker->at.line);
+        if (first != NULL) {
+            NOTE_STATEMENT(
+                import, IMPORT_LOST, line,
+                "a backend has one check, that of line %d: a program (`exec`) can test several things",
+                first->at.line);
             break;
         }
-        look.checker = at;
+        first = line;
     }
-    if (look.checker == NULL) {
-        return look;
-    }
-    const struct statement *url = statement_find(look.checker, "url", NULL), *misc = statement_last(look.checker, "misc_path");
-    bool is_simple = url != NULL && statement_find(look.checker, "url", url) == NULL && inherited(url, "virtualhost") == NULL && statement_last(url, "digest") == NULL;
-    const char *port = statement_value(look.checker, "connect_port");
+    return first;
+}
 
-    read_times(import, look.checker, &look);
-    look.port = !streq(port, statement_word(real, 2)) ? (unsigned)strtoul(port, NULL, 10) & 0xffff : 0;
-    look.kind = is_udp ? "tcp" : NULL;
+/* Returns whether vipd's built-in `http` check can replace a checker whose first URL is `url`. */
+static bool is_plain_http_checker(const struct ka_statement *checker, const struct ka_statement *url)
+{
+    if (!streq(checker->words[0], "HTTP_GET") || statement_find(checker, "url", url) != NULL) {
+        return false;
+    }
+    return find_inherited_statement(url, "virtualhost") == NULL && statement_find_last(url, "digest") == NULL;
+}
+
+struct ka_backend_check backend_check_read(struct import *import, const struct ka_statement *real_server,
+                                           bool is_udp)
+{
+    const struct ka_statement *checker = find_first_checker(import, real_server);
+    struct ka_backend_check check = {.checker = checker};
+
+    if (checker == NULL) {
+        return check;
+    }
+    const struct ka_statement *url = statement_find(checker, "url", NULL);
+    const struct ka_statement *misc_path = statement_find_last(checker, "misc_path");
+    const char *port = statement_get_value(checker, "connect_port");
+
+    read_checker_timing(import, &check);
+    if (!streq(port, statement_get_word(real_server, 2))) {
+        check.port = (uint16_t)strtoul(port, NULL, 10);
+    }
     if (url != NULL) {
-        look.kind = is_simple && streq(look.checker->words[0], "HTTP_GET") ? "http" : "exec";
-        look.target = statement_value(url, "path");
-        look.lines = page_lines(import, look.checker);
-    } else if (misc != NULL) {
-        look.kind = "exec";
-        look.lines = IMPORT_PRINT(import, "%s%s\n", value_command(import, misc), statement_last(look.checker, "misc_dynamic") != NULL ? "; [ $? -ne 1 ]" : ""); /* others are weights */
+        check.kind = is_plain_http_checker(checker, url) ? "http" : "exec";
+        check.target = statement_get_value(url, "path");
+        check.script = format_curl_commands(import, checker);
+    } else if (misc_path != NULL) {
+        /* With misc_dynamic only the exit status 1 is a failure; a higher status sets the server's weight. */
+        bool is_dynamic = statement_find_last(checker, "misc_dynamic") != NULL;
+
+        check.kind = "exec";
+        check.script = IMPORT_PRINT(import, "%s%s\n", statement_parse_command(import, misc_path),
+                                    is_dynamic ? "; [ $? -ne 1 ]" : "");
+    } else if (is_udp) {
+        check.kind = "tcp";
     }
-    return look;
+    return check;
 }
 
-void look_judge(struct import *import, const struct look *look)
+void backend_check_report_status_codes(struct import *import, const struct ka_backend_check *check)
 {
-    const struct statement *url = look->checker != NULL ? statement_find(look->checker, "url", NULL) : NULL, *status = url != NULL ? statement_last(url, "status_code") : NULL;
-
-    if (url != NULL) {
-        note(import, IMPORT_LOST, status != NULL ? status->at : url->at, "status_code",
-             "the check passes with any status of 2xx and 3xx, redirects too; keepalived takes those that the file names, or 2xx alone. A program (`exec`) can be stricter");
+    if (check->checker == NULL) {
+        return;
     }
+    const struct ka_statement *url = statement_find(check->checker, "url", NULL);
+    if (url == NULL) {
+        return;
+    }
+    const struct ka_statement *status_code = statement_find_last(url, "status_code");
+    import_add_note(import, IMPORT_LOST, status_code != NULL ? status_code->at : url->at, "status_code",
+                    "the check passes with any status of 2xx and 3xx, redirects too; keepalived takes those "
+                    "that the file names, or 2xx alone. A program (`exec`) can be stricter");
 }
 
-/* ------------------------------------------------------------------ all of them */
+/* ------------------------------------------------------------------ the check of the whole service */
 
-static bool same_text(const char *a, const char *b)
+static bool nullable_strings_equal(const char *a, const char *b)
 {
-    return a == NULL || b == NULL ? a == b : streq(a, b);
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return streq(a, b);
 }
 
-/* The lines of the backends' programs, by $VIPD_BACKEND where they differ. */
-static const char *program(struct import *import, const struct look *looks, const struct draft_service *service, bool differ)
+static bool checks_have_same_target(const struct ka_backend_check *a, const struct ka_backend_check *b)
 {
-    struct text cases = {.arena = &import->arena};
+    return nullable_strings_equal(a->kind, b->kind) && nullable_strings_equal(a->target, b->target) &&
+           nullable_strings_equal(a->script, b->script) && a->port == b->port;
+}
 
-    text_print(&cases, "case $VIPD_BACKEND in\n");
+static bool checks_have_same_timing(const struct ka_backend_check *a, const struct ka_backend_check *b)
+{
+    return a->every_ms == b->every_ms && a->timeout_ms == b->timeout_ms && a->fall == b->fall;
+}
+
+/* Returns shell code that branches on the address in $VIPD_BACKEND, and runs that backend's own script. */
+static const char *format_per_backend_script(struct import *import, const struct ka_backend_check *checks,
+                                             const struct draft_service *service)
+{
+    struct text code = {.arena = &import->arena};
+
+    text_print(&code, "case $VIPD_BACKEND in\n");
     for (size_t i = 0; i < service->n_backends; i++) {
-        struct endpoint at = {.addr = service->backends[i].addr, .port = (uint16_t)service->backends[i].port};
+        struct endpoint endpoint = {.addr = service->backends[i].addr,
+                                    .port = (uint16_t)service->backends[i].port};
         char text[ENDPOINT_TEXT_MAX];
 
-        endpoint_format(&at, text);
-        text_print(&cases, "'%.*s'*) %s;;\n", (int)(strrchr(text, ':') - text) + 1, text, looks[i].lines != NULL ? looks[i].lines : "true\n");
+        endpoint_format(&endpoint, text);
+        int len_without_port = (int)(strrchr(text, ':') - text) + 1;
+        text_print(&code, "'%.*s'*) %s;;\n", len_without_port, text,
+                   checks[i].script != NULL ? checks[i].script : "true\n");
     }
-    return differ ? IMPORT_PRINT(import, "%sesac\n", text_get(&cases)) : looks[0].lines;
+    text_print(&code, "esac\n");
+    return text_get(&code);
 }
 
-void service_check(struct import *import, const struct statement *const *reals, struct draft_service *service)
+/* Generates the program for the `exec` check of a service, from the shell code `commands`. */
+static void add_service_check_program(struct import *import, struct draft_service *service,
+                                      const struct ka_statement *checker, const char *commands)
 {
-    struct look *looks = arena_take(&import->arena, service->n_backends * sizeof *looks), *first = NULL;
-    bool differ = false, has_lines = true;
+    uint32_t interval_min_ms = target_least_ms(CHECK_EXEC);
+    const char *script =
+        IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d: VIPD_BACKEND is the server that is asked for\n%s",
+                     checker->at.file, checker->at.line, commands);
+
+    service->check_port = 0;
+    service->every_ms = MAX(service->every_ms, interval_min_ms);
+    service->check_target = draft_add_program(import, "checks.d", service->name, script);
+    NOTE_STATEMENT(import, IMPORT_NOTE, checker,
+                   "runs as the program %s of each node's checks-dir, as the user vipd, once for each "
+                   "backend, which is in $VIPD_BACKEND; it may need curl there. --nodes DIR writes it",
+                   service->check_target);
+}
+
+void backend_checks_merge_into_service(struct import *import, const struct ka_statement *const *real_servers,
+                                       struct draft_service *service)
+{
+    struct ka_backend_check *checks = arena_take(&import->arena, service->n_backends * sizeof *checks);
+    const struct ka_backend_check *first = NULL;
+    bool targets_differ = false;
+    bool all_have_scripts = true;
 
     for (size_t i = 0; i < service->n_backends; i++) {
-        looks[i] = look_read(import, reals[i], service->is_udp);
-        first = first == NULL && looks[i].checker != NULL ? &looks[i] : first;
-    }
-    for (size_t i = 0; i < service->n_backends && first != NULL; i++) {
-        struct look *look = &looks[i];
-
-        if (look->checker == NULL) {
-            note(import, IMPORT_NOTE, reals[i]->at, "real_server", "keepalived does not look whether it answers; here it has the check of the others");
-            *look = *first;
-        }
-        differ |= !same_text(look->kind, first->kind) || !same_text(look->target, first->target) || !same_text(look->lines, first->lines) || look->port != first->port;
-        has_lines &= look->lines != NULL;
-        if (look->every_ms != first->every_ms || look->timeout_ms != first->timeout_ms || look->fall != first->fall) {
-            NOTE_STATEMENT(import, IMPORT_LOST, look->checker, "a service has the same times for all its backends: those of line %d", first->checker->at.line);
+        checks[i] = backend_check_read(import, real_servers[i], service->is_udp);
+        if (first == NULL && checks[i].checker != NULL) {
+            first = &checks[i];
         }
     }
     if (first == NULL) {
         return;
     }
-    look_judge(import, first);
-    service->check = differ && has_lines ? "exec" : first->kind;
+    for (size_t i = 0; i < service->n_backends; i++) {
+        struct ka_backend_check *check = &checks[i];
+
+        if (check->checker == NULL) {
+            import_add_note(
+                import, IMPORT_NOTE, real_servers[i]->at, "real_server",
+                "keepalived does not look whether it answers; here it has the check of the others");
+            *check = *first;
+        }
+        if (!checks_have_same_target(check, first)) {
+            targets_differ = true;
+        }
+        if (check->script == NULL) {
+            all_have_scripts = false;
+        }
+        if (!checks_have_same_timing(check, first)) {
+            NOTE_STATEMENT(import, IMPORT_LOST, check->checker,
+                           "a service has the same times for all its backends: those of line %d",
+                           first->checker->at.line);
+        }
+    }
+    backend_check_report_status_codes(import, first);
+    service->check = targets_differ && all_have_scripts ? "exec" : first->kind;
     service->check_target = first->target;
     service->check_port = first->port;
     service->every_ms = first->every_ms;
     service->timeout_ms = first->timeout_ms;
     service->fall = first->fall;
-    if (differ && !has_lines) {
-        NOTE_STATEMENT(import, IMPORT_LOST, first->checker, "a service has one check for all its backends, which is this one: a program (`exec`) can tell them apart by $VIPD_BACKEND");
+    if (targets_differ && !all_have_scripts) {
+        NOTE_STATEMENT(import, IMPORT_LOST, first->checker,
+                       "a service has one check for all its backends, which is this one: a program (`exec`) "
+                       "can tell them apart by $VIPD_BACKEND");
     }
-    if (same_text(service->check, "exec")) {
-        service->check_port = 0;
-        service->every_ms = service->every_ms > target_least_ms(CHECK_EXEC) ? service->every_ms : target_least_ms(CHECK_EXEC);
-        service->check_target = draft_program(import, "checks.d", service->name,
-                                              IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d: VIPD_BACKEND is the server that is asked for\n%s", first->checker->at.file, first->checker->at.line,
-                                                          program(import, looks, service, differ)));
-        NOTE_STATEMENT(import, IMPORT_NOTE, first->checker,
-             "runs as the program %s of each node's checks-dir, as the user vipd, once for each backend, which is in $VIPD_BACKEND; it may need curl there. --nodes DIR writes it", service->check_target);
+    if (nullable_strings_equal(service->check, "exec")) {
+        const char *commands = checks[0].script;
+
+        if (targets_differ) {
+            commands = format_per_backend_script(import, checks, service);
+        }
+        add_service_check_program(import, service, first->checker, commands);
     }
 }

@@ -1,17 +1,54 @@
-/* keepalived's statements as instances and sync groups. */
+/* Extracts the VRRP instances and sync groups of one node from the statements of its keepalived.conf. */
 
 #include "import/keepalived_config.h"
 
+#define VIRTUAL_ROUTER_ID_MAX 255
+
 /* ------------------------------------------------------------------ addresses */
 
-/* The interface that keepalived makes for the virtual MAC address, which has another name here: "vrrp.51", or what stands behind use_vmac. */
-static bool is_vmac_dev(const struct ka_instance *instance, const char *dev)
+/* Returns whether `dev` is the macvlan interface that keepalived creates for the virtual MAC address: either
+ * "vrrp.51" and the like, or the argument of use_vmac. vipd gives that interface another name. */
+static bool is_vmac_interface(const struct ka_instance *instance, const char *dev)
 {
-    return instance->has_vmac && (strncmp(dev, "vrrp.", 5) == 0 || streq(dev, statement_value(instance->block, "use_vmac")));
+    if (!instance->has_vmac) {
+        return false;
+    }
+    return string_has_prefix(dev, "vrrp.") || streq(dev, statement_get_value(instance->block, "use_vmac"));
 }
 
-/* "10.0.0.50/24 dev eth0 label eth0:1" */
-static void read_address(struct import *import, const struct statement *line, struct ka_instance *instance)
+/* Parses the options after an address, as in "10.0.0.50/24 dev eth0 label eth0:1", and sets
+ * instance->has_vmac if one is use_vmac. Returns the interface from the option `dev`, or NULL. */
+static const char *parse_address_options(struct import *import, const struct ka_statement *line,
+                                         struct ka_instance *instance)
+{
+    const char *dev = NULL;
+
+    for (int i = 1; i < line->n_words; i++) {
+        const char *option = line->words[i];
+        const struct keyword_row *row = keyword_find(BLOCK_ADDRESS, option);
+
+        if (row == NULL) {
+            import_add_note(import, IMPORT_WARNING, line->at, option, "nothing that belongs to an address");
+        } else if (row->use == KEYWORD_LOST) {
+            import_add_note(import, IMPORT_LOST, line->at, option, "%s", row->instead);
+        }
+        if (streq(option, "use_vmac")) {
+            instance->has_vmac = true;
+        }
+        if (text_lists("dev brd broadcast scope label peer preferred_lft", option)) {
+            i++; /* These options have an argument. */
+            const char *argument = statement_get_word(line, i);
+
+            if (streq(option, "dev") && !is_vmac_interface(instance, argument)) {
+                dev = argument;
+            }
+        }
+    }
+    return dev;
+}
+
+static void read_virtual_address(struct import *import, const struct ka_statement *line,
+                                 struct ka_instance *instance)
 {
     struct ka_address address = {.at = line->at, .word = line->words[0]};
 
@@ -19,30 +56,23 @@ static void read_address(struct import *import, const struct statement *line, st
         return;
     }
     if (instance->n_addresses == VIPS_MAX) {
-        note(import, IMPORT_ERROR, line->at, "", "more than %d addresses: a cluster has no room for them", VIPS_MAX);
+        import_add_note(import, IMPORT_ERROR, line->at, "",
+                        "more than %d addresses: a cluster has no room for them", VIPS_MAX);
         return;
     }
     if (prefix_parse(line->words[0], &address.prefix, NULL) < 0) {
         NOTE_STATEMENT(import, IMPORT_WARNING, line, "this is no address, and left out");
         return;
     }
-    for (int i = 1; i < line->n_words; i++) {
-        const char *word = line->words[i];
-        const struct keyword_row *row = keyword_find(BLOCK_ADDRESS, word);
-
-        if (row == NULL || row->use == KEYWORD_LOST) {
-            note(import, row == NULL ? IMPORT_WARNING : IMPORT_LOST, line->at, word, "%s", row == NULL ? "nothing that belongs to an address" : row->instead);
-        }
-        instance->has_vmac |= streq(word, "use_vmac");
-        i += text_lists("dev brd broadcast scope label peer preferred_lft", word);
-        address.dev = streq(word, "dev") && !is_vmac_dev(instance, statement_word(line, i)) ? statement_word(line, i) : address.dev;
-    }
+    address.dev = parse_address_options(import, line, instance);
     if (address.dev != NULL && streq(address.dev, "lo")) {
-        note(import, IMPORT_LOST, line->at, "dev", "a VIP cannot be on lo, where nobody would learn of it: it is on the interface of its instance");
+        import_add_note(
+            import, IMPORT_LOST, line->at, "dev",
+            "a VIP cannot be on lo, where nobody would learn of it: it is on the interface of its instance");
         address.dev = NULL;
     }
-    for (size_t i = 0; i < instance->n_addresses; i++) {
-        if (addr_equal(&instance->addresses[i].prefix.addr, &address.prefix.addr)) {
+    FOR_FIRST(earlier, instance->addresses, instance->n_addresses) {
+        if (addr_equal(&earlier->prefix.addr, &address.prefix.addr)) {
             NOTE_STATEMENT(import, IMPORT_WARNING, line, "this address is there twice: the first one counts");
             return;
         }
@@ -50,94 +80,164 @@ static void read_address(struct import *import, const struct statement *line, st
     APPEND(import, instance->addresses, instance->n_addresses, address);
 }
 
-/* The addresses of an instance are of one family, that of the first; the excluded ones may be of any. */
-static void read_addresses(struct import *import, const struct statement *block, struct ka_instance *instance)
+static bool last_address_has_other_family(const struct ka_instance *instance)
 {
-    FOR_STATEMENTS(at, block, "virtual_ipaddress")
-    {
-        FOR_LINES(line, at)
-        {
-            read_address(import, line, instance);
-            if (instance->n_addresses > 1 && instance->addresses[instance->n_addresses - 1].prefix.addr.family != instance->addresses[0].prefix.addr.family) {
-                NOTE_STATEMENT(import, IMPORT_WARNING, line, "is of another family than the first address, and left out by keepalived: virtual_ipaddress_excluded takes both");
+    if (instance->n_addresses < 2) {
+        return false;
+    }
+    return instance->addresses[instance->n_addresses - 1].prefix.addr.family !=
+           instance->addresses[0].prefix.addr.family;
+}
+
+/* keepalived requires all addresses in virtual_ipaddress to have the family of the first one. Addresses in
+ * virtual_ipaddress_excluded may have either family. */
+static void read_instance_addresses(struct import *import, struct ka_instance *instance)
+{
+    FOR_STATEMENTS(list, instance->block, "virtual_ipaddress") {
+        FOR_LINES(line, list) {
+            read_virtual_address(import, line, instance);
+            if (last_address_has_other_family(instance)) {
+                NOTE_STATEMENT(import, IMPORT_WARNING, line,
+                               "is of another family than the first address, and left out by keepalived: "
+                               "virtual_ipaddress_excluded takes both");
                 instance->n_addresses--;
             }
         }
     }
-    FOR_STATEMENTS(at, block, "virtual_ipaddress_excluded")
-    {
-        FOR_LINES(line, at)
-        {
-            read_address(import, line, instance);
+    FOR_STATEMENTS(list, instance->block, "virtual_ipaddress_excluded") {
+        FOR_LINES(line, list) {
+            read_virtual_address(import, line, instance);
         }
     }
     if (instance->n_addresses == 0) {
-        note(import, IMPORT_WARNING, instance->at, "vrrp_instance", "%s has no address that could be a VIP%s", instance->name,
-             instance->tracks.n_notifies == 0 ? "" : ". If its notify script moves one, for example by a cloud's API, add that address as a VIP, with the script as its hook `after-take`");
+        import_add_note(import, IMPORT_WARNING, instance->at, "vrrp_instance",
+                        "%s has no address that could be a VIP%s", instance->name,
+                        instance->tracks.n_notifies == 0
+                            ? ""
+                            : ". If its notify script moves one, for example by a cloud's API, add that "
+                              "address as a VIP, with the script as its hook `after-take`");
     }
 }
 
-/* ------------------------------------------------------------------ what is tracked, and told */
+/* ------------------------------------------------------------------ tracking and notify scripts */
 
-/* "NAME [weight N]"; without a weight, that of the definition. */
-static void read_tracked(struct import *import, const struct statement *root, const struct statement *line, const char *kind, struct ka_tracks *ret)
+/* Parses word `i` of a statement, which must be its last word, as a signed VRRP weight.
+ * Returns false if the weight is invalid. */
+static bool parse_tracking_weight(const struct ka_statement *statement, int i, int *ret_weight)
 {
-    const struct statement *definition = statement_find(root, kind, NULL), *said = line->n_words > 1 ? line : NULL;
-
-    while (definition != NULL && !streq(statement_word(definition, 1), line->words[0])) {
-        definition = statement_find(root, kind, definition);
+    if (statement->n_words != i + 1) {
+        return false;
     }
-    if (definition == NULL || (definition->at.line > line->at.line && streq(definition->at.file, line->at.file))) {
-        NOTE_STATEMENT(import, IMPORT_WARNING, line, definition == NULL ? "there is no %s of that name" : "its %s stands below, and is unknown to keepalived here: it is left out, and can be added with `require`",
-             kind);
+    char *end;
+    long weight = strtol(statement->words[i], &end, 10);
+    if (*end != '\0') {
+        return false;
+    }
+    if (labs(weight) > PRIORITY_MAX) {
+        return false;
+    }
+    *ret_weight = (int)weight;
+    return true;
+}
+
+/* Reads a line "NAME [weight N]" of a track_script or track_process block. `kind` is the keyword that defines
+ * NAME. If the line has no weight, the weight in that definition applies. */
+static void read_tracked_object(struct import *import, const struct ka_statement *root,
+                                const struct ka_statement *line, const char *kind, struct ka_tracks *tracks)
+{
+    const struct ka_statement *definition = statement_find_named(root, kind, line->words[0]);
+
+    if (definition == NULL) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, line, "there is no %s of that name", kind);
         return;
     }
-    struct tracked one = {.at = line->at, .name = line->words[0], .definition = definition};
-    int at = said != NULL ? 2 : 1;
-    said = said != NULL ? said : statement_last(definition, "weight");
-    if (said != NULL) {
-        char *end;
-        long value = strtol(statement_word(said, at), &end, 10);
-
-        if (said->n_words != at + 1 || *end != '\0' || labs(value) > PRIORITY_MAX) {
-            note(import, IMPORT_LOST, said->at, one.name, "behind it can stand `weight` and a number from -253 to 253, and nothing else: the check is left out. `require: [%s]` makes the VIP leave where it fails", draft_name(import, one.name));
-            return;
-        }
-        one.weight = (int)value;
+    if (definition->at.line > line->at.line && streq(definition->at.file, line->at.file)) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, line,
+                       "its %s stands below, and is unknown to keepalived here: it is left out, and can be "
+                       "added with `require`",
+                       kind);
+        return;
     }
-    APPEND(import, ret->tracked, ret->n_tracked, one);
+    struct ka_tracked tracked = {.at = line->at, .name = line->words[0], .definition = definition};
+    const struct ka_statement *weight = line;
+    int weight_index = 2;
+
+    if (line->n_words == 1) {
+        weight = statement_find_last(definition, "weight");
+        weight_index = 1;
+    }
+    if (weight != NULL && !parse_tracking_weight(weight, weight_index, &tracked.weight)) {
+        import_add_note(import, IMPORT_LOST, weight->at, tracked.name,
+                        "behind it can stand `weight` and a number from -253 to 253, and nothing else: the "
+                        "check is left out. `require: [%s]` makes the VIP leave where it fails",
+                        draft_sanitize_name(import, tracked.name));
+        return;
+    }
+    APPEND(import, tracks->tracked, tracks->n_tracked, tracked);
 }
 
-/* Behind a notify script stands the user that runs it. */
-static void read_notify(struct import *import, const struct statement *root, const struct statement *at, struct ka_tracks *ret)
+/* Reads a line of a track_interface block. `own_interface` is the instance's interface, or NULL. It is
+ * skipped, because vipd always watches the interface of a VIP. */
+static void read_tracked_interface(struct import *import, const struct ka_statement *line,
+                                   const char *own_interface, struct ka_tracks *tracks)
 {
-    const char *command = value_command(import, at), *own = at->n_words > 2 ? at->words[2] : script_user(root, at);
-    bool is_quoted = strpbrk(at->raw, "\"'") != NULL;
+    const char *name = line->words[0];
+    bool has_weight = line->n_words > 1;
+    bool is_too_long = strlen(name) >= DEV_SIZE;
 
-    if (at->n_words > 1) {
-        APPEND(import, ret->notifies, ret->n_notifies, (struct notify){.at = at->at, .event = at->words[0], .command = is_quoted ? command : at->words[1], .user = own});
+    if (has_weight || is_too_long) {
+        import_add_note(
+            import, IMPORT_LOST, line->at, "track_interface",
+            "an interface has no weight here: `track: [%.40s]` takes the VIP from a node where that is down",
+            name);
+        return;
+    }
+    if (own_interface == NULL || !streq(name, own_interface)) {
+        APPEND(import, tracks->interfaces, tracks->n_interfaces, name);
     }
 }
 
-static void read_tracks(struct import *import, const struct statement *root, const struct statement *block, const char *interface, struct ka_tracks *ret)
+/* Reads a statement of the form "notify_master COMMAND [USER]". */
+static void read_notify_script(struct import *import, const struct ka_statement *root,
+                               const struct ka_statement *statement, struct ka_tracks *tracks)
 {
-    FOR_LINES(at, block)
-    {
-        if (text_lists("notify_master notify_backup notify_fault notify_stop notify", at->words[0])) {
-            read_notify(import, root, at, ret);
-        }
-        FOR_LINES(line, at)
-        {
-            if (streq(at->words[0], "track_script")) {
-                read_tracked(import, root, line, "vrrp_script", ret);
-            } else if (streq(at->words[0], "track_process")) {
-                read_tracked(import, root, line, "vrrp_track_process", ret);
-            } else if (!streq(at->words[0], "track_interface")) {
-                break;
-            } else if (line->n_words > 1 || strlen(line->words[0]) >= DEV_SIZE) {
-                note(import, IMPORT_LOST, line->at, "track_interface", "an interface has no weight here: `track: [%.40s]` takes the VIP from a node where that is down", line->words[0]);
-            } else if (interface == NULL || !streq(line->words[0], interface)) { /* that one is always watched */
-                APPEND(import, ret->interfaces, ret->n_interfaces, line->words[0]);
+    if (statement->n_words < 2) {
+        return;
+    }
+    struct ka_notify notify = {
+        .at = statement->at, .event = statement->words[0], .command = statement->words[1]};
+
+    if (strpbrk(statement->raw, "\"'") != NULL) {
+        notify.command = statement_parse_command(import, statement);
+    }
+    if (statement->n_words > 2) {
+        notify.user = statement->words[2];
+    } else {
+        notify.user = script_find_user(root, statement);
+    }
+    APPEND(import, tracks->notifies, tracks->n_notifies, notify);
+}
+
+static void read_tracking_and_notify_scripts(struct import *import, const struct ka_statement *root,
+                                             const struct ka_statement *block, const char *own_interface,
+                                             struct ka_tracks *tracks)
+{
+    FOR_LINES(statement, block) {
+        const char *keyword = statement->words[0];
+
+        if (text_lists("notify_master notify_backup notify_fault notify_stop notify", keyword)) {
+            read_notify_script(import, root, statement, tracks);
+        } else if (streq(keyword, "track_script")) {
+            FOR_LINES(line, statement) {
+                read_tracked_object(import, root, line, "vrrp_script", tracks);
+            }
+        } else if (streq(keyword, "track_process")) {
+            FOR_LINES(line, statement) {
+                read_tracked_object(import, root, line, "vrrp_track_process", tracks);
+            }
+        } else if (streq(keyword, "track_interface")) {
+            FOR_LINES(line, statement) {
+                read_tracked_interface(import, line, own_interface, tracks);
             }
         }
     }
@@ -145,81 +245,127 @@ static void read_tracks(struct import *import, const struct statement *root, con
 
 /* ------------------------------------------------------------------ instances */
 
-/* Which node has the addresses first, and whether a better one takes them back. */
-static void read_state(struct import *import, const struct statement *block, struct ka_instance *instance)
+/* Returns an instance's `nopreempt` statement, or NULL if it has none or a later `preempt` overrides it. */
+static const struct ka_statement *find_effective_nopreempt(const struct ka_statement *block)
 {
-    const struct statement *priority = statement_last(block, "priority"), *no = NULL;
-    bool is_master = streq(statement_value(block, "state"), "MASTER");
+    const struct ka_statement *nopreempt = NULL;
 
-    FOR_LINES(at, block)
-    {
-        no = streq(at->words[0], "nopreempt") ? at : streq(at->words[0], "preempt") ? NULL : no; /* the last one counts */
+    FOR_LINES(line, block) {
+        if (streq(line->words[0], "nopreempt")) {
+            nopreempt = line;
+        } else if (streq(line->words[0], "preempt")) {
+            nopreempt = NULL;
+        }
     }
-    instance->priority = is_master ? PRIORITY_OWNER : PRIORITY_DEFAULT;
-    instance->priority = priority != NULL ? value_number(import, priority, 1, 1, PRIORITY_OWNER, PRIORITY_DEFAULT) : instance->priority;
-    instance->nopreempt = no != NULL && !is_master && instance->priority != PRIORITY_OWNER;
-    if (no != NULL && !instance->nopreempt) {
-        note(import, IMPORT_WARNING, no->at, "nopreempt",
-             "keepalived ignores it together with state MASTER or priority 255: the VIP comes back, and so it does here (`failback: auto`). Write `failback: never` if it is to stay");
+    return nopreempt;
+}
+
+static void read_priority_and_preemption(struct import *import, struct ka_instance *instance)
+{
+    const struct ka_statement *block = instance->block;
+    const struct ka_statement *priority = statement_find_last(block, "priority");
+    const struct ka_statement *nopreempt = find_effective_nopreempt(block);
+    bool is_master = streq(statement_get_value(block, "state"), "MASTER");
+
+    if (priority == NULL && is_master) {
+        instance->priority = PRIORITY_OWNER;
+    } else {
+        instance->priority = statement_parse_number(import, priority, 1, PRIORITY_OWNER, PRIORITY_DEFAULT);
     }
-    if (no == NULL && !is_master) {
-        instance->preempt_delay_ms = value_seconds(import, statement_last(block, "preempt_delay"), 0);
+    instance->nopreempt = nopreempt != NULL && !is_master && instance->priority != PRIORITY_OWNER;
+    if (nopreempt != NULL && !instance->nopreempt) {
+        import_add_note(
+            import, IMPORT_WARNING, nopreempt->at, "nopreempt",
+            "keepalived ignores it together with state MASTER or priority 255: the VIP comes back, and so it "
+            "does here (`failback: auto`). Write `failback: never` if it is to stay");
+    }
+    if (nopreempt == NULL && !is_master) {
+        instance->preempt_delay_ms =
+            statement_parse_duration_ms(import, statement_find_last(block, "preempt_delay"), 0);
     }
 }
 
-/* The sync group that has the instance, or NULL. */
-static const struct ka_sync *read_sync(struct import *import, const struct statement *root, const char *instance)
+static bool sync_group_lists_instance(const struct ka_statement *sync_group, const char *instance_name)
 {
-    FOR_STATEMENTS(at, root, "vrrp_sync_group")
-    {
-        const struct statement *group = statement_last(at, "group");
+    const struct ka_statement *list = statement_find_last(sync_group, "group");
 
-        for (const struct statement *line = group != NULL ? group->first : NULL; line != NULL; line = line->next) {
-            FOR_FIRST(word, line->words, line->n_words) {
-                if (!streq(*word, instance)) {
-                    continue;
-                }
-                struct ka_sync *sync = arena_take(&import->arena, sizeof *sync);
-                *sync = (struct ka_sync){.block = at, .name = statement_word(at, 1), .has_weights = statement_last(at, "sync_group_tracking_weight") != NULL};
-                read_tracks(import, root, at, NULL, &sync->tracks);
-                return sync;
+    if (list == NULL) {
+        return false;
+    }
+    FOR_LINES(line, list) {
+        FOR_FIRST(word, line->words, line->n_words) {
+            if (streq(*word, instance_name)) {
+                return true;
             }
         }
+    }
+    return false;
+}
+
+/* Reads the first vrrp_sync_group that contains an instance. Returns the group, or NULL if there is none. */
+static const struct ka_sync_group *
+read_sync_group_of_instance(struct import *import, const struct ka_statement *root, const char *instance_name)
+{
+    FOR_STATEMENTS(block, root, "vrrp_sync_group") {
+        if (!sync_group_lists_instance(block, instance_name)) {
+            continue;
+        }
+        struct ka_sync_group *sync = arena_take(&import->arena, sizeof *sync);
+        sync->block = block;
+        sync->name = statement_get_word(block, 1);
+        sync->has_weights = statement_find_last(block, "sync_group_tracking_weight") != NULL;
+        read_tracking_and_notify_scripts(import, root, block, NULL, &sync->tracks);
+        return sync;
     }
     return NULL;
 }
 
-static void read_instance(struct import *import, const struct statement *block, struct ka_config *config)
+static void read_vrrp_instance(struct import *import, const struct ka_statement *block,
+                               struct ka_config *config)
 {
-    const struct statement *interface = statement_last(block, "interface"), *id = statement_last(block, "virtual_router_id");
-    struct ka_instance instance = {.at = block->at, .block = block, .name = statement_word(block, 1), .has_vmac = statement_last(block, "use_vmac") != NULL};
+    const struct ka_statement *interface = statement_find_last(block, "interface");
+    struct ka_instance instance = {
+        .at = block->at,
+        .block = block,
+        .name = statement_get_word(block, 1),
+        .has_vmac = statement_find_last(block, "use_vmac") != NULL,
+    };
 
-    interface = interface != NULL ? interface : global_last(config->root, "default_interface");
-    instance.interface = interface != NULL && interface->n_words > 1 ? interface->words[1] : NULL;
-    instance.virtual_router_id = id != NULL ? value_number(import, id, 1, 1, 255, 0) : 0;
-    instance.sync = read_sync(import, config->root, instance.name);
-    read_state(import, block, &instance);
-    read_tracks(import, config->root, block, instance.interface, &instance.tracks);
-    read_addresses(import, block, &instance);
+    if (interface == NULL) {
+        interface = statement_find_global(config->root, "default_interface");
+    }
+    if (interface != NULL && interface->n_words > 1) {
+        instance.interface = interface->words[1];
+    }
+    instance.virtual_router_id = statement_parse_number(
+        import, statement_find_last(block, "virtual_router_id"), 1, VIRTUAL_ROUTER_ID_MAX, 0);
+    instance.sync = read_sync_group_of_instance(import, config->root, instance.name);
+    read_priority_and_preemption(import, &instance);
+    read_tracking_and_notify_scripts(import, config->root, block, instance.interface, &instance.tracks);
+    read_instance_addresses(import, &instance);
     if (instance.n_addresses > 0) {
         APPEND(import, config->instances, config->n_instances, instance);
     }
 }
 
-void keepalived_config(struct import *import, const struct statement *root, struct ka_config *ret)
+void keepalived_read_config(struct import *import, const struct ka_statement *root, struct ka_config *config)
 {
-    unsigned n = 0;
+    unsigned n_instances = 0;
 
-    ret->root = root;
-    keywords_judge(import, root, BLOCK_TOP);
-    FOR_STATEMENTS(at, root, "vrrp_instance")
-    {
-        if (++n > VIPS_MAX) {
-            note(import, IMPORT_ERROR, at->at, "", "more than %d instances: a cluster has no room for them", VIPS_MAX);
+    config->root = root;
+    keywords_validate_block(import, root, BLOCK_TOP);
+    FOR_STATEMENTS(block, root, "vrrp_instance") {
+        n_instances++;
+        if (n_instances > VIPS_MAX) {
+            import_add_note(import, IMPORT_ERROR, block->at, "",
+                            "more than %d instances: a cluster has no room for them", VIPS_MAX);
             return;
         }
     }
-    for (const struct statement *at = statement_find(root, "vrrp_instance", NULL); at != NULL && !import->failed; at = statement_find(root, "vrrp_instance", at)) {
-        read_instance(import, at, ret);
+    FOR_STATEMENTS(block, root, "vrrp_instance") {
+        if (import->failed) {
+            return;
+        }
+        read_vrrp_instance(import, block, config);
     }
 }

@@ -1,99 +1,117 @@
 #ifndef VIPD_IMPORT_KEEPALIVED_CONFIG_H
 #define VIPD_IMPORT_KEEPALIVED_CONFIG_H
 
-/* What one node's keepalived is to do, with its defaults. */
+/* The VRRP configuration of one keepalived node, with keepalived's defaults filled in. */
 
 #include "import/keepalived.h"
 
 #define PRIORITY_DEFAULT 100
-#define PRIORITY_OWNER 255 /* nothing that is tracked changes it */
-#define PRIORITY_MAX 254   /* of others, whatever is added */
+#define PRIORITY_OWNER 255 /* priority of VRRP's address owner, which tracked weights never change */
+#define PRIORITY_MAX 254   /* highest priority that any other instance can reach with weights */
 
-struct tracked /* a vrrp_script or vrrp_track_process */
+/* A reference to a vrrp_script or vrrp_track_process, from a track_script or track_process block. */
+struct ka_tracked
 {
     struct place at;
     const char *name;
-    const struct statement *definition;
-    int weight; /* 0: the instance fails with it */
+    const struct ka_statement *definition;
+    int weight; /* change of the priority; with 0, a failure puts the instance into the FAULT state */
 };
 
-struct notify
+/* A script that keepalived runs when the state of an instance or sync group changes. */
+struct ka_notify
 {
     struct place at;
-    const char *event;   /* "notify_master", or "notify" for each */
-    const char *command; /* as a shell takes it */
-    const char *user;    /* who runs it, or NULL */
+    const char *event;   /* keyword such as "notify_master", or "notify" for every change of state */
+    const char *command; /* shell command of the script */
+    const char *user;    /* user that runs the script, or NULL if the file names none */
 };
 
-struct ka_tracks /* of an instance or a sync group */
+/* The tracked scripts, processes and interfaces, and the notify scripts, of an instance or a sync group. */
+struct ka_tracks
 {
-    struct tracked *tracked;
+    struct ka_tracked *tracked;
     size_t n_tracked;
     const char **interfaces;
     size_t n_interfaces;
-    struct notify *notifies;
+    struct ka_notify *notifies;
     size_t n_notifies;
 };
 
-struct ka_sync
+struct ka_sync_group
 {
-    const struct statement *block;
+    const struct ka_statement *block;
     const char *name;
-    bool has_weights;
+    bool has_weights; /* The group has the keyword sync_group_tracking_weight. */
     struct ka_tracks tracks;
 };
 
 struct ka_address
 {
     struct place at;
-    const char *word; /* as the file has it */
+    const char *word; /* the address as it is written in the file */
     struct prefix prefix;
-    const char *dev; /* or NULL */
+    const char *dev; /* interface from the address's `dev` option, or NULL */
 };
 
 struct ka_instance
 {
     struct place at;
-    const struct statement *block;
-    const char *name, *interface; /* or NULL */
-    unsigned priority, virtual_router_id;
-    bool nopreempt, has_vmac;
+    const struct ka_statement *block;
+    const char *name;
+    const char *interface; /* interface of the instance, or NULL if the file names none */
+    unsigned priority;
+    unsigned virtual_router_id;
+    bool nopreempt;
+    bool has_vmac;
     uint32_t preempt_delay_ms;
     struct ka_address *addresses;
     size_t n_addresses;
     struct ka_tracks tracks;
-    const struct ka_sync *sync; /* or NULL */
+    const struct ka_sync_group *sync; /* sync group that contains the instance, or NULL */
 };
 
 struct ka_config
 {
-    int node; /* of the draft */
-    const struct statement *root;
+    int node; /* index of the node in draft.nodes */
+    const struct ka_statement *root;
     struct ka_instance *instances;
     size_t n_instances;
 };
 
-void keepalived_config(struct import *import, const struct statement *root, struct ka_config *ret);
+/* ------------------------------------------------------------------ keepalived_config.c */
 
-/* keepalived_script.c: the check that does what the script does. `user`: who runs it, if it needs a program, or NULL. */
-void script_check(struct import *import, const char *command, const char *user, struct place at, struct draft_check *check);
+/* Validates the keywords of a parsed file, and adds its VRRP instances to `config`. */
+void keepalived_read_config(struct import *import, const struct ka_statement *root, struct ka_config *config);
 
-/* Who runs scripts that no user is said for. For keepalived that is root, but on hosts with a user keepalived_script. */
-#define OWN_USER "vipd (if it needs root, add `script_user root` to global_defs, and import again)"
+/* ------------------------------------------------------------------ keepalived_script.c */
 
-/* keepalived_user.c: the user that runs the script of that statement, or NULL where none is said. */
-const char *script_user(const struct statement *root, const struct statement *script);
-/* A program that runs as a user of its own, by units of systemd. */
+/* Sets the kind and the target of `check` so that it tests the same as a shell command. If no built-in kind
+ * does, this generates a program, which runs as `user` unless that is NULL. */
+void script_convert_to_check(struct import *import, const char *command, const char *user, struct place at,
+                             struct draft_check *check);
+
+/* ------------------------------------------------------------------ keepalived_user.c */
+
+/* Looks up the user that runs a script: the block's `user`, or else the global script_user.
+ * Returns the user's name, or NULL if the file names no valid one. */
+const char *script_find_user(const struct ka_statement *root, const struct ka_statement *script);
+
+/* The program of a health check or user hook that systemd runs as another user than the daemon's. */
 struct user_program
 {
-    const char *kind; /* "check", "hook" */
-    const char *name; /* of its units */
+    bool is_hook;     /* The program belongs to a user hook, and not to a health check. */
+    const char *name; /* name of the check or hook, which becomes a part of the systemd units' names */
     const char *user;
-    unsigned limit_s;
+    unsigned timeout_s; /* time after which systemd kills the program */
 };
 
-/* What the program begins with, and the units that run it. */
-const char *user_call(struct import *import, const struct user_program *program);
-void user_units(struct import *import, const struct user_program *program, const char *file, struct place at);
+/* Generates the first shell lines of a program, which hand the run over to its systemd socket if that exists.
+ * Returns a string in the arena. */
+const char *user_program_format_prologue(struct import *import, const struct user_program *program);
+
+/* Generates the systemd socket and service units that run the program `file` as the program's user. */
+void user_program_add_units(struct import *import, const struct user_program *program, const char *file,
+                            struct place at);
 
 #endif

@@ -1,141 +1,238 @@
-/* keepalived's notify scripts as hooks: a program for each unit calls those of the node, with the
- * arguments that keepalived gives. */
+/* Converts keepalived's notify scripts to user hooks. Each failover unit gets one program for `after-take`
+ * and one for `after-release`. These call the scripts of the node that they run on, with keepalived's
+ * arguments. */
 
 #include "import/keepalived_unit.h"
 
-#define HOOK_LIMIT_S 300 /* after which a script that runs as a user of its own is ended */
+#define HOOK_TIMEOUT_S 300 /* time after which systemd kills a notify script that runs as another user */
 
-struct calls /* of one node */
+/* The note names this user if the file names none. keepalived would run the scripts as root, unless the host
+ * has a user keepalived_script. */
+#define DEFAULT_USER_TEXT "vipd (if it needs root, add `script_user root` to global_defs, and import again)"
+
+/* The shell lines that call one node's notify scripts, for each VRRP state. */
+struct notify_calls
 {
-    struct text take, backup, fault, stop;
     int node;
-    bool has_fault; /* something is tracked without a weight, which would lower the priority alone */
+    struct text master;
+    struct text backup;
+    struct text fault;
+    struct text stop;
+    bool
+        check_causes_fault; /* A script or process is tracked without a weight, so its failure means FAULT. */
 };
 
-/* `notify` is told of every state, with four arguments more. `type`: "INSTANCE" or "GROUP", of that name. */
-static void add_calls(struct calls *calls, const struct ka_tracks *tracks, const char *type, const char *name, unsigned priority)
+/* Adds the calls of the notify scripts of an instance or a sync group. A script of the keyword `notify` is
+ * called in every state, with the arguments `type` ("INSTANCE" or "GROUP"), `name`, the state and `priority`.
+ */
+static void add_notify_calls(struct arena *arena, struct notify_calls *calls, const struct ka_tracks *tracks,
+                             const char *type, const char *name, unsigned priority)
 {
     const struct
     {
-        const char *event, *state;
-        struct text *to;
-    } states[] = {{"notify_master", "MASTER", &calls->take}, {"notify_backup", "BACKUP", &calls->backup}, {"notify_fault", "FAULT", &calls->fault}, {"notify_stop", "STOP", &calls->stop}};
+        const char *keyword;
+        const char *name;
+        struct text *lines;
+    } states[] = {
+        {"notify_master", "MASTER", &calls->master},
+        {"notify_backup", "BACKUP", &calls->backup},
+        {"notify_fault", "FAULT", &calls->fault},
+        {"notify_stop", "STOP", &calls->stop},
+    };
 
-    for (size_t i = 0; i < tracks->n_tracked; i++) {
-        calls->has_fault |= tracks->tracked[i].weight == 0;
-    }
-    for (size_t i = 0; i < 4 * tracks->n_notifies; i++) {
-        const struct notify *notify = &tracks->notifies[i / 4];
-
-        if (streq(notify->event, "notify")) {
-            text_print(states[i % 4].to, "%s %s %s %s %u\n", notify->command, type, shell_word(calls->take.arena, name), states[i % 4].state, priority);
-        } else if (streq(notify->event, states[i % 4].event)) {
-            text_print(states[i % 4].to, "%s\n", notify->command);
+    FOR_FIRST(tracked, tracks->tracked, tracks->n_tracked) {
+        if (tracked->weight == 0) {
+            calls->check_causes_fault = true;
         }
     }
-}
-
-/* Two blanks before each line. */
-static const char *indent(struct arena *arena, const struct text *text)
-{
-    struct text ret = {.arena = arena};
-
-    for (const char *line = text_get(text); *line != '\0'; line += strcspn(line, "\n") + 1) {
-        text_print(&ret, "    %.*s\n", (int)strcspn(line, "\n"), line);
-    }
-    return ret.len > 0 ? text_get(&ret) : "    :\n";
-}
-
-/* What a node does when it has released the VIP. */
-static const char *release(struct arena *arena, const struct calls *calls)
-{
-    const char *fault = calls->has_fault ? "health | lease) # a check or an interface failed, or there is no majority" : "lease) # an interface failed, or there is no majority";
-
-    return calls->backup.len + calls->fault.len + calls->stop.len == 0
-               ? ""
-               : arena_print(arena, "case $VIPD_STOPPING$VIPD_REASON in\nyes*) # the daemon ends\n%s    ;;\n%s\n%s    ;;\n*)\n%s    ;;\nesac\n", indent(arena, &calls->stop),
-                             fault, indent(arena, &calls->fault), indent(arena, &calls->backup));
-}
-
-/* The program that does on each node what its file says; NULL: there is nothing to do. */
-static const char *program(const struct unit *unit, const struct calls *calls, size_t n, bool is_take)
-{
-    struct import *import = unit->import;
-    const char *first = NULL;
-    struct text cases = {.arena = &import->arena};
-    bool differ = false;
-
-    FOR_FIRST(call, calls, n) {
-        const char *text = !is_take ? release(&import->arena, call) : call->take.len > 0 ? text_get(&call->take) : "";
-
-        first = first != NULL ? first : text;
-        differ |= !streq(first, text);
-        text_print(&cases, "%s)\n%s;;\n", import->draft.nodes[call->node].name, text);
-    }
-    return differ ? IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac\n", text_get(&cases)) : first != NULL && first[0] != '\0' ? first : NULL;
-}
-
-/* The first notify script of the unit, or NULL; all have the user that it says. */
-static const struct notify *first_notify(const struct unit *unit)
-{
-    const struct notify *first = NULL;
-
-    FOR_MEMBERS(unit, member)
-    {
-        const struct ka_tracks *both[] = {&member->instance->tracks, member->instance->sync != NULL ? &member->instance->sync->tracks : NULL};
-
-        for (size_t i = 0; i < 2 && both[i] != NULL; i++) {
-            FOR_FIRST(notify, both[i]->notifies, both[i]->n_notifies) {
-                first = first != NULL ? first : notify;
-                if (notify->user != NULL && (first->user == NULL || !streq(first->user, notify->user))) {
-                    note(unit->import, IMPORT_LOST, notify->at, "user", "all notify scripts of a VIP run as the same user, %s", first->user != NULL ? first->user : "vipd");
-                }
+    FOR_FIRST(notify, tracks->notifies, tracks->n_notifies) {
+        FOR_ALL(state, states) {
+            if (streq(notify->event, "notify")) {
+                text_print(state->lines, "%s %s %s %s %u\n", notify->command, type,
+                           shell_quote_word(arena, name), state->name, priority);
+            } else if (streq(notify->event, state->keyword)) {
+                text_print(state->lines, "%s\n", notify->command);
             }
         }
     }
-    return first;
 }
 
-void unit_hooks(const struct unit *unit, const char **ret_after_take, const char **ret_after_release)
+/* Returns an array with the notify calls of each node of a failover unit, and its length in *ret_n. */
+static const struct notify_calls *collect_notify_calls(const struct failover_unit *unit, size_t *ret_n)
 {
-    static const char *const SUFFIXES[] = {"master", "backup"};
-    const char **rets[] = {ret_after_take, ret_after_release};
-    struct import *import = unit->import;
-    struct arena *arena = &import->arena;
-    struct calls *calls = NULL;
-    const struct notify *first = first_notify(unit);
+    struct arena *arena = &unit->import->arena;
+    struct notify_calls *calls = NULL;
     size_t n = 0;
 
-    FOR_MEMBERS(unit, member)
-    {
+    FOR_MEMBERS(unit, member) {
         const struct ka_instance *instance = member->instance;
-        bool is_new = n == 0 || calls[n - 1].node != member->config->node; /* the members of a node follow each other */
+        /* The members of one node are consecutive. */
+        bool is_new_node = n == 0 || calls[n - 1].node != member->config->node;
 
-        if (is_new) {
-            APPEND(import, calls, n, (struct calls){{.arena = arena}, {.arena = arena}, {.arena = arena}, {.arena = arena}, member->config->node, false});
+        if (is_new_node) {
+            const struct text empty = {.arena = arena};
+            struct notify_calls node_calls = {.node = member->config->node,
+                                              .master = empty,
+                                              .backup = empty,
+                                              .fault = empty,
+                                              .stop = empty};
+
+            APPEND(unit->import, calls, n, node_calls);
         }
-        add_calls(&calls[n - 1], &instance->tracks, "INSTANCE", instance->name, member_priority(member));
-        if (is_new && instance->sync != NULL) {
-            add_calls(&calls[n - 1], &instance->sync->tracks, "GROUP", instance->sync->name, 0);
+        add_notify_calls(arena, &calls[n - 1], &instance->tracks, "INSTANCE", instance->name,
+                         unit_member_get_healthy_priority(member));
+        if (is_new_node && instance->sync != NULL) {
+            add_notify_calls(arena, &calls[n - 1], &instance->sync->tracks, "GROUP", instance->sync->name, 0);
         }
     }
-    for (int i = 0; i < 2 && first != NULL; i++) {
-        const char *text = program(unit, calls, n, i == 0), *name = draft_name(import, arena_print(arena, "%s-%s", unit->name, SUFFIXES[i]));
-        const struct user_program own = {"hook", name, first->user, HOOK_LIMIT_S};
+    *ret_n = n;
+    return calls;
+}
 
-        if (text == NULL) {
-            continue;
+/* Returns shell lines indented by four spaces, or the shell's empty command ":" if there are no lines. */
+static const char *indent_shell_lines(struct arena *arena, const struct text *lines)
+{
+    struct text indented = {.arena = arena};
+
+    if (lines->len == 0) {
+        return "    :\n";
+    }
+    for (const char *line = text_get(lines); *line != '\0'; line = string_skip_past(line, '\n')) {
+        text_print(&indented, "    %.*s\n", (int)strcspn(line, "\n"), line);
+    }
+    return text_get(&indented);
+}
+
+/* Returns the shell code that one node runs after it has released the VIP, or "" if it has nothing to run.
+ * The code maps the reason for the release to keepalived's states STOP, FAULT and BACKUP. */
+static const char *format_release_commands(struct arena *arena, const struct notify_calls *calls)
+{
+    const char *fault_case = calls->check_causes_fault
+                                 ? "health | lease) # a check or an interface failed, or there is no majority"
+                                 : "lease) # an interface failed, or there is no majority";
+
+    if (calls->backup.len + calls->fault.len + calls->stop.len == 0) {
+        return "";
+    }
+    return arena_printf(arena,
+                        "case $VIPD_STOPPING$VIPD_REASON in\nyes*) # the daemon ends\n%s    ;;\n%s\n%s    "
+                        ";;\n*)\n%s    ;;\nesac\n",
+                        indent_shell_lines(arena, &calls->stop), fault_case,
+                        indent_shell_lines(arena, &calls->fault), indent_shell_lines(arena, &calls->backup));
+}
+
+/* Returns the shell code of the user hook `after-take` or `after-release`, which branches on $VIPD_NODE if
+ * the nodes' scripts differ. Returns "" if no node has anything to run. */
+static const char *format_hook_commands(struct import *import, const struct notify_calls *calls,
+                                        size_t n_nodes, bool is_take)
+{
+    struct text cases = {.arena = &import->arena};
+    const char *first_commands = "";
+    bool nodes_differ = false;
+
+    for (size_t i = 0; i < n_nodes; i++) {
+        const char *commands;
+
+        if (is_take) {
+            commands = text_get(&calls[i].master);
+        } else {
+            commands = format_release_commands(&import->arena, &calls[i]);
         }
-        *rets[i] = draft_program(import, "hooks.d", name, arena_print(arena, "#!/bin/sh\n# %s:%d\n%s%s", first->at.file, first->at.line, own.user != NULL ? user_call(import, &own) : "", text));
-        if (own.user != NULL) {
-            user_units(import, &own, *rets[i], first->at);
+        if (i == 0) {
+            first_commands = commands;
+        } else if (!streq(commands, first_commands)) {
+            nodes_differ = true;
+        }
+        text_print(&cases, "%s)\n%s;;\n", import->draft.nodes[calls[i].node].name, commands);
+    }
+    if (nodes_differ) {
+        return IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac\n", text_get(&cases));
+    }
+    return first_commands;
+}
+
+/* Returns the first notify script of a failover unit, or NULL if it has none. */
+static const struct ka_notify *find_first_notify_script(const struct failover_unit *unit)
+{
+    FOR_MEMBERS(unit, member) {
+        const struct ka_instance *instance = member->instance;
+
+        if (instance->tracks.n_notifies > 0) {
+            return &instance->tracks.notifies[0];
+        }
+        if (instance->sync != NULL && instance->sync->tracks.n_notifies > 0) {
+            return &instance->sync->tracks.notifies[0];
         }
     }
-    if (first != NULL) {
-        const char *take = *ret_after_take, *release_program = *ret_after_release;
+    return NULL;
+}
 
-        note(import, IMPORT_NOTE, first->at, "notify",
-             "is called by programs of each node's hooks-dir, as the user %s, when a VIP is taken or released there (not when a node starts as backup); --nodes DIR writes them: %s%s%s",
-             first->user != NULL ? first->user : OWN_USER, take != NULL ? take : "", take != NULL && release_program != NULL ? ", " : "", release_program != NULL ? release_program : "");
+/* All notify scripts of a VIP run as `user`, which may be NULL. This adds a note for each that names another.
+ */
+static void report_conflicting_script_users(struct import *import, const struct ka_tracks *tracks,
+                                            const char *user)
+{
+    FOR_FIRST(notify, tracks->notifies, tracks->n_notifies) {
+        if (notify->user != NULL && (user == NULL || !streq(user, notify->user))) {
+            import_add_note(import, IMPORT_LOST, notify->at, "user",
+                            "all notify scripts of a VIP run as the same user, %s",
+                            user != NULL ? user : "vipd");
+        }
     }
+}
+
+/* Generates the program "UNIT-SUFFIX" in hooks.d, which runs `commands` as the user of the script `first`.
+ * Returns the program's file name, or NULL if `commands` is empty. */
+static const char *add_hook_program(const struct failover_unit *unit, const struct ka_notify *first,
+                                    const char *suffix, const char *commands)
+{
+    struct import *import = unit->import;
+    const char *name = draft_sanitize_name(import, IMPORT_PRINT(import, "%s-%s", unit->name, suffix));
+    const struct user_program program = {
+        .is_hook = true, .name = name, .user = first->user, .timeout_s = HOOK_TIMEOUT_S};
+    const char *prologue = "";
+
+    if (commands[0] == '\0') {
+        return NULL;
+    }
+    if (program.user != NULL) {
+        prologue = user_program_format_prologue(import, &program);
+    }
+    const char *script =
+        IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s%s", first->at.file, first->at.line, prologue, commands);
+    const char *file = draft_add_program(import, "hooks.d", name, script);
+    if (program.user != NULL) {
+        user_program_add_units(import, &program, file, first->at);
+    }
+    return file;
+}
+
+void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_vip *vip)
+{
+    struct import *import = unit->import;
+    const struct ka_notify *first = find_first_notify_script(unit);
+
+    if (first == NULL) {
+        return;
+    }
+    FOR_MEMBERS(unit, member) {
+        report_conflicting_script_users(import, &member->instance->tracks, first->user);
+        if (member->instance->sync != NULL) {
+            report_conflicting_script_users(import, &member->instance->sync->tracks, first->user);
+        }
+    }
+    size_t n_nodes;
+    const struct notify_calls *calls = collect_notify_calls(unit, &n_nodes);
+    const char *take =
+        add_hook_program(unit, first, "master", format_hook_commands(import, calls, n_nodes, true));
+    const char *release =
+        add_hook_program(unit, first, "backup", format_hook_commands(import, calls, n_nodes, false));
+
+    vip->after_take = take;
+    vip->after_release = release;
+    import_add_note(import, IMPORT_NOTE, first->at, "notify",
+                    "is called by programs of each node's hooks-dir, as the user %s, when a VIP is taken or "
+                    "released there (not when a node starts as backup); --nodes DIR writes them: %s%s%s",
+                    first->user != NULL ? first->user : DEFAULT_USER_TEXT, take != NULL ? take : "",
+                    take != NULL && release != NULL ? ", " : "", release != NULL ? release : "");
 }

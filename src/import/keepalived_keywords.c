@@ -1,88 +1,92 @@
-/* The table of keepalived's keywords. It says which block each opens, and what takes its place: that is told to who imports a file that has it, and
- * in vipctl(1). */
+/* The table of keepalived's keywords, and the validation of a file against it. For each keyword the table has
+ * the blocks that allow it, the block that it opens, and a description of what replaces it in vipd. The
+ * importer's notes and vipctl(1) show that description. */
 
 #include "base/near.h"
 #include "import/keepalived.h"
 
-#define NAMES_MAX 200   /* keywords of one block */
-#define UNKNOWN_MAX 1000 /* with more, the file is something else */
+#define KEYWORDS_PER_BLOCK_MAX 200
+#define UNKNOWN_KEYWORDS_MAX 1000 /* A file with more unknown keywords is probably not a keepalived.conf. */
 
-#define VRRP (BLOCK_INSTANCE | BLOCK_SYNC)
-#define MAILS "`notifications` with these addresses. Only a `smtp_alert` makes keepalived send mails, so without one there are none"
-#define BFD "vipd does not speak BFD. Watch a router with a check of kind `ping`; the nodes of the cluster watch each other"
-#define ANNOUNCE "not needed: vipd repeats each announcement at even intervals, as a request and as a reply. For a switch that limits ARP there is `settings: {announce: {rate: 50}}`"
-#define KEY "not needed: the nodes accept only messages that are signed with the cluster's key (`key-file` in the node's file)"
-#define NO_VRRP "not needed: it configures VRRP, which vipd does not use"
-#define TIMING "not needed: `timing` decides how soon a dead node is noticed (`fast`, `default` or `wan`). It is set in the node's file before the first start, and later with `vipctl settings set timing=...`"
-#define SETTINGS "`settings: {announce: {count: 5, refresh: 60s}}`, for all VIPs: how often a new address is announced, and after what time again. Instead of a second series after `garp_master_delay` there is one that lasts as long"
-#define RUN_AS "a script that becomes an `exec` check or a hook runs as that user, by two units of systemd that `--nodes DIR` writes"
-#define STRICT "keepalived then drops packets to the addresses, as with `no_accept`; here the VIPs answer. To drop them, add a rule to the host's packet filter"
-#define PROGRAM "no check of vipd tests the same: write a program that does, with the server in `$VIPD_BACKEND`, and name it with `exec` in the service's `check`"
-#define NO_LIMITS "services have no such limits and run no scripts. `vipctl service show` shows the state of each backend, and `vipd_backend_up` in the metrics can raise an alert"
-#define NO_IPVS "not needed: services do not use IPVS"
-#define SORRY "if all backends fail, vipd sends the connections to all of them. For an error page, put HAProxy in front, with a `backup` server"
-#define READY "not needed: a backend gets connections as soon as its check has passed. `vipctl service show` shows its state"
+#define BLOCK_INSTANCE_OR_SYNC (BLOCK_INSTANCE | BLOCK_SYNC)
 
-static const struct keyword_row ROWS[] = {
-    /* addresses */
-    {BLOCK_TOP, KEYWORD_TAKEN, BLOCK_INSTANCE, "vrrp_instance", "a VIP for each of its addresses. Several addresses also become a group, whose VIPs move together"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_ADDRESS, "virtual_ipaddress virtual_ipaddress_excluded", "VIPs, with `address` and `dev`"},
-    {BLOCK_ADDRESS, KEYWORD_TAKEN, BLOCK_NONE, "dev", "`dev` of the VIP"},
+/* Several rows of the table share each of these descriptions. */
+/* clang-format off */
+#define ADVICE_MAIL "`notifications` with these addresses. Only a `smtp_alert` makes keepalived send mails, so without one there are none"
+#define ADVICE_BFD "vipd does not speak BFD. Watch a router with a check of kind `ping`; the nodes of the cluster watch each other"
+#define ADVICE_ANNOUNCEMENT_TIMING "not needed: vipd repeats each announcement at even intervals, as a request and as a reply. For a switch that limits ARP there is `settings: {announce: {rate: 50}}`"
+#define ADVICE_CLUSTER_KEY "not needed: the nodes accept only messages that are signed with the cluster's key (`key-file` in the node's file)"
+#define ADVICE_NO_VRRP "not needed: it configures VRRP, which vipd does not use"
+#define ADVICE_TIMING "not needed: `timing` decides how soon a dead node is noticed (`fast`, `default` or `wan`). It is set in the node's file before the first start, and later with `vipctl settings set timing=...`"
+#define ADVICE_ANNOUNCEMENT_SETTINGS "`settings: {announce: {count: 5, refresh: 60s}}`, for all VIPs: how often a new address is announced, and after what time again. Instead of a second series after `garp_master_delay` there is one that lasts as long"
+#define ADVICE_SCRIPT_USER "a script that becomes an `exec` check or a hook runs as that user, by two units of systemd that `--nodes DIR` writes"
+#define ADVICE_STRICT_MODE "keepalived then drops packets to the addresses, as with `no_accept`; here the VIPs answer. To drop them, add a rule to the host's packet filter"
+#define ADVICE_CHECK_PROGRAM "no check of vipd tests the same: write a program that does, with the server in `$VIPD_BACKEND`, and name it with `exec` in the service's `check`"
+#define ADVICE_NO_QUORUM "services have no such limits and run no scripts. `vipctl service show` shows the state of each backend, and `vipd_backend_up` in the metrics can raise an alert"
+#define ADVICE_NO_IPVS "not needed: services do not use IPVS"
+#define ADVICE_SORRY_SERVER "if all backends fail, vipd sends the connections to all of them. For an error page, put HAProxy in front, with a `backup` server"
+#define ADVICE_BACKEND_READY "not needed: a backend gets connections as soon as its check has passed. `vipctl service show` shows its state"
+
+static const struct keyword_row KEYWORD_ROWS[] = {
+    /* These keywords configure addresses, routes and priorities. */
+    {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_INSTANCE, "vrrp_instance", "a VIP for each of its addresses. Several addresses also become a group, whose VIPs move together"},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_ADDRESS, "virtual_ipaddress virtual_ipaddress_excluded", "VIPs, with `address` and `dev`"},
+    {BLOCK_ADDRESS, KEYWORD_IMPORTED, BLOCK_NONE, "dev", "`dev` of the VIP"},
     {BLOCK_ADDRESS, KEYWORD_NEEDLESS, BLOCK_NONE, "brd broadcast scope no_track home -nodad mngtmpaddr noprefixroute autojoin", "not needed: vipd sets what belongs to the address"},
     {BLOCK_ADDRESS, KEYWORD_LOST, BLOCK_NONE, "label", "VIPs have no label: programs find the address by itself (`ip address show to ADDRESS`)"},
     {BLOCK_ADDRESS, KEYWORD_LOST, BLOCK_NONE, "peer preferred_lft", "a VIP is no end of a point-to-point link, and vipd decides itself whether it may be a source"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_NONE, "interface", "`dev` of the VIPs"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_NONE, "state priority", "`prefer`: of the nodes that are healthy, the one with the highest number gets the VIP"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_NONE, "preempt nopreempt preempt_delay", "`failback`: `auto`, `never`, or `after 5m`"},
-    {BLOCK_TOP, KEYWORD_TAKEN, BLOCK_SYNC, "vrrp_sync_group", "one group for the VIPs of all its instances"},
-    {BLOCK_SYNC, KEYWORD_TAKEN, BLOCK_LOST, "group", "the instances whose VIPs are in the group"},
-    {BLOCK_SYNC, KEYWORD_TAKEN, BLOCK_NONE, "sync_group_tracking_weight global_tracking", "not needed: a group has one preference, and every check of the group can lower it"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_LOST, "virtual_routes", "`route` of the VIP, for example `route: \"default via 10.0.0.1\"`"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_LOST, "virtual_rules", "`rule` of the VIP, for example `rule: \"from 10.0.0.50 table 100\"`"},
-    {BLOCK_INSTANCE | BLOCK_ADDRESS, KEYWORD_TAKEN, BLOCK_NONE, "use_vmac",
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_NONE, "interface", "`dev` of the VIPs"},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_NONE, "state priority", "`prefer`: of the nodes that are healthy, the one with the highest number gets the VIP"},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_NONE, "preempt nopreempt preempt_delay", "`failback`: `auto`, `never`, or `after 5m`"},
+    {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_SYNC, "vrrp_sync_group", "one group for the VIPs of all its instances"},
+    {BLOCK_SYNC, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "group", "the instances whose VIPs are in the group"},
+    {BLOCK_SYNC, KEYWORD_IMPORTED, BLOCK_NONE, "sync_group_tracking_weight global_tracking", "not needed: a group has one preference, and every check of the group can lower it"},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "virtual_routes", "`route` of the VIP, for example `route: \"default via 10.0.0.1\"`"},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "virtual_rules", "`rule` of the VIP, for example `rule: \"from 10.0.0.50 table 100\"`"},
+    {BLOCK_INSTANCE | BLOCK_ADDRESS, KEYWORD_IMPORTED, BLOCK_NONE, "use_vmac",
      "`vmac`, with the `virtual_router_id`. Each VIP has its own MAC address: the first VIP of an instance keeps the one that keepalived used"},
     {BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_NONE, "use_vmac_addr vmac_xmit_base", "not needed: only the VIP uses the virtual MAC address"},
     {BLOCK_INSTANCE, KEYWORD_LOST, BLOCK_NONE, "use_ipvlan", "the VIP has the MAC address of the node that holds it, and its neighbours learn that from the announcements"},
     {BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_NONE, "accept promote_secondaries native_ipv6 no_virtual_ipaddress", "not needed: vipd always does so"},
     {BLOCK_INSTANCE, KEYWORD_LOST, BLOCK_NONE, "no_accept", "the node that holds a VIP accepts packets to it. To drop them, add a rule to the host's packet filter"},
-    {BLOCK_INSTANCE, KEYWORD_LOST, BLOCK_NONE, "strict_mode", STRICT},
-    {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE, "vrrp_strict", STRICT},
-    {BLOCK_TOP, KEYWORD_LOST, BLOCK_LOST, "static_ipaddress static_routes static_rules track_group",
+    {BLOCK_INSTANCE, KEYWORD_LOST, BLOCK_NONE, "strict_mode", ADVICE_STRICT_MODE},
+    {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE, "vrrp_strict", ADVICE_STRICT_MODE},
+    {BLOCK_TOP, KEYWORD_LOST, BLOCK_UNCHECKED, "static_ipaddress static_routes static_rules track_group",
      "vipd configures only VIPs. Add these to the host's own network configuration (netplan, ifupdown, systemd-networkd)"},
 
-    /* health */
-    {BLOCK_TOP, KEYWORD_TAKEN, BLOCK_SCRIPT, "vrrp_script", "a check: of kind `process`, `http`, `tcp`, `ping` or `file` if the script does exactly that, otherwise `exec` with the script"},
-    {BLOCK_SCRIPT, KEYWORD_TAKEN, BLOCK_NONE, "script interval timeout rise fall", "the target of the check, and its `every`, `timeout`, `rise` and `fall`"},
-    {BLOCK_SCRIPT | BLOCK_PROCESS, KEYWORD_TAKEN, BLOCK_NONE, "weight",
+    /* These keywords configure health checks and tracking. */
+    {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_SCRIPT, "vrrp_script", "a check: of kind `process`, `http`, `tcp`, `ping` or `file` if the script does exactly that, otherwise `exec` with the script"},
+    {BLOCK_SCRIPT, KEYWORD_IMPORTED, BLOCK_NONE, "script interval timeout rise fall", "the target of the check, and its `every`, `timeout`, `rise` and `fall`"},
+    {BLOCK_SCRIPT | BLOCK_PROCESS, KEYWORD_IMPORTED, BLOCK_NONE, "weight",
      "`weight` of the check: a failing check lowers the preference by it. If keepalived adds it while the check passes, `prefer` already includes it"},
     {BLOCK_SCRIPT, KEYWORD_NEEDLESS, BLOCK_NONE, "init_fail", "not needed: a node gets a VIP only after the checks that the VIP requires have passed there"},
-    {BLOCK_SCRIPT, KEYWORD_TAKEN, BLOCK_NONE, "user", RUN_AS},
-    {VRRP, KEYWORD_TAKEN, BLOCK_LOST, "track_script track_process", "`require` of the VIP or group"},
-    {VRRP, KEYWORD_TAKEN, BLOCK_LOST, "track_interface", "`track`. The VIP's own interface needs no entry: a VIP always leaves a node where that is down"},
-    {BLOCK_TOP, KEYWORD_TAKEN, BLOCK_PROCESS, "vrrp_track_process", "a check of kind `process`"},
-    {BLOCK_PROCESS, KEYWORD_TAKEN, BLOCK_NONE, "process delay terminate_delay fork_delay", "the check's `process`, `fall` and `rise`"},
+    {BLOCK_SCRIPT, KEYWORD_IMPORTED, BLOCK_NONE, "user", ADVICE_SCRIPT_USER},
+    {BLOCK_INSTANCE_OR_SYNC, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "track_script track_process", "`require` of the VIP or group"},
+    {BLOCK_INSTANCE_OR_SYNC, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "track_interface", "`track`. The VIP's own interface needs no entry: a VIP always leaves a node where that is down"},
+    {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_PROCESS, "vrrp_track_process", "a check of kind `process`"},
+    {BLOCK_PROCESS, KEYWORD_IMPORTED, BLOCK_NONE, "process delay terminate_delay fork_delay", "the check's `process`, `fall` and `rise`"},
     {BLOCK_PROCESS, KEYWORD_LOST, BLOCK_NONE, "param_match quorum quorum_max full_command",
      "the check passes if there is at least one process of that name. To count processes or compare their arguments, use an `exec` check with a program that calls `pgrep -fc`"},
-    {BLOCK_TOP | VRRP, KEYWORD_LOST, BLOCK_LOST, "track_file vrrp_track_file",
+    {BLOCK_TOP | BLOCK_INSTANCE_OR_SYNC, KEYWORD_LOST, BLOCK_UNCHECKED, "track_file vrrp_track_file",
      "to take addresses from a node by hand: `vipctl drain NODE`. For a file that a program writes: an `exec` check with a program that reads it"},
-    {BLOCK_LOST, KEYWORD_NEEDLESS, BLOCK_NONE, "file init_file", "the file that such a program reads"},
-    {BLOCK_TOP | VRRP, KEYWORD_LOST, BLOCK_LOST, "bfd_instance track_bfd", BFD},
-    {BLOCK_LOST, KEYWORD_NEEDLESS, BLOCK_NONE, "neighbor_ip neighbour_ip source_ip min_rx min_tx idle_tx multiplier passive ttl hoplimit max_hops multihop weight vrrp checker", BFD},
-    {BLOCK_TOP, KEYWORD_LOST, BLOCK_LOST, "interface_up_down_delays", "a VIP leaves a node at once when its interface is down. To delay its return, set `failback: after 1m`"},
+    {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "file init_file", "the file that such a program reads"},
+    {BLOCK_TOP | BLOCK_INSTANCE_OR_SYNC, KEYWORD_LOST, BLOCK_UNCHECKED, "bfd_instance track_bfd", ADVICE_BFD},
+    {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "neighbor_ip neighbour_ip source_ip min_rx min_tx idle_tx multiplier passive ttl hoplimit max_hops multihop weight vrrp checker", ADVICE_BFD},
+    {BLOCK_TOP, KEYWORD_LOST, BLOCK_UNCHECKED, "interface_up_down_delays", "a VIP leaves a node at once when its interface is down. To delay its return, set `failback: after 1m`"},
     {BLOCK_INSTANCE, KEYWORD_LOST, BLOCK_NONE, "dont_track_primary track_src_ip", "a node whose interface is down cannot hold a VIP there, so this check cannot be switched off"},
-    {BLOCK_TOP | BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_LOST, "linkbeat_use_polling linkbeat_interfaces", "not needed: the kernel tells vipd when the state of an interface changes"},
+    {BLOCK_TOP | BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_UNCHECKED, "linkbeat_use_polling linkbeat_interfaces", "not needed: the kernel tells vipd when the state of an interface changes"},
 
-    /* what is run and told when something moves */
-    {VRRP, KEYWORD_TAKEN, BLOCK_NONE, "notify_master notify_backup notify_fault notify_stop notify",
+    /* These keywords configure the scripts, mails and monitoring that report a change of state. */
+    {BLOCK_INSTANCE_OR_SYNC, KEYWORD_IMPORTED, BLOCK_NONE, "notify_master notify_backup notify_fault notify_stop notify",
      "hooks `after-take` and `after-release`, with a program that calls the script with keepalived's arguments. `--nodes DIR` writes it"},
-    {VRRP, KEYWORD_LOST, BLOCK_NONE, "notify_deleted notify_master_rx_lower_pri notify_priority_changes", "vipd has no such states. `vipctl events --follow` shows each event"},
+    {BLOCK_INSTANCE_OR_SYNC, KEYWORD_LOST, BLOCK_NONE, "notify_deleted notify_master_rx_lower_pri notify_priority_changes", "vipd has no such states. `vipctl events --follow` shows each event"},
     {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE,
      "notify_fifo notify_fifo_script vrrp_notify_fifo vrrp_notify_fifo_script lvs_notify_fifo lvs_notify_fifo_script vrrp_notify_priority_changes fifo_write_vrrp_states_on_reload",
      "use `vipctl events --follow`, which writes a line for each event"},
-    {VRRP | BLOCK_GLOBAL | BLOCK_VS | BLOCK_RS, KEYWORD_TAKEN, BLOCK_NONE, "smtp_alert", MAILS},
-    {BLOCK_GLOBAL, KEYWORD_TAKEN, BLOCK_NONE, "smtp_alert_vrrp smtp_alert_checker", MAILS},
-    {BLOCK_GLOBAL, KEYWORD_TAKEN, BLOCK_LOST, "notification_email", MAILS},
-    {BLOCK_GLOBAL, KEYWORD_TAKEN, BLOCK_NONE, "notification_email_from smtp_server", "`notify: {relay: ..., from: ...}` in the nodes' files, which `--nodes DIR` writes"},
+    {BLOCK_INSTANCE_OR_SYNC | BLOCK_GLOBAL | BLOCK_VS | BLOCK_RS, KEYWORD_IMPORTED, BLOCK_NONE, "smtp_alert", ADVICE_MAIL},
+    {BLOCK_GLOBAL, KEYWORD_IMPORTED, BLOCK_NONE, "smtp_alert_vrrp smtp_alert_checker", ADVICE_MAIL},
+    {BLOCK_GLOBAL, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "notification_email", ADVICE_MAIL},
+    {BLOCK_GLOBAL, KEYWORD_IMPORTED, BLOCK_NONE, "notification_email_from smtp_server", "`notify: {relay: ..., from: ...}` in the nodes' files, which `--nodes DIR` writes"},
     {BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "smtp_helo_name smtp_connect_timeout no_email_faults no_checker_emails",
      "not needed: vipd sends one message for all events that belong together, and tries again if the relay does not take it"},
     {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE,
@@ -90,40 +94,40 @@ static const struct keyword_row ROWS[] = {
      "enable_traps snmp_vs_stats_update_interval snmp_rs_stats_update_interval enable_dbus dbus_service_name dbus_no_interface_name",
      "use `vipctl metrics` (for Prometheus), `vipctl events --follow`, or `-o json` with any command"},
 
-    /* how the nodes speak to each other */
-    {BLOCK_GLOBAL, KEYWORD_TAKEN, BLOCK_NONE, "router_id lvs_id", "`node` in the node's file"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_NONE, "unicast_src_ip mcast_src_ip", "`listen` in the node's file"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_LOST, "unicast_peer", "`peers` in the node's file"},
-    {BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_NONE, "virtual_router_id", "not needed: the nodes know a VIP by its name. With `use_vmac`, it becomes `vmac`"},
-    {BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_LOST, "authentication", KEY},
-    {BLOCK_LOST, KEYWORD_NEEDLESS, BLOCK_NONE, "auth_type auth_pass auth_hmac key active_key time_window anti_replay mode", KEY},
-    {BLOCK_INSTANCE | BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "advert_int down_timer_adverts vrrp_down_timer_adverts", TIMING},
+    /* These keywords configure the VRRP communication between the nodes. */
+    {BLOCK_GLOBAL, KEYWORD_IMPORTED, BLOCK_NONE, "router_id lvs_id", "`node` in the node's file"},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_NONE, "unicast_src_ip mcast_src_ip", "`listen` in the node's file"},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "unicast_peer", "`peers` in the node's file"},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_NONE, "virtual_router_id", "not needed: the nodes know a VIP by its name. With `use_vmac`, it becomes `vmac`"},
+    {BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_UNCHECKED, "authentication", ADVICE_CLUSTER_KEY},
+    {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "auth_type auth_pass auth_hmac key active_key time_window anti_replay mode", ADVICE_CLUSTER_KEY},
+    {BLOCK_INSTANCE | BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "advert_int down_timer_adverts vrrp_down_timer_adverts", ADVICE_TIMING},
     {BLOCK_INSTANCE | BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE,
      "version mcast_dst_ip unicast_ttl unicast_fault_no_peer check_unicast_src old_unicast_checksum v3_checksum_as_v2 "
      "skip_check_adv_addr vrf lower_prio_no_advert higher_prio_send_advert owner_ignore_adverts timer_expired_backup "
      "thread_timer_expired kernel_rx_buf_size debug vrrp_version vrrp_mcast_group4 vrrp_mcast_group6 vrrp_check_unicast_src vrrp_skip_check_adv_addr "
      "vrrp_lower_prio_no_advert vrrp_higher_prio_send_advert vrrp_owner_ignore_adverts log_unknown_vrids vrrp_rx_bufs_policy "
      "vrrp_rx_bufs_multiplier disable_local_igmp vmac_prefix vmac_addr_prefix nftables nftables_priority nftables_counters nftables_ifindex vrrp_iptables vrrp_ipsets",
-     NO_VRRP},
+     ADVICE_NO_VRRP},
 
-    /* announcements */
-    {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_TAKEN, BLOCK_NONE,
-     "vrrp_garp_master_repeat vrrp_garp_master_delay vrrp_garp_master_refresh garp_master_repeat garp_master_delay garp_master_refresh", SETTINGS},
+    /* These keywords configure gratuitous ARP and unsolicited neighbour advertisements. */
+    {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_NONE,
+     "vrrp_garp_master_repeat vrrp_garp_master_delay vrrp_garp_master_refresh garp_master_repeat garp_master_delay garp_master_refresh", ADVICE_ANNOUNCEMENT_SETTINGS},
     {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_NONE,
      "vrrp_garp_master_refresh_repeat vrrp_garp_lower_prio_delay vrrp_garp_lower_prio_repeat vrrp_garp_interval vrrp_gna_interval vrrp_min_garp "
      "vrrp_garp_extra_if vrrp_vmac_garp_intvl garp_master_refresh_repeat garp_lower_prio_delay garp_lower_prio_repeat garp_extra_if vmac_garp_intvl",
-     ANNOUNCE},
-    {BLOCK_TOP, KEYWORD_NEEDLESS, BLOCK_LOST, "garp_group", ANNOUNCE},
-    {BLOCK_LOST, KEYWORD_NEEDLESS, BLOCK_NONE, "garp_interval gna_interval interfaces", ANNOUNCE},
+     ADVICE_ANNOUNCEMENT_TIMING},
+    {BLOCK_TOP, KEYWORD_NEEDLESS, BLOCK_UNCHECKED, "garp_group", ADVICE_ANNOUNCEMENT_TIMING},
+    {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "garp_interval gna_interval interfaces", ADVICE_ANNOUNCEMENT_TIMING},
 
-    /* the daemon */
-    {BLOCK_TOP, KEYWORD_TAKEN, BLOCK_GLOBAL, "global_defs", "the node's file, and `settings` of the document"},
+    /* These keywords configure the keepalived process itself. */
+    {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_GLOBAL, "global_defs", "the node's file, and `settings` of the document"},
     {BLOCK_TOP | BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE, "net_namespace net_namespace_ipvs namespace_with_ipsets",
      "run vipd in that namespace: `systemctl edit vipd`, then add `NetworkNamespacePath=/run/netns/NAME` below `[Service]`"},
     {BLOCK_TOP | BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "instance use_pid_dir child_wait_time", "not needed: systemd starts and watches the daemon"},
     {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE, "startup_script startup_script_timeout shutdown_script shutdown_script_timeout",
      "let systemd run the script: `systemctl edit vipd`, then add `ExecStartPre=` or `ExecStopPost=` below `[Service]`"},
-    {BLOCK_GLOBAL, KEYWORD_TAKEN, BLOCK_NONE, "script_user", RUN_AS},
+    {BLOCK_GLOBAL, KEYWORD_IMPORTED, BLOCK_NONE, "script_user", ADVICE_SCRIPT_USER},
     {BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "enable_script_security set_supplementary_groups",
      "not needed: checks and hooks run as the user `vipd`, and only if nobody but root can change their programs"},
     {BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "default_interface dynamic_interfaces",
@@ -135,7 +139,7 @@ static const struct keyword_row ROWS[] = {
      "state_file_location stats_file_location json_file_location",
      "not needed: the cluster stores its configuration. `vipctl diff` and `apply` change it, `revisions` and `rollback` restore it"},
     {BLOCK_TOP | BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "include_check", "not needed: the import always reports a missing file"},
-    {BLOCK_TOP, KEYWORD_TAKEN, BLOCK_NONE, "include includer includem includew includeb includea", "the import reads the included files: the document is a single file"},
+    {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_NONE, "include includer includem includew includeb includea", "the import reads the included files: the document is a single file"},
     {BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE,
      "process_names process_name vrrp_process_name checker_process_name lvs_process_name bfd_process_name max_auto_priority "
      "min_auto_priority_delay vrrp_priority checker_priority bfd_priority vrrp_no_swap checker_no_swap bfd_no_swap vrrp_cpu_affinity "
@@ -146,54 +150,53 @@ static const struct keyword_row ROWS[] = {
      "process_monitor_rcv_bufs_force",
      "not needed: vipd sets its own priority, and keeps its memory from being swapped"},
 
-    /* load balancing */
-    {BLOCK_TOP, KEYWORD_TAKEN, BLOCK_VS, "virtual_server", "a service, with `vips`, `ports` and `to`"},
-    {BLOCK_TOP, KEYWORD_TAKEN, BLOCK_LOST, "virtual_server_group", "`vips` and `ports` of the service"},
-    {BLOCK_VS, KEYWORD_TAKEN, BLOCK_RS, "real_server", "a backend of the service, in `to`"},
-    {BLOCK_VS | BLOCK_RS, KEYWORD_TAKEN, BLOCK_NONE, "weight", "`weight` of the backend"},
-    {BLOCK_VS | BLOCK_RS, KEYWORD_TAKEN, BLOCK_NONE, "lvs_method lb_kind",
+    /* These keywords configure load balancing with IPVS. */
+    {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_VS, "virtual_server", "a service, with `vips`, `ports` and `to`"},
+    {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "virtual_server_group", "`vips` and `ports` of the service"},
+    {BLOCK_VS, KEYWORD_IMPORTED, BLOCK_RS, "real_server", "a backend of the service, in `to`"},
+    {BLOCK_VS | BLOCK_RS, KEYWORD_IMPORTED, BLOCK_NONE, "weight", "`weight` of the backend"},
+    {BLOCK_VS | BLOCK_RS, KEYWORD_IMPORTED, BLOCK_NONE, "lvs_method lb_kind",
      "`mode` of the service: `nat` or `direct`. vipd has no tunnels: `TUN` becomes `nat`, which needs no changes on the backends"},
-    {BLOCK_VS, KEYWORD_TAKEN, BLOCK_NONE, "protocol", "`/udp` behind the port, for example `ports: [53/udp]`"},
-    {BLOCK_VS, KEYWORD_TAKEN, BLOCK_NONE, "persistence_timeout", "`sticky: client`, without a time limit"},
+    {BLOCK_VS, KEYWORD_IMPORTED, BLOCK_NONE, "protocol", "`/udp` behind the port, for example `ports: [53/udp]`"},
+    {BLOCK_VS, KEYWORD_IMPORTED, BLOCK_NONE, "persistence_timeout", "`sticky: client`, without a time limit"},
     {BLOCK_VS, KEYWORD_NEEDLESS, BLOCK_NONE, "lvs_sched lb_algo hashed ops flag-1 flag-2 flag-3 sh-port sh-fallback mh-port mh-fallback",
      "not needed: a hash of the client's address and port chooses the backend, by weight"},
     {BLOCK_VS, KEYWORD_LOST, BLOCK_NONE, "persistence_engine persistence_granularity", "`sticky: client` always counts single addresses of clients, not networks"},
-    {BLOCK_VS, KEYWORD_LOST, BLOCK_NONE, "sorry_server", SORRY},
-    {BLOCK_VS, KEYWORD_NEEDLESS, BLOCK_NONE, "sorry_server_inhibit sorry_server_lvs_method", SORRY},
-    {BLOCK_VS | BLOCK_RS | BLOCK_CHECKER, KEYWORD_TAKEN, BLOCK_NONE, "connect_timeout retry nb_get_retry delay_before_retry delay_loop misc_timeout",
+    {BLOCK_VS, KEYWORD_LOST, BLOCK_NONE, "sorry_server", ADVICE_SORRY_SERVER},
+    {BLOCK_VS, KEYWORD_NEEDLESS, BLOCK_NONE, "sorry_server_inhibit sorry_server_lvs_method", ADVICE_SORRY_SERVER},
+    {BLOCK_VS | BLOCK_RS | BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_NONE, "connect_timeout retry nb_get_retry delay_before_retry delay_loop misc_timeout",
      "`check` of the service, with `timeout`, `fall`, and an `every` that notices a dead backend as soon as keepalived does. All backends have the same"},
-    {BLOCK_VS | BLOCK_RS | BLOCK_CHECKER, KEYWORD_NEEDLESS, BLOCK_NONE, "warmup alpha omega ha_suspend ip_family snmp_name log_all_failures fast_recovery nat_mask", READY},
-    {BLOCK_VS | BLOCK_RS, KEYWORD_TAKEN, BLOCK_NONE, "inhibit_on_failure", "`on-fail: keep` of the service"},
-    {BLOCK_VS | BLOCK_RS, KEYWORD_LOST, BLOCK_NONE, "quorum hysteresis quorum_up quorum_down notify_up notify_down uthreshold lthreshold", NO_LIMITS},
-    {BLOCK_RS, KEYWORD_TAKEN, BLOCK_CHECKER, "TCP_CHECK HTTP_GET SSL_GET MISC_CHECK",
+    {BLOCK_VS | BLOCK_RS | BLOCK_CHECKER, KEYWORD_NEEDLESS, BLOCK_NONE, "warmup alpha omega ha_suspend ip_family snmp_name log_all_failures fast_recovery nat_mask", ADVICE_BACKEND_READY},
+    {BLOCK_VS | BLOCK_RS, KEYWORD_IMPORTED, BLOCK_NONE, "inhibit_on_failure", "`on-fail: keep` of the service"},
+    {BLOCK_VS | BLOCK_RS, KEYWORD_LOST, BLOCK_NONE, "quorum hysteresis quorum_up quorum_down notify_up notify_down uthreshold lthreshold", ADVICE_NO_QUORUM},
+    {BLOCK_RS, KEYWORD_IMPORTED, BLOCK_CHECKER, "TCP_CHECK HTTP_GET SSL_GET MISC_CHECK",
      "`check` of the service: a connection, `http`, or `exec` with a program that `--nodes DIR` writes. It calls curl, or the program that the file names"},
-    {BLOCK_RS, KEYWORD_LOST, BLOCK_LOST, "SMTP_CHECK DNS_CHECK UDP_CHECK PING_CHECK BFD_CHECK FILE_CHECK", PROGRAM},
-    {BLOCK_CHECKER, KEYWORD_TAKEN, BLOCK_URL, "url", "`http` of the check. Several URLs are tested by a program (`exec`)"},
-    {BLOCK_CHECKER, KEYWORD_TAKEN, BLOCK_NONE, "connect_port misc_path", "`port` and `exec` of the service's `check`"},
-    {BLOCK_VS | BLOCK_RS | BLOCK_CHECKER | BLOCK_URL, KEYWORD_TAKEN, BLOCK_NONE, "virtualhost", "a program for the `exec` check of the service, which calls curl"},
+    {BLOCK_RS, KEYWORD_LOST, BLOCK_UNCHECKED, "SMTP_CHECK DNS_CHECK UDP_CHECK PING_CHECK BFD_CHECK FILE_CHECK", ADVICE_CHECK_PROGRAM},
+    {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_URL, "url", "`http` of the check. Several URLs are tested by a program (`exec`)"},
+    {BLOCK_CHECKER, KEYWORD_IMPORTED, BLOCK_NONE, "connect_port misc_path", "`port` and `exec` of the service's `check`"},
+    {BLOCK_VS | BLOCK_RS | BLOCK_CHECKER | BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "virtualhost", "a program for the `exec` check of the service, which calls curl"},
     {BLOCK_CHECKER, KEYWORD_LOST, BLOCK_NONE, "bindto bind_if bind_port fwmark user", "checks use the node's own address, and run as the user `vipd`"},
     {BLOCK_CHECKER, KEYWORD_LOST, BLOCK_NONE, "misc_dynamic", "the program's exit status decides only whether the backend passes. To change its weight, use `vipctl service set`"},
     {BLOCK_CHECKER | BLOCK_URL, KEYWORD_LOST, BLOCK_NONE,
      "connect_ip http_protocol enable_sni helo_name type name payload require_reply min_reply_length max_reply_length sni_name tls_compliant host dynamic "
      "regex regex_no_match regex_options regex_min_offset regex_max_offset regex_stack",
-     PROGRAM},
-    {BLOCK_URL, KEYWORD_TAKEN, BLOCK_NONE, "path", "`http` of the check"},
-    {BLOCK_URL, KEYWORD_TAKEN, BLOCK_NONE, "status_code", "`http`, which passes with any status from 200 to 399. A program (`exec`) can be stricter"},
-    {BLOCK_URL, KEYWORD_TAKEN, BLOCK_NONE, "digest", "a program for the `exec` check of the service, which calls curl and md5sum"},
-    {BLOCK_TOP, KEYWORD_LOST, BLOCK_LOST, "SSL", "add `--cert` and `--key` to the call of curl in the program of the service's check"},
-    {BLOCK_LOST, KEYWORD_NEEDLESS, BLOCK_NONE, "password ca certificate", "as for `SSL`"},
+     ADVICE_CHECK_PROGRAM},
+    {BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "path", "`http` of the check"},
+    {BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "status_code", "`http`, which passes with any status from 200 to 399. A program (`exec`) can be stricter"},
+    {BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "digest", "a program for the `exec` check of the service, which calls curl and md5sum"},
+    {BLOCK_TOP, KEYWORD_LOST, BLOCK_UNCHECKED, "SSL", "add `--cert` and `--key` to the call of curl in the program of the service's check"},
+    {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "password ca certificate", "as for `SSL`"},
     {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_NONE,
      "lvs_sync_daemon lvs_timeouts lvs_flush lvs_flush_on_stop lvs_flush_onstop nftables_ipvs nftables_ipvs_priority "
      "nftables_ipvs_start_fwmark checker_log_all_failures rs_init_notifies lvs_sync_daemon_interface",
-     NO_IPVS},
+     ADVICE_NO_IPVS},
 };
+/* clang-format on */
 
-static const size_t ROWS_N = LENGTH(ROWS);
-
-const struct keyword_row *keyword_find(enum block in, const char *name)
+const struct keyword_row *keyword_find(enum ka_block block_kind, const char *name)
 {
-    FOR_FIRST(row, ROWS, ROWS_N) {
-        if ((row->in & in) != 0 && text_lists(row->names, name)) {
+    FOR_ALL(row, KEYWORD_ROWS) {
+        if ((row->allowed_in & block_kind) != 0 && text_lists(row->names, name)) {
             return row;
         }
     }
@@ -202,59 +205,108 @@ const struct keyword_row *keyword_find(enum block in, const char *name)
 
 bool import_keywords(size_t i, const char **ret_names, const char **ret_instead)
 {
-    if (i < ROWS_N) {
-        *ret_names = ROWS[i].names;
-        *ret_instead = ROWS[i].instead;
+    if (i >= LENGTH(KEYWORD_ROWS)) {
+        return false;
     }
-    return i < ROWS_N;
+    *ret_names = KEYWORD_ROWS[i].names;
+    *ret_instead = KEYWORD_ROWS[i].instead;
+    return true;
 }
 
-/* The known keyword of that block that the word was probably meant to be, or NULL. */
-static const char *near_keyword(struct import *import, enum block in, const char *word)
+/* Returns the keyword of this kind of block of which `word` is probably a misspelling, or NULL. */
+static const char *suggest_similar_keyword(struct import *import, enum ka_block block_kind, const char *word)
 {
-    const char *names[NAMES_MAX];
-    size_t n = 0;
+    const char *names[KEYWORDS_PER_BLOCK_MAX];
+    size_t n_names = 0;
 
-    FOR_FIRST(row, ROWS, ROWS_N) {
-        for (const char *at = (row->in & in) != 0 ? row->names : ""; *at != '\0' && n < NAMES_MAX; at += strspn(at, " ")) {
-            size_t len = strcspn(at, " ");
-
-            names[n++] = IMPORT_COPY(import, at, len);
-            at += len;
-        }
-    }
-    return near_name(word, names, n);
-}
-
-void keywords_judge(struct import *import, const struct statement *block, enum block in)
-{
-    FOR_LINES(at, block)
-    {
-        const struct keyword_row *row = keyword_find(in, at->words[0]);
-
-        if (row == NULL && ++import->n_unknown > UNKNOWN_MAX) {
-            note(import, IMPORT_ERROR, at->at, "", "more than %d lines begin with no keyword: is this keepalived.conf?", UNKNOWN_MAX);
-            return;
-        }
-        if (row == NULL) {
-            const char *near = near_keyword(import, in, at->words[0]);
-
-            NOTE_STATEMENT(import, IMPORT_WARNING, at, "no keyword of this block, and left out%s%s%s", near != NULL ? ": '" : "", near != NULL ? near : "", near != NULL ? "' was probably meant" : "");
+    FOR_ALL(row, KEYWORD_ROWS) {
+        if ((row->allowed_in & block_kind) == 0) {
             continue;
         }
-        for (int i = 2; i < at->n_words && row->opens == BLOCK_NONE; i++) {
-            if (keyword_find(in, at->words[i]) != NULL) {
-                note(import, IMPORT_WARNING, at->at, at->words[i], "stands behind '%.40s', and is left out: it needs a line of its own", at->words[0]);
+        for (const char *name = row->names; *name != '\0'; name = string_skip_past(name, ' ')) {
+            if (n_names == KEYWORDS_PER_BLOCK_MAX) {
+                break;
             }
+            names[n_names++] = IMPORT_COPY(import, name, strcspn(name, " "));
         }
-        if ((row->opens != BLOCK_NONE) != at->has_block && row->use == KEYWORD_TAKEN) {
-            note(import, in == BLOCK_TOP && !at->has_block && row->opens != BLOCK_NONE ? IMPORT_ERROR : IMPORT_WARNING, at->at, at->words[0],
-                 at->has_block ? "has no block: what stands in braces behind it is left out" : "a '{' is missing behind it");
+    }
+    return near_name(word, names, n_names);
+}
+
+static void report_unknown_keyword(struct import *import, const struct ka_statement *statement,
+                                   enum ka_block block_kind)
+{
+    const char *similar = suggest_similar_keyword(import, block_kind, statement->words[0]);
+
+    if (similar != NULL) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement,
+                       "no keyword of this block, and left out: '%s' was probably meant", similar);
+    } else {
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement, "no keyword of this block, and left out");
+    }
+}
+
+/* Warns about further keywords after a statement's first argument: only a line's first word is a keyword. */
+static void report_keywords_on_same_line(struct import *import, const struct ka_statement *statement,
+                                         enum ka_block block_kind)
+{
+    for (int i = 2; i < statement->n_words; i++) {
+        if (keyword_find(block_kind, statement->words[i]) != NULL) {
+            import_add_note(import, IMPORT_WARNING, statement->at, statement->words[i],
+                            "stands behind '%.40s', and is left out: it needs a line of its own",
+                            statement->words[0]);
         }
-        if (row->use == KEYWORD_LOST) {
-            NOTE_STATEMENT(import, IMPORT_LOST, at, "%s", row->instead);
-        } else if (row->use == KEYWORD_TAKEN && (row->opens & (BLOCK_NONE | BLOCK_ADDRESS | BLOCK_LOST)) == 0) {
-            keywords_judge(import, at, row->opens);
+    }
+}
+
+/* Reports a block that is missing or unexpected after a keyword, and validates the keywords in the block. */
+static void validate_nested_block(struct import *import, const struct ka_statement *statement,
+                                  const struct keyword_row *row, enum ka_block outer_kind)
+{
+    bool needs_block = row->opens != BLOCK_NONE;
+
+    if (statement->has_block && !needs_block) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement,
+                       "has no block: what stands in braces behind it is left out");
+    } else if (!statement->has_block && needs_block) {
+        NOTE_STATEMENT(import, outer_kind == BLOCK_TOP ? IMPORT_ERROR : IMPORT_WARNING, statement,
+                       "a '{' is missing behind it");
+    }
+    /* In a block where none is expected, the kind BLOCK_NONE makes every line an unknown keyword. */
+    if ((row->opens & (BLOCK_ADDRESS | BLOCK_UNCHECKED)) == 0) {
+        keywords_validate_block(import, statement, row->opens);
+    }
+}
+
+void keywords_validate_block(struct import *import, const struct ka_statement *block,
+                             enum ka_block block_kind)
+{
+    FOR_LINES(statement, block) {
+        const struct keyword_row *row = keyword_find(block_kind, statement->words[0]);
+
+        if (row == NULL) {
+            import->n_unknown_keywords++;
+            if (import->n_unknown_keywords > UNKNOWN_KEYWORDS_MAX) {
+                import_add_note(import, IMPORT_ERROR, statement->at, "",
+                                "more than %d lines begin with no keyword: is this keepalived.conf?",
+                                UNKNOWN_KEYWORDS_MAX);
+                return;
+            }
+            report_unknown_keyword(import, statement, block_kind);
+            continue;
+        }
+        if (row->opens == BLOCK_NONE) {
+            report_keywords_on_same_line(import, statement, block_kind);
+        }
+        switch (row->use) {
+        case KEYWORD_IMPORTED:
+            validate_nested_block(import, statement, row, block_kind);
+            break;
+        case KEYWORD_NEEDLESS:
+            break;
+        case KEYWORD_LOST:
+            NOTE_STATEMENT(import, IMPORT_LOST, statement, "%s", row->instead);
+            break;
         }
     }
 }

@@ -1,151 +1,215 @@
-/* The instances of all nodes as VIPs and groups. Instances belong together when they have an address in common, whatever they are
- * called, and when a sync group says so. */
+/* Merges the VRRP instances of all nodes into VIPs and groups.
+ *
+ * Instances belong to the same failover unit if they have an address in common, whatever their names are, if
+ * they are in the same sync group, or if they have the same name and virtual_router_id on different nodes. */
 
 #include "import/keepalived_unit.h"
 #include "table/route.h"
 #include "table/zone.h"
 
-struct holding /* an address of a member */
+#define VMAC_NUMBER_MAX 255
+
+/* One address of one node's VRRP instance. All entries with the same `identity` become one VIP. */
+struct address_entry
 {
     const struct ka_address *address;
-    size_t member;
-    struct addr identity; /* equal for the holdings of one VIP; a link-local address has the zone of its interface */
+    size_t member;        /* index of the address's instance in ka_merge.members */
+    struct addr identity; /* the address, with the zone of its interface if it is link-local */
 };
 
-struct merge
+/* The consecutive entries in ka_merge.entries that become one VIP. */
+struct vip_entries
+{
+    const struct address_entry *entries;
+    size_t n;
+};
+
+struct ka_merge
 {
     struct import *import;
-    struct ka_config *configs;
+    struct ka_config *configs; /* one configuration for each node, in the order of the input files */
     size_t n_configs;
-    struct unit_member *members;
+    struct unit_member *members; /* the VRRP instances of all nodes */
     size_t n_members;
-    struct holding *holdings; /* by address, then by member */
-    size_t n_holdings;
+    struct address_entry *entries; /* all addresses; merge_units_by_address() sorts them by identity */
+    size_t n_entries;
 };
 
-/* ------------------------------------------------------------------ what belongs together */
-
-static void join(struct merge *merge, size_t a, size_t b)
+static const struct ka_config *get_entry_config(const struct ka_merge *merge,
+                                                const struct address_entry *entry)
 {
-    size_t from = merge->members[a].unit, to = merge->members[b].unit;
-
-    for (size_t i = 0; i < merge->n_members && from != to; i++) {
-        if (merge->members[i].unit == MAX(from, to)) {
-            merge->members[i].unit = MIN(from, to);
-        }
-    }
+    return merge->members[entry->member].config;
 }
 
-static int compare_holdings(const void *a, const void *b)
+static const struct ka_instance *get_entry_instance(const struct ka_merge *merge,
+                                                    const struct address_entry *entry)
 {
-    const struct holding *one = a, *other = b;
-    int differ = addr_compare(&one->identity, &other->identity);
-
-    return differ != 0 ? differ : one->member < other->member ? -1 : one->member > other->member;
+    return merge->members[entry->member].instance;
 }
 
-/* Returns the interface of an address, or NULL if the file names none. */
-static const char *interface_of(const struct ka_instance *instance, const struct ka_address *address)
+/* Returns the interface of an address: its own `dev`, or else its instance's. Returns NULL if there is
+ * neither. */
+static const char *get_address_interface(const struct ka_instance *instance, const struct ka_address *address)
 {
     return address->dev != NULL ? address->dev : instance->interface;
 }
 
-static void collect(struct merge *merge)
+static const char *get_entry_interface(const struct ka_merge *merge, const struct address_entry *entry)
 {
-    FOR_FIRST(config, merge->configs, merge->n_configs) {
-        FOR_FIRST(instance, config->instances, config->n_instances) {
-            FOR_FIRST(address, instance->addresses, instance->n_addresses) {
-                const char *dev = interface_of(instance, address);
-                const struct addr identity = addr_with_zone(&address->prefix.addr, dev != NULL ? zone_of_interface(dev) : 0);
+    return get_address_interface(get_entry_instance(merge, entry), entry->address);
+}
 
-                APPEND(merge->import, merge->holdings, merge->n_holdings, (struct holding){address, merge->n_members, identity});
-            }
-            APPEND(merge->import, merge->members, merge->n_members, (struct unit_member){config, instance, merge->n_members});
+/* ------------------------------------------------------------------ failover units */
+
+/* Merges the failover units of the members `a` and `b`. The merged unit is identified by the lower index. */
+static void merge_failover_units(struct ka_merge *merge, size_t a, size_t b)
+{
+    size_t kept = MIN(merge->members[a].unit, merge->members[b].unit);
+    size_t dissolved = MAX(merge->members[a].unit, merge->members[b].unit);
+
+    if (kept == dissolved) {
+        return;
+    }
+    FOR_FIRST(member, merge->members, merge->n_members) {
+        if (member->unit == dissolved) {
+            member->unit = kept;
         }
     }
 }
 
-static bool same_address(const struct holding *a, const struct holding *b)
+static int compare_entries_by_identity(const void *left, const void *right)
+{
+    const struct address_entry *a = left;
+    const struct address_entry *b = right;
+    int order = addr_compare(&a->identity, &b->identity);
+
+    if (order != 0) {
+        return order;
+    }
+    if (a->member != b->member) {
+        return a->member < b->member ? -1 : 1;
+    }
+    return 0;
+}
+
+/* Fills merge->members and merge->entries. Each instance starts as a failover unit of its own. */
+static void collect_instances_and_addresses(struct ka_merge *merge)
+{
+    FOR_FIRST(config, merge->configs, merge->n_configs) {
+        FOR_FIRST(instance, config->instances, config->n_instances) {
+            struct unit_member member = {.config = config, .instance = instance, .unit = merge->n_members};
+
+            FOR_FIRST(address, instance->addresses, instance->n_addresses) {
+                const char *dev = get_address_interface(instance, address);
+                struct address_entry entry = {
+                    .address = address,
+                    .member = merge->n_members,
+                    .identity =
+                        addr_with_zone(&address->prefix.addr, dev != NULL ? zone_of_interface(dev) : 0),
+                };
+
+                APPEND(merge->import, merge->entries, merge->n_entries, entry);
+            }
+            APPEND(merge->import, merge->members, merge->n_members, member);
+        }
+    }
+}
+
+static bool entries_are_same_vip(const struct address_entry *a, const struct address_entry *b)
 {
     return addr_equal(&a->identity, &b->identity);
 }
 
-static const struct ka_config *config_of(const struct merge *merge, const struct holding *holding)
+static bool other_node_has_same_vip(const struct ka_merge *merge, const struct address_entry *entry)
 {
-    return merge->members[holding->member].config;
-}
-
-/* Returns whether another node's file has the same VIP. */
-static bool has_counterpart(const struct merge *merge, const struct holding *holding)
-{
-    FOR_FIRST(other, merge->holdings, merge->n_holdings) {
-        if (same_address(holding, other) && config_of(merge, other) != config_of(merge, holding)) {
+    FOR_FIRST(other, merge->entries, merge->n_entries) {
+        if (entries_are_same_vip(entry, other) &&
+            get_entry_config(merge, other) != get_entry_config(merge, entry)) {
             return true;
         }
     }
     return false;
 }
 
-static bool is_in_config(const struct merge *merge, const struct holding *holding, const struct ka_config *config)
+static bool config_has_same_vip(const struct ka_merge *merge, const struct ka_config *config,
+                                const struct address_entry *entry)
 {
-    FOR_FIRST(other, merge->holdings, merge->n_holdings) {
-        if (same_address(holding, other) && config_of(merge, other) == config) {
+    FOR_FIRST(other, merge->entries, merge->n_entries) {
+        if (entries_are_same_vip(entry, other) && get_entry_config(merge, other) == config) {
             return true;
         }
     }
     return false;
 }
 
-/* The nodes may have different names for the interface of a link-local address. An address without a counterpart then
- * takes the identity of the same address of the same virtual router in an earlier file. */
-static void pair_link_local_address(struct merge *merge, struct holding *holding)
+/* The nodes may have different names for the interface of a link-local address, which gives it different
+ * identities. An entry that no other node shares therefore takes the identity of the same address of the same
+ * virtual router in an earlier file. merge->entries must still be in the order of the files. */
+static void pair_link_local_address(struct ka_merge *merge, struct address_entry *entry)
 {
-    const struct unit_member *member = &merge->members[holding->member];
+    const struct ka_config *config = get_entry_config(merge, entry);
+    unsigned virtual_router_id = get_entry_instance(merge, entry)->virtual_router_id;
 
-    if (addr_zone(&holding->identity) == 0 || member->config == merge->configs || has_counterpart(merge, holding)) {
+    if (addr_zone(&entry->identity) == 0 || config == merge->configs ||
+        other_node_has_same_vip(merge, entry)) {
         return;
     }
-    for (const struct holding *earlier = merge->holdings; config_of(merge, earlier) != member->config; earlier++) {
-        bool is_same_router = merge->members[earlier->member].instance->virtual_router_id == member->instance->virtual_router_id;
+    for (const struct address_entry *earlier = merge->entries; get_entry_config(merge, earlier) != config;
+         earlier++) {
+        bool is_same_router = get_entry_instance(merge, earlier)->virtual_router_id == virtual_router_id;
 
-        if (is_same_router && addr_equal(&earlier->address->prefix.addr, &holding->address->prefix.addr) && !is_in_config(merge, earlier, member->config)) {
-            holding->identity = earlier->identity;
+        if (is_same_router && addr_equal(&earlier->address->prefix.addr, &entry->address->prefix.addr) &&
+            !config_has_same_vip(merge, config, earlier)) {
+            entry->identity = earlier->identity;
             return;
         }
     }
 }
 
-static void join_by_address(struct merge *merge)
+static void merge_units_by_address(struct ka_merge *merge)
 {
-    FOR_FIRST(holding, merge->holdings, merge->n_holdings) {
-        pair_link_local_address(merge, holding);
+    FOR_FIRST(entry, merge->entries, merge->n_entries) {
+        pair_link_local_address(merge, entry);
     }
-    if (merge->n_holdings > 0) {
-        qsort(merge->holdings, merge->n_holdings, sizeof *merge->holdings, compare_holdings);
+    if (merge->n_entries > 0) {
+        qsort(merge->entries, merge->n_entries, sizeof *merge->entries, compare_entries_by_identity);
     }
-    for (size_t i = 1; i < merge->n_holdings; i++) {
-        const struct holding *one = &merge->holdings[i - 1], *other = &merge->holdings[i];
+    for (size_t i = 1; i < merge->n_entries; i++) {
+        const struct address_entry *previous = &merge->entries[i - 1];
+        const struct address_entry *entry = &merge->entries[i];
 
-        if (!same_address(one, other)) {
+        if (!entries_are_same_vip(previous, entry)) {
             continue;
         }
-        if (merge->members[one->member].config == merge->members[other->member].config) {
-            note(merge->import, IMPORT_WARNING, other->address->at, other->address->word, "this is an address of two instances, which do not know of each other: here it is one VIP, and they move together");
+        if (get_entry_config(merge, previous) == get_entry_config(merge, entry)) {
+            import_add_note(merge->import, IMPORT_WARNING, entry->address->at, entry->address->word,
+                            "this is an address of two instances, which do not know of each other: here it "
+                            "is one VIP, and they move together");
         }
-        join(merge, one->member, other->member);
+        merge_failover_units(merge, previous->member, entry->member);
     }
 }
 
-static void join_by_name(struct merge *merge)
+/* Two instances of one node move together if they are in the same sync group. Instances of different nodes
+ * move together if they have the same name and virtual_router_id. */
+static bool instances_move_together(const struct unit_member *left, const struct unit_member *right)
+{
+    const struct ka_instance *a = left->instance;
+    const struct ka_instance *b = right->instance;
+
+    if (left->config == right->config) {
+        return a->sync != NULL && b->sync != NULL && a->sync->block == b->sync->block;
+    }
+    return a->virtual_router_id != 0 && a->virtual_router_id == b->virtual_router_id &&
+           streq(a->name, b->name);
+}
+
+static void merge_units_by_sync_group_or_name(struct ka_merge *merge)
 {
     for (size_t i = 0; i < merge->n_members; i++) {
         for (size_t j = i + 1; j < merge->n_members; j++) {
-            const struct ka_instance *one = merge->members[i].instance, *other = merge->members[j].instance;
-            bool same_node = merge->members[i].config == merge->members[j].config;
-
-            if (same_node ? one->sync != NULL && other->sync != NULL && one->sync->block == other->sync->block
-                          : one->virtual_router_id != 0 && one->virtual_router_id == other->virtual_router_id && streq(one->name, other->name)) {
-                join(merge, i, j);
+            if (instances_move_together(&merge->members[i], &merge->members[j])) {
+                merge_failover_units(merge, i, j);
             }
         }
     }
@@ -153,320 +217,476 @@ static void join_by_name(struct merge *merge)
 
 /* ------------------------------------------------------------------ VIPs */
 
-static bool is_interface_name(const char *name)
+static bool is_valid_interface_name(const char *name)
 {
-    return name != NULL && name[0] != '\0' && strlen(name) < DEV_SIZE && strpbrk(name, "/:,;=$") == NULL;
+    if (name == NULL || name[0] == '\0') {
+        return false;
+    }
+    if (strlen(name) >= DEV_SIZE) {
+        return false;
+    }
+    return strpbrk(name, "/:,;=$") == NULL;
 }
 
-/* Returns the interface of a link-local VIP, which is the one that the first file names, or NULL. */
-static const char *link_local_dev(const struct merge *merge, const struct holding *holding, size_t n)
+/* Returns the interface of a link-local VIP, which is the one in the first file, or NULL if that file names
+ * no valid one. Each node that names another interface gets a warning. */
+static const char *choose_link_local_interface(const struct ka_merge *merge,
+                                               const struct vip_entries *same_vip)
 {
-    const char *dev = interface_of(merge->members[holding->member].instance, holding->address);
+    const char *dev = get_entry_interface(merge, &same_vip->entries[0]);
 
-    if (!is_interface_name(dev)) {
+    if (!is_valid_interface_name(dev)) {
         return NULL;
     }
-    for (size_t i = 1; i < n; i++) {
-        const char *own = interface_of(merge->members[holding[i].member].instance, holding[i].address);
+    for (size_t i = 1; i < same_vip->n; i++) {
+        const char *node_dev = get_entry_interface(merge, &same_vip->entries[i]);
 
-        if (!streq(own, dev)) {
-            note(merge->import, IMPORT_WARNING, holding[i].address->at, own,
-                 "a link-local VIP has one interface name for all nodes, so this node can hold it only after `ip link property add dev %s altname %s`", own, dev);
+        if (!streq(node_dev, dev)) {
+            import_add_note(merge->import, IMPORT_WARNING, same_vip->entries[i].address->at, node_dev,
+                            "a link-local VIP has one interface name for all nodes, so this node can hold it "
+                            "only after `ip link property add dev %s altname %s`",
+                            node_dev, dev);
         }
     }
     return dev;
 }
 
-/* The interface that every node names for the address, or NULL. */
-static const char *dev_of(const struct merge *merge, const struct holding *holding, size_t n)
+/* Returns the interface of a VIP if all nodes name the same valid one, and otherwise NULL. */
+static const char *find_common_interface(const struct ka_merge *merge, const struct vip_entries *same_vip)
 {
     const char *dev = NULL;
 
-    for (size_t i = 0; i < n; i++) {
-        const struct ka_instance *instance = merge->members[holding[i].member].instance;
-        const char *own = interface_of(instance, holding[i].address);
+    FOR_FIRST(entry, same_vip->entries, same_vip->n) {
+        const char *node_dev = get_entry_interface(merge, entry);
 
-        if (!is_interface_name(own) || (dev != NULL && !streq(own, dev))) {
-            if (own != NULL) {
-                note(merge->import, IMPORT_NOTE, holding[i].address->at, own, "%s: the document names none, and each node takes the interface whose subnet contains the address",
-                     dev != NULL ? "the nodes have different interfaces for this address" : "this is no interface's name");
-            }
+        if (node_dev == NULL) {
             return NULL;
         }
-        dev = own;
+        if (!is_valid_interface_name(node_dev) || (dev != NULL && !streq(node_dev, dev))) {
+            import_add_note(merge->import, IMPORT_NOTE, entry->address->at, node_dev,
+                            "%s: the document names none, and each node takes the interface whose subnet "
+                            "contains the address",
+                            dev != NULL ? "the nodes have different interfaces for this address"
+                                        : "this is no interface's name");
+            return NULL;
+        }
+        dev = node_dev;
     }
     return dev;
 }
 
-static bool has_word(const char *const *words, size_t n, const char *word)
+static bool array_contains_string(const char *const *strings, size_t n, const char *wanted)
 {
-    bool has = false;
-
     for (size_t i = 0; i < n; i++) {
-        has |= streq(words[i], word);
-    }
-    return has;
-}
-
-static bool tracks(const struct ka_instance *instance, const char *interface)
-{
-    return (instance->interface != NULL && streq(instance->interface, interface)) || has_word(instance->tracks.interfaces, instance->tracks.n_interfaces, interface) ||
-           (instance->sync != NULL && has_word(instance->sync->tracks.interfaces, instance->sync->tracks.n_interfaces, interface));
-}
-
-/* `track` is for all nodes: an interface that one of them does not track may not even be there. */
-static void add_track(const struct merge *merge, const struct holding *holding, size_t n_holdings, struct draft_vip *vip, const struct ka_tracks *from)
-{
-    for (size_t i = 0; i < from->n_interfaces; i++) {
-        const char *interface = from->interfaces[i];
-        bool by_all = true;
-
-        for (size_t j = 0; j < n_holdings; j++) {
-            by_all &= tracks(merge->members[holding[j].member].instance, interface);
+        if (streq(strings[i], wanted)) {
+            return true;
         }
-        if (!by_all) {
-            note(merge->import, IMPORT_LOST, holding->address->at, interface, "not every node tracks this interface, and `track` is for all of them: it is left out");
-        } else if ((vip->dev == NULL || !streq(vip->dev, interface)) && !has_word(vip->track, vip->n_track, interface)) {
+    }
+    return false;
+}
+
+static bool instance_tracks_interface(const struct ka_instance *instance, const char *interface)
+{
+    if (instance->interface != NULL && streq(instance->interface, interface)) {
+        return true;
+    }
+    if (array_contains_string(instance->tracks.interfaces, instance->tracks.n_interfaces, interface)) {
+        return true;
+    }
+    return instance->sync != NULL && array_contains_string(instance->sync->tracks.interfaces,
+                                                           instance->sync->tracks.n_interfaces, interface);
+}
+
+static bool all_nodes_track_interface(const struct ka_merge *merge, const struct vip_entries *same_vip,
+                                      const char *interface)
+{
+    FOR_FIRST(entry, same_vip->entries, same_vip->n) {
+        if (!instance_tracks_interface(get_entry_instance(merge, entry), interface)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Adds the interfaces in `tracks` to the VIP's `track`, if all nodes track them. The attribute applies to
+ * every node, and an interface that a node does not track may not even exist there. */
+static void add_tracked_interfaces(const struct ka_merge *merge, const struct vip_entries *same_vip,
+                                   const struct ka_tracks *tracks, struct draft_vip *vip)
+{
+    for (size_t i = 0; i < tracks->n_interfaces; i++) {
+        const char *interface = tracks->interfaces[i];
+        bool is_own_interface = vip->dev != NULL && streq(vip->dev, interface);
+
+        if (!all_nodes_track_interface(merge, same_vip, interface)) {
+            import_add_note(
+                merge->import, IMPORT_LOST, same_vip->entries[0].address->at, interface,
+                "not every node tracks this interface, and `track` is for all of them: it is left out");
+        } else if (!is_own_interface && !array_contains_string(vip->track, vip->n_track, interface)) {
             APPEND(merge->import, vip->track, vip->n_track, interface);
         }
     }
 }
 
-/* Each VIP has a MAC address of its own. The first one of an instance takes that which keepalived gives to all of them, as clients know it. */
-static unsigned vmac_of(struct merge *merge, const struct draft_vip *vip, unsigned number)
+/* Returns the last byte for a VIP's virtual MAC address, or 0 if none is free. In keepalived all addresses of
+ * an instance share one MAC address, but in vipd each VIP has its own. The first VIP keeps the
+ * virtual_router_id, because clients know that MAC address, and the others get the highest free number. */
+static unsigned choose_vmac_number(struct import *import, const struct draft_vip *vip,
+                                   unsigned virtual_router_id)
 {
-    const struct draft *draft = &merge->import->draft;
-    bool taken[256] = {true};
+    bool is_in_use[VMAC_NUMBER_MAX + 1] = {[0] = true};
 
-    FOR_FIRST(other, draft->vips, draft->n_vips) {
-        bool is_apart = vip->dev != NULL && other->dev != NULL && !streq(vip->dev, other->dev);
+    FOR_FIRST(other, import->draft.vips, import->draft.n_vips) {
+        bool is_on_other_interface = vip->dev != NULL && other->dev != NULL && !streq(vip->dev, other->dev);
 
-        taken[other->vmac] |= !is_apart && other->address.addr.family == vip->address.addr.family;
-    }
-    if (taken[number]) {
-        for (number = 255; number > 0 && taken[number]; number--) {
+        if (!is_on_other_interface && other->address.addr.family == vip->address.addr.family) {
+            is_in_use[other->vmac] = true;
         }
-        note(merge->import, IMPORT_NOTE, vip->at, "use_vmac", "each VIP has a virtual MAC address of its own: clients with a fixed entry for this one need 00:00:5e:00:0%d:%02x",
-             vip->address.addr.family == 4 ? 1 : 2, number);
     }
+    if (!is_in_use[virtual_router_id]) {
+        return virtual_router_id;
+    }
+    unsigned number = VMAC_NUMBER_MAX;
+    while (number > 0 && is_in_use[number]) {
+        number--;
+    }
+    import_add_note(import, IMPORT_NOTE, vip->at, "use_vmac",
+                    "each VIP has a virtual MAC address of its own: clients with a fixed entry for this one "
+                    "need 00:00:5e:00:0%d:%02x",
+                    vip->address.addr.family == 4 ? 1 : 2, number);
     return number;
 }
 
-/* An address that n members have. */
-static void add_vip(struct merge *merge, const struct holding *holding, size_t n, const struct unit *unit, int group, const struct draft_wish *wish)
+/* An address with a `dev` other than its instance's interface is not on the instance's macvlan interface. */
+static bool address_uses_vmac(const struct ka_instance *instance, const struct ka_address *address)
+{
+    bool is_on_other_interface =
+        address->dev != NULL && instance->interface != NULL && !streq(address->dev, instance->interface);
+
+    return instance->has_vmac && !is_on_other_interface;
+}
+
+/* A VIP is named after its instance, with the address's position appended if the instance has several. */
+static const char *make_vip_name(struct import *import, const struct ka_instance *instance,
+                                 const struct ka_address *address)
+{
+    const char *name = instance->name[0] != '\0' ? instance->name : "vip";
+
+    if (instance->n_addresses > 1) {
+        name = IMPORT_PRINT(import, "%s-%zu", name, (size_t)(address - instance->addresses) + 1);
+    }
+    return UNIQUE_NAME(import, vips, name);
+}
+
+/* Returns the nodes that may hold a VIP, which are those of its failover unit, or 0 for all nodes if only one
+ * node's file is imported. Adds a warning if one of these nodes lacks the address in keepalived. */
+static uint64_t determine_vip_nodes(const struct ka_merge *merge, const struct failover_unit *unit,
+                                    const struct vip_entries *same_vip)
+{
+    const struct ka_address *address = same_vip->entries[0].address;
+    uint64_t nodes = 0;
+
+    if (!unit->has_preference) {
+        return 0;
+    }
+    FOR_MEMBERS(unit, member) {
+        nodes |= 1ull << member->config->node;
+    }
+    uint64_t without_address = nodes;
+    FOR_FIRST(entry, same_vip->entries, same_vip->n) {
+        without_address &= ~(1ull << get_entry_config(merge, entry)->node);
+    }
+    if (without_address != 0) {
+        import_add_note(merge->import, IMPORT_WARNING, address->at, address->word,
+                        "%s has this instance without the address: here it moves with the others",
+                        merge->import->draft.nodes[__builtin_ctzll(without_address)].name);
+    }
+    return nodes;
+}
+
+/* Adds the VIP for an address that one or more instances have. `placement` is used if the VIP has no group.
+ */
+static void add_vip_for_address(struct ka_merge *merge, const struct vip_entries *same_vip,
+                                const struct failover_unit *unit, int group_index,
+                                const struct draft_wish *placement)
 {
     struct import *import = merge->import;
-    const struct ka_address *address = holding->address;
-    const struct ka_instance *instance = merge->members[holding->member].instance;
-    struct draft_vip vip = {.address = address->prefix, .group = group, .at = address->at};
-    const char *name = instance->name[0] != '\0' ? instance->name : "vip";
-    uint64_t with = 0;
+    const struct address_entry *first = &same_vip->entries[0];
+    const struct ka_address *address = first->address;
+    const struct ka_instance *instance = get_entry_instance(merge, first);
+    struct draft_vip vip = {.address = address->prefix, .group = group_index, .at = address->at};
 
-    bool is_link_local = zone_can_be_vip(&address->prefix);
-    if (!is_link_local && !prefix_is_host(&address->prefix)) {
-        note(import, IMPORT_LOST, address->at, address->word,
-             "this cannot be a VIP: it is a network, broadcast, multicast or loopback address, or a link-local one outside fe80::/64");
+    if (zone_can_be_vip(&address->prefix)) {
+        vip.dev = choose_link_local_interface(merge, same_vip);
+        if (vip.dev == NULL) {
+            import_add_note(import, IMPORT_LOST, address->at, address->word,
+                            "a link-local VIP needs an interface, and the file names none");
+            return;
+        }
+    } else if (prefix_is_host(&address->prefix)) {
+        vip.dev = find_common_interface(merge, same_vip);
+    } else {
+        import_add_note(import, IMPORT_LOST, address->at, address->word,
+                        "this cannot be a VIP: it is a network, broadcast, multicast or loopback address, or "
+                        "a link-local one outside fe80::/64");
         return;
     }
-    vip.dev = is_link_local ? link_local_dev(merge, holding, n) : dev_of(merge, holding, n);
-    if (is_link_local && vip.dev == NULL) {
-        note(import, IMPORT_LOST, address->at, address->word, "a link-local VIP needs an interface, and the file names none");
-        return;
+    vip.address.addr = first->identity;
+    if (address_uses_vmac(instance, address)) {
+        vip.vmac = choose_vmac_number(import, &vip, instance->virtual_router_id);
     }
-    vip.address.addr = holding->identity;
-    bool is_elsewhere = address->dev != NULL && instance->interface != NULL && !streq(address->dev, instance->interface); /* not on the instance's vrrp.NN */
-    vip.vmac = instance->has_vmac && !is_elsewhere ? vmac_of(merge, &vip, instance->virtual_router_id) : 0;
-    vip.name = NEW_NAME(import, vips, instance->n_addresses > 1 ? IMPORT_PRINT(import, "%s-%zu", name, (size_t)(address - instance->addresses) + 1) : name);
-    for (size_t i = 0; i < n; i++) {
-        const struct unit_member *member = &merge->members[holding[i].member];
+    vip.name = make_vip_name(import, instance, address);
+    FOR_FIRST(entry, same_vip->entries, same_vip->n) {
+        const struct ka_instance *node_instance = get_entry_instance(merge, entry);
 
-        with |= 1ull << member->config->node;
-        add_track(merge, holding, n, &vip, &member->instance->tracks);
-        if (member->instance->sync != NULL) {
-            add_track(merge, holding, n, &vip, &member->instance->sync->tracks);
+        add_tracked_interfaces(merge, same_vip, &node_instance->tracks, &vip);
+        if (node_instance->sync != NULL) {
+            add_tracked_interfaces(merge, same_vip, &node_instance->sync->tracks, &vip);
         }
     }
-    FOR_MEMBERS(unit, member)
-    {
-        vip.nodes |= unit->has_preference ? 1ull << member->config->node : 0;
-    }
-    if ((vip.nodes & ~with) != 0) {
-        note(import, IMPORT_WARNING, address->at, address->word, "%s has this instance without the address: here it moves with the others",
-             import->draft.nodes[__builtin_ctzll(vip.nodes & ~with)].name);
-    }
-    if (group < 0) {
-        vip.wish = *wish;
+    vip.nodes = determine_vip_nodes(merge, unit, same_vip);
+    if (group_index == DRAFT_NO_GROUP) {
+        vip.wish = *placement;
     }
     draft_add_vip(import, &vip);
 }
 
-struct range /* of holdings: those of one address */
+static int compare_vips_by_file_order(const void *left, const void *right)
 {
-    size_t first, n;
-};
+    const struct address_entry *a = ((const struct vip_entries *)left)->entries;
+    const struct address_entry *b = ((const struct vip_entries *)right)->entries;
 
-static int compare_ranges(const void *a, const void *b, void *of)
-{
-    const struct merge *merge = of;
-    const struct holding *one = &merge->holdings[((const struct range *)a)->first], *other = &merge->holdings[((const struct range *)b)->first];
-
-    return one->member != other->member ? (one->member < other->member ? -1 : 1) : one->address < other->address ? -1 : one->address > other->address;
+    if (a->member != b->member) {
+        return a->member < b->member ? -1 : 1;
+    }
+    if (a->address != b->address) {
+        return a->address < b->address ? -1 : 1;
+    }
+    return 0;
 }
 
-/* The unit's addresses, in the order of the files. */
-static struct range *unit_ranges(struct merge *merge, size_t unit, size_t *ret_n)
+/* Returns the distinct addresses of a failover unit in the order of the files, and their number in *ret_n. */
+static const struct vip_entries *list_unit_addresses(struct ka_merge *merge, size_t unit, size_t *ret_n)
 {
-    struct range *ranges = NULL;
+    struct vip_entries *addresses = NULL;
+    size_t n_addresses = 0;
+    size_t i = 0;
 
-    *ret_n = 0;
-    for (size_t i = 0, n; i < merge->n_holdings; i += n) {
-        for (n = 1; i + n < merge->n_holdings && same_address(&merge->holdings[i], &merge->holdings[i + n]);) {
-            n++;
+    while (i < merge->n_entries) {
+        struct vip_entries same_vip = {.entries = &merge->entries[i]};
+
+        for (; i < merge->n_entries && entries_are_same_vip(same_vip.entries, &merge->entries[i]); i++) {
+            same_vip.n++;
         }
-        if (merge->members[merge->holdings[i].member].unit == unit) {
-            APPEND(merge->import, ranges, *ret_n, (struct range){i, n});
+        if (merge->members[same_vip.entries->member].unit == unit) {
+            APPEND(merge->import, addresses, n_addresses, same_vip);
         }
     }
-    if (ranges != NULL) {
-        qsort_r(ranges, *ret_n, sizeof *ranges, compare_ranges, merge);
+    if (addresses != NULL) {
+        qsort(addresses, n_addresses, sizeof *addresses, compare_vips_by_file_order);
     }
-    return ranges;
+    *ret_n = n_addresses;
+    return addresses;
 }
 
-/* ------------------------------------------------------------------ routes */
+/* ------------------------------------------------------------------ routes and rules */
 
-/* Whether the VIP can have the route or rule besides its others. */
-static bool has_room(struct import *import, const struct draft_vip *vip, const struct draft_paths *paths, const char *text, bool is_rule)
+/* Returns whether a VIP's routes, or its rules, are valid and short enough with `text` added to `list`. */
+static bool vip_accepts_route_or_rule(struct import *import, const struct draft_vip *vip,
+                                      const struct draft_route_list *list, const char *text, bool is_rule)
 {
-    for (size_t i = 0; i < paths->n; i++) {
-        text = IMPORT_PRINT(import, "%s,%s", paths->of[i], text);
+    const char *joined = text;
+
+    for (size_t i = 0; i < list->n; i++) {
+        joined = IMPORT_PRINT(import, "%s,%s", list->of[i], joined);
     }
-    return strlen(text) < (is_rule ? RULES_SIZE : ROUTES_SIZE) && (is_rule ? vip_rules_are : vip_routes_are)(text, vip->address.addr.family);
+    if (strlen(joined) >= (is_rule ? RULES_SIZE : ROUTES_SIZE)) {
+        return false;
+    }
+    if (is_rule) {
+        return vip_rules_are(joined, vip->address.addr.family);
+    }
+    return vip_routes_are(joined, vip->address.addr.family);
 }
 
-/* virtual_routes and virtual_rules, in the words of `ip`, which VIPs take too: the first of the unit's VIPs gets them. */
-static void add_routes(struct import *import, const struct ka_instance *instance, bool is_rule, bool is_first, struct draft_vip *vips, size_t n)
+/* Converts a line of virtual_routes or virtual_rules to vipd's syntax. Both programs use the words of ip(8),
+ * so this only replaces "gw" by "via", and removes the options protocol and no_track. */
+static const char *convert_route_syntax(struct import *import, const struct ka_statement *line)
+{
+    struct text text = {.arena = &import->arena};
+
+    for (int i = 0; i < line->n_words; i++) {
+        const char *word = line->words[i];
+
+        if (text_lists("protocol proto", word)) {
+            i++; /* The option's argument is skipped too. */
+        } else if (!streq(word, "no_track")) {
+            text_print(&text, "%s%s", i == 0 ? "" : " ", streq(word, "gw") ? "via" : word);
+        }
+    }
+    return text_get(&text);
+}
+
+/* Gives a route or rule to the first of `vips` that can have it. Only the first node's file may add one;
+ * those of later files must be there already. Returns whether one of the VIPs now has the route or rule. */
+static bool assign_route_or_rule(struct import *import, const char *text, bool is_rule, bool is_first_file,
+                                 struct draft_vip *vips, size_t n_vips)
+{
+    FOR_FIRST(vip, vips, n_vips) {
+        struct draft_route_list *list = is_rule ? &vip->rules : &vip->routes;
+
+        if (array_contains_string(list->of, list->n, text)) {
+            return true;
+        }
+        if (is_first_file && vip_accepts_route_or_rule(import, vip, list, text, is_rule)) {
+            APPEND(import, list->of, list->n, text);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void convert_instance_routes_or_rules(struct import *import, const struct ka_instance *instance,
+                                             bool is_rule, bool is_first_file, struct draft_vip *vips,
+                                             size_t n_vips)
 {
     const char *keyword = is_rule ? "virtual_rules" : "virtual_routes";
-    const struct statement *block = statement_last(instance->block, keyword);
+    const struct ka_statement *block = statement_find_last(instance->block, keyword);
 
-    for (const struct statement *line = block != NULL ? block->first : NULL; line != NULL; line = line->next) {
-        struct text text = {.arena = &import->arena};
-        bool is_done = false;
+    if (block == NULL) {
+        return;
+    }
+    FOR_LINES(line, block) {
+        const char *text = convert_route_syntax(import, line);
 
-        for (int i = 0; i < line->n_words; i++) {
-            if (text_lists("protocol proto no_track", line->words[i])) {
-                i += line->words[i][0] == 'p';
-            } else {
-                text_print(&text, "%s%s", i == 0 ? "" : " ", streq(line->words[i], "gw") ? "via" : line->words[i]);
-            }
+        if (assign_route_or_rule(import, text, is_rule, is_first_file, vips, n_vips)) {
+            continue;
         }
-        for (size_t i = 0; i < n && !is_done; i++) {
-            struct draft_paths *paths = is_rule ? &vips[i].rules : &vips[i].routes;
-
-            is_done = has_word(paths->of, paths->n, text_get(&text)); /* another node says so, too */
-            if (!is_done && is_first && has_room(import, &vips[i], paths, text_get(&text), is_rule)) {
-                APPEND(import, paths->of, paths->n, text_get(&text));
-                is_done = true;
-            }
-        }
-        if (!is_done) {
-            note(import, IMPORT_LOST, line->at, keyword, is_first ? "'%s' is none that a VIP has: `vipctl vip set --help` shows how they are written" : "'%s': a VIP has the same on all nodes, those of the first file", text_get(&text));
+        if (is_first_file) {
+            import_add_note(import, IMPORT_LOST, line->at, keyword,
+                            "'%s' is none that a VIP has: `vipctl vip set --help` shows how they are written",
+                            text);
+        } else {
+            import_add_note(import, IMPORT_LOST, line->at, keyword,
+                            "'%s': a VIP has the same on all nodes, those of the first file", text);
         }
     }
 }
 
-static void unit_routes(const struct unit *unit, struct draft_vip *vips, size_t n)
+static void convert_unit_routes_and_rules(const struct failover_unit *unit, struct draft_vip *vips,
+                                          size_t n_vips)
 {
-    FOR_MEMBERS(unit, member)
-    {
-        bool is_first = member->config == unit->members[unit->first].config;
+    FOR_MEMBERS(unit, member) {
+        bool is_first_file = member->config == unit->members[unit->first].config;
 
-        add_routes(unit->import, member->instance, false, is_first, vips, n);
-        add_routes(unit->import, member->instance, true, is_first, vips, n);
+        convert_instance_routes_or_rules(unit->import, member->instance, false, is_first_file, vips, n_vips);
+        convert_instance_routes_or_rules(unit->import, member->instance, true, is_first_file, vips, n_vips);
     }
 }
 
-/* ------------------------------------------------------------------ the whole */
+/* ------------------------------------------------------------------ units and files */
 
-static void add_unit(struct merge *merge, size_t first)
+/* Adds the VIPs, and a group if there are several, for the failover unit whose first member is
+ * `first_member`. */
+static void convert_failover_unit(struct ka_merge *merge, size_t first_member)
 {
     struct import *import = merge->import;
     struct draft *draft = &import->draft;
-    const struct ka_instance *instance = merge->members[first].instance;
-    struct unit unit = {.import = import, .members = merge->members, .n_members = merge->n_members, .first = first,
-                        .name = instance->sync != NULL ? instance->sync->name : instance->name, .has_preference = draft->n_nodes > 1};
-    size_t n, before = draft->n_vips;
-    struct range *ranges = unit_ranges(merge, first, &n);
-    struct draft_wish wish;
-    int group = -1;
+    const struct ka_instance *instance = merge->members[first_member].instance;
+    struct failover_unit unit = {
+        .import = import,
+        .members = merge->members,
+        .n_members = merge->n_members,
+        .first = first_member,
+        .name = instance->sync != NULL ? instance->sync->name : instance->name,
+        .has_preference = draft->n_nodes > 1,
+    };
+    size_t first_vip = draft->n_vips;
+    size_t n_addresses;
+    const struct vip_entries *addresses = list_unit_addresses(merge, first_member, &n_addresses);
+    struct draft_wish placement;
+    int group_index = DRAFT_NO_GROUP;
 
-    unit_wish(&unit, &wish);
-    if (n > 1) {
+    unit_convert_priorities(&unit, &placement);
+    if (n_addresses > 1) {
         if (draft->n_groups == GROUPS_MAX) {
-            note(import, IMPORT_ERROR, instance->at, unit.name, "more than %d instances or sync groups with several addresses: a cluster has no room for them", GROUPS_MAX);
+            import_add_note(import, IMPORT_ERROR, instance->at, unit.name,
+                            "more than %d instances or sync groups with several addresses: a cluster has no "
+                            "room for them",
+                            GROUPS_MAX);
             return;
         }
-        group = (int)draft->n_groups;
-        APPEND(import, draft->groups, draft->n_groups, (struct draft_group){.name = NEW_NAME(import, groups, unit.name), .wish = wish, .at = instance->at});
+        struct draft_group group = {
+            .name = UNIQUE_NAME(import, groups, unit.name), .wish = placement, .at = instance->at};
+        group_index = (int)draft->n_groups;
+        APPEND(import, draft->groups, draft->n_groups, group);
     }
-    for (size_t i = 0; i < n && !import->failed; i++) {
-        add_vip(merge, &merge->holdings[ranges[i].first], ranges[i].n, &unit, group, &wish);
+    for (size_t i = 0; i < n_addresses && !import->failed; i++) {
+        add_vip_for_address(merge, &addresses[i], &unit, group_index, &placement);
     }
-    if (draft->n_vips > before) {
-        struct draft_vip *vips = &draft->vips[before];
+    if (draft->n_vips > first_vip) {
+        struct draft_vip *vips = &draft->vips[first_vip];
 
-        unit_hooks(&unit, &vips->after_take, &vips->after_release);
-        unit_routes(&unit, vips, draft->n_vips - before);
+        /* The notify scripts must run once for each move, so only the unit's first VIP gets the user hooks.
+         */
+        unit_convert_notify_scripts(&unit, &vips[0]);
+        convert_unit_routes_and_rules(&unit, vips, draft->n_vips - first_vip);
     }
 }
 
-/* The node of a file: named by the user (a=FILE), by router_id, or by the name of the file or its folder. */
-static void read_source(struct merge *merge, const struct source *source)
+/* Parses one keepalived.conf, and adds its node to the draft. The node's name is the one that the user gave
+ * (NODE=FILE), or else it is guessed from router_id and from the file's path. */
+static void read_node_config_file(struct ka_merge *merge, const struct import_source *source)
 {
     struct import *import = merge->import;
-    const struct statement *root = keepalived_source(import, source);
+    const struct ka_statement *root = keepalived_parse_file(import, source);
     struct place at = {source->path, 0};
+    const char *name = source->node;
 
     if (import->failed) {
         return;
     }
-    const char *name = source->node != NULL ? source->node : source_name(import, statement_word(global_last(root, "router_id"), 1), source->path);
-    if (source_name_is_taken(import, name)) {
-        note(import, IMPORT_ERROR, at, "", "two files are of node %s: each node has one, which includes its others", name);
+    if (name == NULL) {
+        const char *router_id = statement_get_word(statement_find_global(root, "router_id"), 1);
+
+        name = source_guess_node_name(import, router_id, source->path);
+    }
+    if (draft_has_node(&import->draft, name)) {
+        import_add_note(import, IMPORT_ERROR, at, "",
+                        "two files are of node %s: each node has one, which includes its others", name);
         return;
     }
-    struct ka_config config = {.node = draft_node(import, name, source->node != NULL, at)};
-    if (config.node >= 0) {
-        keepalived_config(import, root, &config);
-        APPEND(import, merge->configs, merge->n_configs, config);
+    struct ka_config config = {.node = draft_find_or_add_node(import, name, source->node != NULL, at)};
+    if (config.node == DRAFT_NO_NODE) {
+        return;
     }
+    keepalived_read_config(import, root, &config);
+    APPEND(import, merge->configs, merge->n_configs, config);
 }
 
-void keepalived_read(struct import *import)
+void keepalived_read_sources(struct import *import)
 {
-    struct merge merge = {.import = import};
+    struct ka_merge merge = {.import = import};
 
     FOR_FIRST(source, import->sources, import->n_sources) {
         if (source->kind == SOURCE_KEEPALIVED) {
             import->draft.origin = "keepalived";
-            read_source(&merge, source);
+            read_node_config_file(&merge, source);
         }
     }
     if (import->failed) {
         return;
     }
-    collect(&merge);
-    join_by_address(&merge);
-    join_by_name(&merge);
+    collect_instances_and_addresses(&merge);
+    merge_units_by_address(&merge);
+    merge_units_by_sync_group_or_name(&merge);
     for (size_t i = 0; i < merge.n_members && !import->failed; i++) {
         if (merge.members[i].unit == i) {
-            add_unit(&merge, i);
+            convert_failover_unit(&merge, i);
         }
     }
     if (merge.n_configs > 0 && !import->failed) {
-        source_names_tell(import);
-        keepalived_settings(import, merge.configs, merge.n_configs);
-        keepalived_services(import, merge.configs, merge.n_configs);
+        source_report_guessed_names(import);
+        keepalived_read_settings(import, merge.configs, merge.n_configs);
+        keepalived_read_virtual_servers(import, merge.configs, merge.n_configs);
     }
 }

@@ -1,155 +1,251 @@
-/* keepalived's files as statements: a line is one, and braces make a block of those between them. */
+/* Parses keepalived.conf and the files that it includes into a tree of statements. A statement ends with its
+ * line or at a brace, and the statements between two braces are the children of the statement before them. */
 
 #include "import/keepalived.h"
 
-#define DEPTH_MAX 16 /* blocks within each other */
-#define HOME "/etc/keepalived/"
+#define BLOCK_DEPTH_MAX 16
+#define DURATION_MAX_S 1000000
+#define KEEPALIVED_CONFIG_DIR "/etc/keepalived/"
 
-struct reader
+struct ka_parser
 {
     struct import *import;
-    struct statement *block, *last; /* the open one, and the statement that a '{' would open; or NULL */
-    unsigned n_lines, depth;
-    const char *top; /* the folder of the file that the user named, with a '/' at its end, or "" */
+    struct ka_statement *block;    /* innermost block that is still open */
+    struct ka_statement *previous; /* statement whose block a '{' would open now, or NULL */
+    unsigned n_lines;
+    unsigned depth;
+    const char *top_folder; /* folder of the file that the user named, with a trailing '/', or "" */
 };
 
 /* ------------------------------------------------------------------ finding statements and values */
 
-const struct statement *statement_find(const struct statement *block, const char *word, const struct statement *after)
+static bool is_digit(char c)
 {
-    const struct statement *at = after != NULL ? after->next : block->first;
-
-    while (at != NULL && !streq(at->words[0], word)) {
-        at = at->next;
-    }
-    return at;
+    return c >= '0' && c <= '9';
 }
 
-const struct statement *statement_last(const struct statement *block, const char *word)
+const struct ka_statement *statement_find(const struct ka_statement *block, const char *keyword,
+                                          const struct ka_statement *after)
 {
-    const struct statement *last = NULL;
+    const struct ka_statement *child = after != NULL ? after->next : block->first_child;
 
-    if (block != NULL) {
-        FOR_STATEMENTS(at, block, word)
-        {
-            last = at;
+    while (child != NULL && !streq(child->words[0], keyword)) {
+        child = child->next;
+    }
+    return child;
+}
+
+const struct ka_statement *statement_find_last(const struct ka_statement *block, const char *keyword)
+{
+    const struct ka_statement *last = NULL;
+
+    if (block == NULL) {
+        return NULL;
+    }
+    FOR_STATEMENTS(child, block, keyword) {
+        last = child;
+    }
+    return last;
+}
+
+const struct ka_statement *statement_find_named(const struct ka_statement *block, const char *keyword,
+                                                const char *name)
+{
+    FOR_STATEMENTS(child, block, keyword) {
+        if (streq(statement_get_word(child, 1), name)) {
+            return child;
+        }
+    }
+    return NULL;
+}
+
+const struct ka_statement *statement_find_global(const struct ka_statement *root, const char *keyword)
+{
+    const struct ka_statement *last = NULL;
+
+    FOR_STATEMENTS(global_defs, root, "global_defs") {
+        const struct ka_statement *found = statement_find_last(global_defs, keyword);
+
+        if (found != NULL) {
+            last = found;
         }
     }
     return last;
 }
 
-const char *statement_word(const struct statement *statement, int i)
+const char *statement_get_word(const struct ka_statement *statement, int i)
 {
-    return statement != NULL && i < statement->n_words ? statement->words[i] : "";
-}
-
-const char *statement_value(const struct statement *block, const char *word)
-{
-    return statement_word(statement_last(block, word), 1);
-}
-
-const struct statement *global_last(const struct statement *root, const char *word)
-{
-    const struct statement *last = NULL;
-
-    FOR_STATEMENTS(at, root, "global_defs")
-    {
-        last = statement_last(at, word) != NULL ? statement_last(at, word) : last;
+    if (statement == NULL) {
+        return "";
     }
-    return last;
+    if (i >= statement->n_words) {
+        return "";
+    }
+    return statement->words[i];
 }
 
-unsigned value_number(struct import *import, const struct statement *statement, int i, unsigned min, unsigned max, unsigned fallback)
+const char *statement_get_value(const struct ka_statement *block, const char *keyword)
 {
-    const char *word = statement_word(statement, i);
+    return statement_get_word(statement_find_last(block, keyword), 1);
+}
+
+static bool parse_number_in_range(const char *word, unsigned min, unsigned max, unsigned *ret_value)
+{
     char *end;
     unsigned long value = strtoul(word, &end, 10);
 
-    if (word[0] < '0' || word[0] > '9' || *end != '\0' || value < min || value > max) {
-        NOTE_STATEMENT(import, IMPORT_WARNING, statement, "'%.40s' is no number from %u to %u: %u is taken", word, min, max, fallback);
-        return fallback;
+    if (!is_digit(word[0]) || *end != '\0') {
+        return false;
     }
-    return (unsigned)value;
+    if (value < min) {
+        return false;
+    }
+    if (value > max) {
+        return false;
+    }
+    *ret_value = (unsigned)value;
+    return true;
 }
 
-uint32_t value_seconds(struct import *import, const struct statement *statement, uint32_t fallback_ms)
+unsigned statement_parse_number(struct import *import, const struct ka_statement *statement, unsigned min,
+                                unsigned max, unsigned fallback)
 {
-    const char *word = statement_word(statement, 1);
-    char *end;
-    unsigned long whole = strtoul(word, &end, 10), unit = 100, ms = 0;
+    if (statement == NULL) {
+        return fallback;
+    }
+    const char *word = statement_get_word(statement, 1);
+    unsigned value;
 
+    if (!parse_number_in_range(word, min, max, &value)) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement, "'%.40s' is no number from %u to %u: %u is taken",
+                       word, min, max, fallback);
+        return fallback;
+    }
+    return value;
+}
+
+static bool parse_seconds_as_ms(const char *word, uint32_t *ret_ms)
+{
+    char *end;
+    unsigned long seconds = strtoul(word, &end, 10);
+    unsigned long fraction_ms = 0;
+
+    if (!is_digit(word[0])) {
+        return false;
+    }
+    if (seconds > DURATION_MAX_S) {
+        return false;
+    }
+    if (*end == '.') {
+        end++;
+    }
+    for (unsigned long digit_ms = 100; is_digit(*end); digit_ms /= 10) {
+        fraction_ms += digit_ms * (unsigned long)(*end - '0');
+        end++;
+    }
+    if (*end != '\0') {
+        return false;
+    }
+    *ret_ms = (uint32_t)(seconds * 1000 + fraction_ms);
+    return true;
+}
+
+uint32_t statement_parse_duration_ms(struct import *import, const struct ka_statement *statement,
+                                     uint32_t fallback_ms)
+{
     if (statement == NULL) {
         return fallback_ms;
     }
-    for (end += *end == '.'; *end >= '0' && *end <= '9'; end++, unit /= 10) {
-        ms += unit * (unsigned long)(*end - '0');
-    }
-    if (word[0] < '0' || word[0] > '9' || *end != '\0' || whole > 1000000) {
+    const char *word = statement_get_word(statement, 1);
+    uint32_t ms;
+
+    if (!parse_seconds_as_ms(word, &ms)) {
         NOTE_STATEMENT(import, IMPORT_WARNING, statement, "'%.40s' is no number of seconds", word);
         return fallback_ms;
     }
-    return (uint32_t)(whole * 1000 + ms);
+    return ms;
 }
 
-const char *value_command(struct import *import, const struct statement *statement)
+const char *statement_parse_command(struct import *import, const struct ka_statement *statement)
 {
-    const char *raw = statement->raw + strcspn(statement->raw, BLANKS "\"");
+    const char *command = statement->raw + strcspn(statement->raw, BLANKS "\"");
 
-    raw += strspn(raw, BLANKS);
-    if (*raw != '"' && *raw != '\'') {
-        return raw;
+    command += strspn(command, BLANKS);
+    char quote = *command;
+    if (quote != '"' && quote != '\'') {
+        return command;
     }
-    const char *end = strchr(raw + 1, *raw);
-    return IMPORT_COPY(import, raw + 1, end == NULL ? strlen(raw + 1) : (size_t)(end - raw - 1));
+    command++;
+    return IMPORT_COPY(import, command, (size_t)(strchrnul(command, quote) - command));
 }
 
 /* ------------------------------------------------------------------ includes */
 
-static void read_file(struct reader *reader, const char *path, const char *bytes);
+static void parse_file_content(struct ka_parser *parser, const char *path, const char *content);
 
-static void open_file(struct reader *reader, const char *path, struct place at)
+static void parse_included_file(struct ka_parser *parser, const char *path, struct place at)
 {
-    struct import *import = reader->import;
+    struct import *import = parser->import;
     char *bytes = NULL;
     size_t size;
 
-    if (++import->n_files > IMPORT_FILES_MAX) {
-        note(import, IMPORT_ERROR, at, "include", "more than %d files: does one include itself?", IMPORT_FILES_MAX);
+    import->n_included_files++;
+    if (import->n_included_files > IMPORT_FILES_MAX) {
+        import_add_note(import, IMPORT_ERROR, at, "include", "more than %d files: does one include itself?",
+                        IMPORT_FILES_MAX);
         return;
     }
-    int r = import->access.read(import->access.user, path, &bytes, &size);
-    if (r < 0) {
-        note(import, IMPORT_ERROR, at, "include", "cannot read %s: %s", path, strerrordesc_np(-r));
+    int err = import->access.read(import->access.user, path, &bytes, &size);
+    if (err < 0) {
+        import_add_note(import, IMPORT_ERROR, at, "include", "cannot read %s: %s", path,
+                        strerrordesc_np(-err));
         return;
     }
-    path = source_path(import, path);
-    const char *text = source_text(import, path, bytes, size, &size);
+    const char *printable_path = source_sanitize_path(import, path);
+    const char *content = source_decode_text(import, printable_path, bytes, size, &size);
     free(bytes);
-    if (text != NULL) {
-        read_file(reader, path, text);
+    if (content != NULL) {
+        parse_file_content(parser, printable_path, content);
     }
 }
 
-/* Relative to the file that names it. In a copy of a node's folder, /etc/keepalived/ is that folder. */
-static void include(struct reader *reader, const char *pattern, struct place at)
+/* A relative include pattern is relative to the file that contains it. Users import a copy of a node's
+ * /etc/keepalived/, so that prefix is replaced by the folder of the file that the user named. */
+static const char *resolve_include_pattern(const struct ka_parser *parser, const char *pattern,
+                                           const char *including_file)
 {
-    struct import *import = reader->import;
-    const char *slash = strrchr(at.file, '/'), *path = pattern;
-    char **paths = NULL;
-    size_t n = 0;
+    const char *slash = strrchr(including_file, '/');
 
-    if (strncmp(pattern, HOME, strlen(HOME)) == 0) {
-        path = IMPORT_PRINT(import, "%s%s", reader->top, pattern + strlen(HOME));
-    } else if (pattern[0] != '/' && slash != NULL) {
-        path = IMPORT_PRINT(import, "%.*s%s", (int)(slash - at.file) + 1, at.file, pattern);
+    if (string_has_prefix(pattern, KEEPALIVED_CONFIG_DIR)) {
+        return IMPORT_PRINT(parser->import, "%s%s", parser->top_folder,
+                            pattern + strlen(KEEPALIVED_CONFIG_DIR));
     }
-    int r = import->access.match(import->access.user, path, &paths, &n);
-    if (r < 0 || n == 0) {
-        note(import, r == 0 && strpbrk(pattern, "*?[{") != NULL ? IMPORT_NOTE : IMPORT_ERROR, at, "include", "there is no file %s: copy the node's whole folder, and import the keepalived.conf in it", path);
+    if (pattern[0] != '/' && slash != NULL) {
+        return IMPORT_PRINT(parser->import, "%.*s%s", (int)(slash - including_file) + 1, including_file,
+                            pattern);
     }
-    for (size_t i = 0; i < n; i++) {
+    return pattern;
+}
+
+static void expand_include(struct ka_parser *parser, const char *pattern, struct place at)
+{
+    struct import *import = parser->import;
+    const char *resolved = resolve_include_pattern(parser, pattern, at.file);
+    char **paths = NULL;
+    size_t n_paths = 0;
+    int err = import->access.match(import->access.user, resolved, &paths, &n_paths);
+
+    if (err < 0 || n_paths == 0) {
+        bool is_unmatched_glob = err == 0 && strpbrk(pattern, "*?[{") != NULL;
+
+        import_add_note(
+            import, is_unmatched_glob ? IMPORT_NOTE : IMPORT_ERROR, at, "include",
+            "there is no file %s: copy the node's whole folder, and import the keepalived.conf in it",
+            resolved);
+    }
+    for (size_t i = 0; i < n_paths; i++) {
         if (!import->failed) {
-            open_file(reader, paths[i], at);
+            parse_included_file(parser, paths[i], at);
         }
         free(paths[i]);
     }
@@ -158,122 +254,189 @@ static void include(struct reader *reader, const char *pattern, struct place at)
 
 /* ------------------------------------------------------------------ lines */
 
-/* Bytes up to the first of `ends` outside of double quotes. */
-static size_t length_to(const char *text, const char *ends)
+/* Works like strcspn(), but ignores the `terminators` that are inside double quotes. */
+static size_t count_until_unquoted(const char *text, const char *terminators)
 {
+    bool is_in_quotes = false;
     size_t len = 0;
 
-    for (bool quoted = false; text[len] != '\0' && (quoted || strchr(ends, text[len]) == NULL); len++) {
-        quoted ^= text[len] == '"';
+    for (; text[len] != '\0'; len++) {
+        if (!is_in_quotes && strchr(terminators, text[len]) != NULL) {
+            break;
+        }
+        if (text[len] == '"') {
+            is_in_quotes = !is_in_quotes;
+        }
     }
     return len;
 }
 
-/* Whether something has yet to be put in: by ansible and the like, {{ vip }} or ${VIP}, or by keepalived, for which lines with `$NAME`, `@id` and `~SEQ`
- * stand. In quotes they are a script's own, and a '$' may be one of a password. */
-static bool has_gaps(const char *line)
+/* Returns whether a line still needs a template engine, as with {{ vip }} or ${VIP}, or keepalived's own
+ * preprocessor, as when it begins with `$NAME`, `@id` or `~SEQ`. Markers in quotes belong to a script, and a
+ * lone '$' within a line may be part of a password, so neither counts. */
+static bool line_has_placeholders(const char *line)
 {
-    static const char *const SIGNS[] = {"{{", "{%", "<%", "${"};
-    bool has = line[0] == '@' || line[0] == '~' || line[0] == '$';
-    char quote = '\0';
+    static const char *const TEMPLATE_MARKERS[] = {"{{", "{%", "<%", "${"};
+    char open_quote = '\0';
 
-    for (; *line != '\0' && !has; line++) {
-        if (quote != '\0' ? *line == quote : *line == '"' || *line == '\'') {
-            quote = quote != '\0' ? '\0' : *line;
-        }
-        FOR_ALL(sign, SIGNS) {
-            has |= quote == '\0' && strncmp(line, *sign, 2) == 0;
-        }
+    if (line[0] == '@' || line[0] == '~' || line[0] == '$') {
+        return true;
     }
-    return has;
-}
-
-/* The words between two braces, or up to the end of the line. */
-static void add_statement(struct reader *reader, const char *text, size_t len, struct place at)
-{
-    struct arena *arena = &reader->import->arena;
-    struct statement *statement = arena_take(arena, sizeof *statement), *block = reader->block;
-    size_t n = 0;
-
-    *statement = (struct statement){.at = at, .raw = arena_copy(arena, text, len), .parent = block};
-    for (const char *word = statement->raw, *end; *(word += strspn(word, BLANKS)) != '\0'; word = end) {
-        bool quoted = *word == '"';
-
-        word += quoted;
-        end = word + strcspn(word, quoted ? "\"" : BLANKS "\"");
-        APPEND(reader->import, statement->words, n, arena_copy(arena, word, (size_t)(end - word)));
-        end += quoted && *end == '"';
-    }
-    if (n == 0) {
-        return;
-    }
-    statement->n_words = (int)n;
-    if (text_lists("include includer includem includew includeb includea", statement->words[0]) && n > 1) {
-        include(reader, statement->words[1], at);
-        return;
-    }
-    if (block->last == NULL) {
-        block->first = statement;
-    } else {
-        block->last->next = statement;
-    }
-    block->last = reader->last = statement;
-}
-
-static void take_line(struct reader *reader, const char *line, struct place at)
-{
-    for (size_t len; *line != '\0' && !reader->import->failed; line += len) {
-        len = length_to(line, "{}");
-        if (len > 0) {
-            add_statement(reader, line, len, at);
+    for (const char *c = line; *c != '\0'; c++) {
+        if (open_quote != '\0') {
+            if (*c == open_quote) {
+                open_quote = '\0';
+            }
             continue;
         }
-        len = 1;
-        if (*line == '{' && (reader->last == NULL || ++reader->depth > DEPTH_MAX)) {
-            note(reader->import, IMPORT_ERROR, at, "{", reader->last == NULL ? "no keyword stands before it" : "blocks within blocks without an end");
-        } else if (*line == '{') {
-            reader->block = reader->last;
-            reader->block->has_block = true;
-        } else if (reader->block->parent != NULL) {
-            reader->block = reader->block->parent;
-            reader->depth--;
-        } else {
-            note(reader->import, IMPORT_WARNING, at, "}", "there is no block for it to end: is there one above that ends its block too early?");
+        if (*c == '"' || *c == '\'') {
+            open_quote = *c;
+            continue;
         }
-        reader->last = NULL;
+        FOR_ALL(marker, TEMPLATE_MARKERS) {
+            if (string_has_prefix(c, *marker)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Splits statement->raw at blanks into statement->words. Text in double quotes is one word. */
+static void split_statement_into_words(struct import *import, struct ka_statement *statement)
+{
+    const char *cursor = statement->raw + strspn(statement->raw, BLANKS);
+    size_t n_words = 0;
+
+    while (*cursor != '\0') {
+        bool is_quoted = *cursor == '"';
+
+        if (is_quoted) {
+            cursor++;
+        }
+        size_t len = strcspn(cursor, is_quoted ? "\"" : BLANKS "\"");
+        APPEND(import, statement->words, n_words, IMPORT_COPY(import, cursor, len));
+        cursor += len;
+        if (is_quoted && *cursor == '"') {
+            cursor++;
+        }
+        cursor += strspn(cursor, BLANKS);
+    }
+    statement->n_words = (int)n_words;
+}
+
+/* Adds `len` bytes of a line, which contain no unquoted brace, as a statement to the open block. An `include`
+ * is replaced by the statements of the included files. */
+static void parse_statement(struct ka_parser *parser, const char *text, size_t len, struct place at)
+{
+    struct import *import = parser->import;
+    struct ka_statement *block = parser->block;
+    struct ka_statement *statement = arena_take(&import->arena, sizeof *statement);
+
+    *statement = (struct ka_statement){.at = at, .raw = IMPORT_COPY(import, text, len), .parent = block};
+    split_statement_into_words(import, statement);
+    if (statement->n_words == 0) {
+        return;
+    }
+    if (statement->n_words > 1 &&
+        text_lists("include includer includem includew includeb includea", statement->words[0])) {
+        expand_include(parser, statement->words[1], at);
+        return;
+    }
+    if (block->last_child == NULL) {
+        block->first_child = statement;
+    } else {
+        block->last_child->next = statement;
+    }
+    block->last_child = statement;
+    parser->previous = statement;
+}
+
+static void handle_opening_brace(struct ka_parser *parser, struct place at)
+{
+    if (parser->previous == NULL) {
+        import_add_note(parser->import, IMPORT_ERROR, at, "{", "no keyword stands before it");
+        return;
+    }
+    parser->depth++;
+    if (parser->depth > BLOCK_DEPTH_MAX) {
+        import_add_note(parser->import, IMPORT_ERROR, at, "{", "blocks within blocks without an end");
+        return;
+    }
+    parser->block = parser->previous;
+    parser->block->has_block = true;
+}
+
+static void handle_closing_brace(struct ka_parser *parser, struct place at)
+{
+    if (parser->block->parent == NULL) {
+        import_add_note(parser->import, IMPORT_WARNING, at, "}",
+                        "there is no block for it to end: is there one above that ends its block too early?");
+        return;
+    }
+    parser->block = parser->block->parent;
+    parser->depth--;
+}
+
+/* Parses the statements and braces of one line, whose comment has been removed. */
+static void parse_config_line(struct ka_parser *parser, const char *line, struct place at)
+{
+    while (*line != '\0' && !parser->import->failed) {
+        size_t len = count_until_unquoted(line, "{}");
+
+        if (len > 0) {
+            parse_statement(parser, line, len, at);
+            line += len;
+            continue;
+        }
+        if (*line == '{') {
+            handle_opening_brace(parser, at);
+        } else {
+            handle_closing_brace(parser, at);
+        }
+        parser->previous = NULL;
+        line++;
     }
 }
 
-static void read_file(struct reader *reader, const char *path, const char *bytes)
+static void parse_file_content(struct ka_parser *parser, const char *path, const char *content)
 {
+    struct import *import = parser->import;
     struct place at = {path, 0};
 
-    for (const char *line = bytes; *line != '\0' && !reader->import->failed; line += strcspn(line, "\n"), line += *line == '\n') {
-        const char *text = line + strspn(line, BLANKS);
+    for (const char *cursor = content; *cursor != '\0' && !import->failed;
+         cursor = string_skip_past(cursor, '\n')) {
+        const char *start = cursor + strspn(cursor, BLANKS);
+        char *line = IMPORT_COPY(import, start, strcspn(start, "\n"));
 
         at.line++;
-        text = IMPORT_COPY(reader->import, text, strcspn(text, "\n"));
-        text = IMPORT_COPY(reader->import, text, length_to(text, "#!"));
-        if (has_gaps(text)) {
-            note(reader->import, IMPORT_ERROR, at, "", "a template, or one of keepalived's variables ($), conditions (@) and sequences (~): import the file with the values written out");
-        } else if (++reader->n_lines > IMPORT_LINES_MAX) {
-            note(reader->import, IMPORT_ERROR, at, "", "more than %d lines", IMPORT_LINES_MAX);
-        } else {
-            take_line(reader, text, at);
+        line[count_until_unquoted(line, "#!")] = '\0'; /* Both characters begin a comment. */
+        if (line_has_placeholders(line)) {
+            import_add_note(import, IMPORT_ERROR, at, "",
+                            "a template, or one of keepalived's variables ($), conditions (@) and sequences "
+                            "(~): import the file with the values written out");
+            return;
         }
+        parser->n_lines++;
+        if (parser->n_lines > IMPORT_LINES_MAX) {
+            import_add_note(import, IMPORT_ERROR, at, "", "more than %d lines", IMPORT_LINES_MAX);
+            return;
+        }
+        parse_config_line(parser, line, at);
     }
 }
 
-struct statement *keepalived_source(struct import *import, const struct source *source)
+struct ka_statement *keepalived_parse_file(struct import *import, const struct import_source *source)
 {
-    struct statement *root = arena_take(&import->arena, sizeof *root);
-    struct reader reader = {.import = import, .block = root};
-    const char *slash = strrchr(source->path, '/');
+    struct ka_statement *root = arena_take(&import->arena, sizeof *root);
+    size_t folder_len = (size_t)(path_skip_directory(source->path) - source->path);
+    struct ka_parser parser = {
+        .import = import, .block = root, .top_folder = IMPORT_COPY(import, source->path, folder_len)};
 
-    reader.top = slash == NULL ? "" : IMPORT_COPY(import, source->path, (size_t)(slash - source->path) + 1);
-    read_file(&reader, source->path, source->bytes);
-    if (reader.block != root && !import->failed) {
-        note(import, IMPORT_ERROR, reader.block->at, reader.block->words[0], "the block that begins here has no end: the file is cut short, or a '}' is missing");
+    parse_file_content(&parser, source->path, source->bytes);
+    if (parser.block != root && !import->failed) {
+        NOTE_STATEMENT(import, IMPORT_ERROR, parser.block,
+                       "the block that begins here has no end: the file is cut short, or a '}' is missing");
     }
     return root;
 }

@@ -1,65 +1,168 @@
-/* Scripts of keepalived as health checks: the daemon's own kinds for what the usual one-liners do, which need no program on the
- * nodes and no rights (`killall -0` needs some); a program that runs the script for all others. */
+/* Converts the command of a vrrp_script to a health check.
+ *
+ * The usual one-line commands become built-in kinds of check, which need no program on the nodes and no
+ * privileges (`killall -0` needs some). Any other command becomes an `exec` check with a generated program.
+ */
 
 #include "import/keepalived_config.h"
 
-#define SHELL "$`|&;<>()*?'\"\\" /* what only a shell understands */
+#define SHELL_SPECIAL_CHARS "$`|&;<>()*?'\"\\\n" /* characters that make a command need a shell */
+#define OPTION_LETTERS_SIZE 32
+#define OPERANDS_MAX 3
+#define PORT_TEXT_SIZE 6
 
-/* What changes nothing of the exit status. */
-static const char *const SILENT[] = {"&>/dev/null", "&> /dev/null", "2>/dev/null", "2> /dev/null", ">/dev/null", "> /dev/null", "2>&1", "|| exit 1"};
+/* These parts of a command do not affect whether it succeeds. */
+static const char *const IGNORED_FRAGMENTS[] = {"&>/dev/null", "&> /dev/null", "2>/dev/null", "2> /dev/null",
+                                                ">/dev/null",  "> /dev/null",  "2>&1",        "|| exit 1"};
 
-static const struct reader /* of a command whose exit status says what a check of vipd does */
+/* The ways in which a command's operands become the target of a check. */
+enum operand_form
 {
-    const char *command;
-    const char *needs, *allows, *with; /* letters of options; `with`: those with a value */
+    OPERAND_VERBATIM,      /* The first operand is the target. */
+    OPERAND_PROCESS,       /* The operand's last path component is the name of a process. */
+    OPERAND_HOST_AND_PORT, /* The two operands are a host and a TCP port. */
+    OPERAND_URL_HOST,      /* The operand is a URL, of which only the host and port are used. */
+};
+
+/* A form of a command whose exit status means the same as the result of a built-in check. */
+struct command_pattern
+{
+    const char *program;
+    const char *required_options; /* letters of the options that the command must have */
+    const char *allowed_options;  /* letters of the options without a value that the command may have */
+    const char *value_options;    /* letters of the options with a value that the command may have */
+    int n_operands;
+    enum operand_form form;
     enum check_kind kind;
-} READERS[] = {
-    {"killall", "0", "q", "", CHECK_PROCESS}, {"pidof", "", "qsx", "", CHECK_PROCESS}, {"pgrep", "x", "", "", CHECK_PROCESS},
-    {"pkill", "0x", "", "", CHECK_PROCESS},   {"test", "", "efrs", "", CHECK_FILE},    {"[", "", "efrs", "", CHECK_FILE},
-    {"ping", "", "nq", "cWw", CHECK_PING},    {"nc", "z", "nv", "w", CHECK_TCP},       {"curl", "f", "sSI", "mo", CHECK_HTTP},
-    {"curl", "", "sSI", "mo", CHECK_TCP}, /* any answer will do */
 };
 
-struct command
+/* clang-format off */
+static const struct command_pattern COMMAND_PATTERNS[] = {
+    {"killall", "0",  "q",    "",    1, OPERAND_PROCESS,       CHECK_PROCESS},
+    {"pidof",   "",   "qsx",  "",    1, OPERAND_PROCESS,       CHECK_PROCESS},
+    {"pgrep",   "x",  "",     "",    1, OPERAND_PROCESS,       CHECK_PROCESS},
+    {"pkill",   "0x", "",     "",    1, OPERAND_PROCESS,       CHECK_PROCESS},
+    {"test",    "",   "efrs", "",    1, OPERAND_VERBATIM,      CHECK_FILE},
+    {"[",       "",   "efrs", "",    2, OPERAND_VERBATIM,      CHECK_FILE},
+    {"ping",    "",   "nq",   "cWw", 1, OPERAND_VERBATIM,      CHECK_PING},
+    {"nc",      "z",  "nv",   "w",   2, OPERAND_HOST_AND_PORT, CHECK_TCP},
+    {"curl",    "f",  "sSI",  "mo",  1, OPERAND_VERBATIM,      CHECK_HTTP},
+    /* Without -f, curl succeeds with any HTTP status, so it tests little more than the connection. */
+    {"curl",    "",   "sSI",  "mo",  1, OPERAND_URL_HOST,      CHECK_TCP},
+};
+/* clang-format on */
+
+struct script_arguments
 {
-    char letters[32]; /* of its options */
-    const char *words[3]; /* that are none */
-    int n_letters, n_words;
+    char option_letters[OPTION_LETTERS_SIZE]; /* letters of all options, NUL-terminated */
+    size_t n_option_letters;
+    const char *operands[OPERANDS_MAX];
+    int n_operands;
 };
 
-/* False: more options or words than any that is known has. */
-static bool split(struct arena *arena, const char *text, const char *with, struct command *ret)
+/* Splits the arguments of a command into option letters and operands, and skips the values of
+ * `value_options`. Returns false if the command has more options or operands than any known pattern. */
+static bool split_command_arguments(struct import *import, const char *command, const char *value_options,
+                                    struct script_arguments *ret)
 {
-    bool is_value = false;
+    const char *word = command + strcspn(command, BLANKS);
+    bool is_option_value = false;
 
-    *ret = (struct command){.n_words = 0};
-    for (text += strcspn(text, BLANKS); *(text += strspn(text, BLANKS)) != '\0';) {
-        size_t len = strcspn(text, BLANKS);
+    *ret = (struct script_arguments){0};
+    word += strspn(word, BLANKS);
+    while (*word != '\0') {
+        size_t len = strcspn(word, BLANKS);
 
-        if (is_value) {
-            is_value = false;
-        } else if (text[0] == '-') {
-            if ((size_t)ret->n_letters + len > sizeof ret->letters) {
+        if (is_option_value) {
+            is_option_value = false;
+        } else if (word[0] == '-') {
+            if (ret->n_option_letters + len > sizeof ret->option_letters) {
                 return false;
             }
-            memcpy(ret->letters + ret->n_letters, text + 1, len - 1);
-            ret->n_letters += (int)len - 1;
-            is_value = len > 1 && strchr(with, text[len - 1]) != NULL;
-        } else if (ret->n_words == 3) {
-            return false;
+            memcpy(ret->option_letters + ret->n_option_letters, word + 1, len - 1);
+            ret->n_option_letters += len - 1;
+            is_option_value = len > 1 && strchr(value_options, word[len - 1]) != NULL;
         } else {
-            ret->words[ret->n_words++] = arena_copy(arena, text, len);
+            if (ret->n_operands == OPERANDS_MAX) {
+                return false;
+            }
+            ret->operands[ret->n_operands++] = IMPORT_COPY(import, word, len);
         }
-        text += len;
+        word += len;
+        word += strspn(word, BLANKS);
     }
     return true;
 }
 
-static bool take_target(enum check_kind kind, const char *text, struct draft_check *check)
+static bool pattern_allows_option(const struct command_pattern *pattern, char letter)
+{
+    /* A digit can be a value that is attached to its option, as in `ping -c1`. */
+    if (letter >= '1' && letter <= '9') {
+        return true;
+    }
+    return strchr(pattern->required_options, letter) != NULL ||
+           strchr(pattern->allowed_options, letter) != NULL || strchr(pattern->value_options, letter) != NULL;
+}
+
+static bool arguments_match_pattern(const struct script_arguments *arguments,
+                                    const struct command_pattern *pattern)
+{
+    if (arguments->n_operands != pattern->n_operands) {
+        return false;
+    }
+    for (const char *letter = pattern->required_options; *letter != '\0'; letter++) {
+        if (strchr(arguments->option_letters, *letter) == NULL) {
+            return false;
+        }
+    }
+    for (const char *letter = arguments->option_letters; *letter != '\0'; letter++) {
+        if (!pattern_allows_option(pattern, *letter)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns "HOST:PORT" for an HTTP URL, with port 80 if the URL has none. */
+static const char *extract_url_host_and_port(struct import *import, const char *url)
+{
+    static const char SCHEME[] = "http://";
+
+    if (string_has_prefix(url, SCHEME)) {
+        url += strlen(SCHEME);
+    }
+    const char *host = IMPORT_COPY(import, url, strcspn(url, "/?#"));
+    if (strchr(host, ':') != NULL) {
+        return host;
+    }
+    return IMPORT_PRINT(import, "%s:80", host);
+}
+
+static const char *build_check_target(struct import *import, enum operand_form form,
+                                      const char *const *operands)
+{
+    switch (form) {
+    case OPERAND_PROCESS:
+        return IMPORT_PRINT(import, "%.*s", TARGET_PROCESS_MAX, path_skip_directory(operands[0]));
+    case OPERAND_HOST_AND_PORT:
+        return IMPORT_PRINT(import, "%s:%s", operands[0], operands[1]);
+    case OPERAND_URL_HOST:
+        return extract_url_host_and_port(import, operands[0]);
+    case OPERAND_VERBATIM:
+        break;
+    }
+    return operands[0];
+}
+
+/* Sets the kind and the target of a check. Returns false, and changes nothing, if the target is invalid. */
+static bool set_check_target_if_valid(struct draft_check *check, enum check_kind kind, const char *text)
 {
     struct target target;
 
-    if (strlen(text) > CHECK_TARGET_MAX_LEN || target_parse(kind, text, &target) != NULL) {
+    if (strlen(text) > CHECK_TARGET_MAX_LEN) {
+        return false;
+    }
+    if (target_parse(kind, text, &target) != NULL) {
         return false;
     }
     check->kind = kind;
@@ -67,74 +170,114 @@ static bool take_target(enum check_kind kind, const char *text, struct draft_che
     return true;
 }
 
-static bool read_as(struct import *import, const struct reader *reader, const char *text, struct draft_check *check)
+/* Returns a copy of a command in which blanks replace the first occurrence of each of IGNORED_FRAGMENTS. */
+static const char *remove_ignored_fragments(struct import *import, const char *command)
 {
-    struct command command;
-    bool is_url = reader->command[0] == 'c', is_like = split(&import->arena, text, reader->with, &command) && command.n_words == 1 + (strchr("n[", reader->command[0]) != NULL);
+    char *copy = IMPORT_COPY(import, command, strlen(command));
 
-    for (const char *need = reader->needs; *need != '\0'; need++) {
-        is_like &= strchr(command.letters, *need) != NULL;
-    }
-    for (int i = 0; i < command.n_letters; i++) {
-        char letter = command.letters[i];
+    FOR_ALL(fragment, IGNORED_FRAGMENTS) {
+        char *found = strstr(copy, *fragment);
 
-        is_like &= strchr(reader->needs, letter) != NULL || strchr(reader->allows, letter) != NULL || strchr(reader->with, letter) != NULL || (letter > '0' && letter <= '9');
-    }
-    if (!is_like) {
-        return false;
-    }
-    const char *meant = command.words[0], *slash = strrchr(meant, '/');
-    if (reader->kind == CHECK_PROCESS) {
-        meant = IMPORT_PRINT(import, "%.*s", TARGET_PROCESS_MAX, slash != NULL ? slash + 1 : meant);
-    } else if (reader->kind == CHECK_TCP && !is_url) {
-        meant = IMPORT_PRINT(import, "%s:%s", meant, command.words[1]);
-    } else if (reader->kind == CHECK_TCP) {
-        meant += strncmp(meant, "http://", 7) == 0 ? 7 : 0;
-        meant = IMPORT_COPY(import, meant, strcspn(meant, "/?#"));
-        meant = strchr(meant, ':') != NULL ? meant : IMPORT_PRINT(import, "%s:80", meant);
-    }
-    return take_target(reader->kind, meant, check);
-}
-
-/* "bash -c '</dev/tcp/127.0.0.1/443'" */
-static bool read_connect(struct import *import, const char *command, struct draft_check *check)
-{
-    const char *at = strstr(command, "</dev/tcp/");
-    char host[ADDR_TEXT_MAX], port[6];
-    int n = 0;
-
-    return at != NULL && strcspn(command, "&|;") > (size_t)(at - command) && sscanf(at, "</dev/tcp/%45[0-9a-f.:]/%5[0-9]%n", host, port, &n) == 2 && at[n + (at[n] == '\'')] == '\0' &&
-           take_target(CHECK_TCP, IMPORT_PRINT(import, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port), check);
-}
-
-void script_check(struct import *import, const char *command, const char *user, struct place at, struct draft_check *check)
-{
-    const char *path = IMPORT_COPY(import, command, strcspn(command, BLANKS)), *slash = strrchr(path, '/');
-    char *bare = IMPORT_COPY(import, command, strlen(command));
-    bool is_plain = strpbrk(command, SHELL "\n") == NULL;
-
-    for (size_t i = 0; i < LENGTH(SILENT); i++) {
-        char *found = strstr(bare, SILENT[i]);
-
-        memset(found != NULL ? found : bare, ' ', found != NULL ? strlen(SILENT[i]) : 0);
-    }
-    for (size_t i = 0; i < LENGTH(READERS) && strpbrk(bare, SHELL "\n") == NULL; i++) {
-        if (streq(slash != NULL ? slash + 1 : path, READERS[i].command) && read_as(import, &READERS[i], bare, check)) {
-            return;
+        if (found != NULL) {
+            memset(found, ' ', strlen(*fragment));
         }
     }
-    if (read_connect(import, command, check)) {
+    return copy;
+}
+
+/* Converts a command that matches one of COMMAND_PATTERNS to a built-in check. Returns whether it matched. */
+static bool convert_known_command(struct import *import, const char *command, struct draft_check *check)
+{
+    const char *program = path_skip_directory(IMPORT_COPY(import, command, strcspn(command, BLANKS)));
+    const char *simplified = remove_ignored_fragments(import, command);
+
+    if (strpbrk(simplified, SHELL_SPECIAL_CHARS) != NULL) {
+        return false;
+    }
+    FOR_ALL(pattern, COMMAND_PATTERNS) {
+        struct script_arguments arguments;
+
+        if (!streq(program, pattern->program)) {
+            continue;
+        }
+        if (!split_command_arguments(import, simplified, pattern->value_options, &arguments)) {
+            continue;
+        }
+        if (!arguments_match_pattern(&arguments, pattern)) {
+            continue;
+        }
+        const char *target = build_check_target(import, pattern->form, arguments.operands);
+        if (set_check_target_if_valid(check, pattern->kind, target)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Converts a command such as "bash -c '</dev/tcp/127.0.0.1/443'" to a TCP check. Returns whether it matched.
+ */
+static bool convert_dev_tcp_command(struct import *import, const char *command, struct draft_check *check)
+{
+    const char *redirection = strstr(command, "</dev/tcp/");
+    char host[ADDR_TEXT_MAX];
+    char port[PORT_TEXT_SIZE];
+    int len = 0;
+
+    if (redirection == NULL) {
+        return false;
+    }
+    /* The redirection must be in the first command of the line, and only a quote may follow it. */
+    if (command + strcspn(command, "&|;") <= redirection) {
+        return false;
+    }
+    if (sscanf(redirection, "</dev/tcp/%45[0-9a-f.:]/%5[0-9]%n", host, port, &len) != 2) {
+        return false;
+    }
+    const char *rest = redirection + len;
+    if (*rest != '\0' && !streq(rest, "'")) {
+        return false;
+    }
+    if (strchr(host, ':') != NULL) {
+        return set_check_target_if_valid(check, CHECK_TCP, IMPORT_PRINT(import, "[%s]:%s", host, port));
+    }
+    return set_check_target_if_valid(check, CHECK_TCP, IMPORT_PRINT(import, "%s:%s", host, port));
+}
+
+static void convert_to_exec_check(struct import *import, const char *command, const char *user,
+                                  struct place at, struct draft_check *check)
+{
+    bool is_simple_command = strpbrk(command, SHELL_SPECIAL_CHARS) == NULL;
+    const char *prologue = "";
+
+    if (user != NULL) {
+        prologue =
+            user_program_format_prologue(import, &(struct user_program){.name = check->name, .user = user});
+    }
+    const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s%s%s\n", at.file, at.line, prologue,
+                                      is_simple_command ? "exec " : "", command);
+    check->kind = CHECK_EXEC;
+    check->target = draft_add_program(import, "checks.d", check->name, script);
+    import_add_note(import, IMPORT_NOTE, at, "script",
+                    "runs as the program %s of each node's checks-dir%s; --nodes DIR writes it",
+                    check->target, user == NULL ? ", as the user vipd" : "");
+    if (!import->has_scripts_note) {
+        import->has_scripts_note = true;
+        import_add_note(
+            import, IMPORT_NOTE, at, "script",
+            "these programs have to be on every node before the document is applied: a node without one "
+            "passes no check. Where a script stops keepalived, let it fail instead (exit 1). Where it "
+            "needs root, add `script_user root` to global_defs, and import again");
+    }
+}
+
+void script_convert_to_check(struct import *import, const char *command, const char *user, struct place at,
+                             struct draft_check *check)
+{
+    if (convert_known_command(import, command, check)) {
         return;
     }
-    check->kind = CHECK_EXEC;
-    check->target = draft_program(import, "checks.d", check->name,
-                                  IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s%s%s\n", at.file, at.line,
-                                              user != NULL ? user_call(import, &(struct user_program){"check", check->name, user, 0}) : "", is_plain ? "exec " : "", command));
-    note(import, IMPORT_NOTE, at, "script", "runs as the program %s of each node's checks-dir%s; --nodes DIR writes it", check->target, user == NULL ? ", as the user vipd" : "");
-    if (!import->scripts_told) {
-        import->scripts_told = true;
-        note(import, IMPORT_NOTE, at, "script",
-             "these programs have to be on every node before the document is applied: a node without one passes no check. Where a script stops keepalived, let it fail instead (exit 1). Where it "
-             "needs root, add `script_user root` to global_defs, and import again");
+    if (convert_dev_tcp_command(import, command, check)) {
+        return;
     }
+    convert_to_exec_check(import, command, user, at, check);
 }

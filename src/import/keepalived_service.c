@@ -1,283 +1,510 @@
-/* keepalived's virtual servers as services: the traffic to some ports of some VIPs, distributed over backends. */
+/* Converts keepalived's virtual servers to services, which distribute the connections to some ports of some
+ * VIPs over backends.
+ *
+ * A frontend is one pair of a VIP and a port. While a virtual server is being read, its draft_service holds
+ * the frontends as the parallel arrays `vips` and `ports`; split_frontends_into_services() then regroups
+ * them. */
 
 #include "import/keepalived_service.h"
 
+#define IPVS_WEIGHT_MAX 65535
+#define IPV4_LOOPBACK_NETWORK 127
+
 /* ------------------------------------------------------------------ VIPs and ports */
 
-static unsigned port_of(const char *word)
+/* Returns the port number in `word`, or 0 if it is not a valid port. */
+static unsigned parse_port_or_zero(const char *word)
 {
     char *end;
     unsigned long port = strtoul(word, &end, 10);
 
-    return *end == '\0' && port <= 65535 ? (unsigned)port : 0;
+    if (*end != '\0') {
+        return 0;
+    }
+    if (port > UINT16_MAX) {
+        return 0;
+    }
+    return (unsigned)port;
 }
 
-/* "10.0.0.50 80": adds the port, and the VIP. A virtual server may have an address that the host has always: a service needs a VIP for it. */
-static void add_front(struct import *import, const struct statement *line, int i, struct draft_service *service)
+/* Adds a VIP for the address of a virtual server that no VRRP instance has. In keepalived that can be a
+ * static address of the host, but a service needs a VIP. Returns the VIP, or NULL after an error note. */
+static const struct draft_vip *add_vip_for_virtual_server(struct import *import, const struct addr *addr,
+                                                          struct place at)
 {
+    struct draft_vip vip = {
+        .name = UNIQUE_NAME(import, vips, IMPORT_PRINT(import, "vip-%s", ADDR_TEXT(addr))),
+        .address = {.addr = *addr, .len = addr_bits(addr)},
+        .group = DRAFT_NO_GROUP,
+        .wish.failback_ms = DRAFT_FAILBACK_UNSAID,
+        .at = at,
+    };
+
+    return draft_add_vip(import, &vip);
+}
+
+/* Adds the VIP and port of a line such as "10.0.0.50 80" to a service. The address is word `address_index`.
+ */
+static void read_frontend(struct import *import, const struct ka_statement *line, int address_index,
+                          struct draft_service *service)
+{
+    const char *address = statement_get_word(line, address_index);
+    unsigned port = parse_port_or_zero(statement_get_word(line, address_index + 1));
     struct prefix prefix;
-    unsigned port = port_of(statement_word(line, i + 1));
 
-    if (prefix_parse(statement_word(line, i), &prefix, NULL) != 0 || !prefix_is_host(&prefix) || port == 0) {
-        note(import, IMPORT_LOST, line->at, "virtual_server", "a service is for named ports of single VIPs, not for ranges, marks (fwmark) or all ports: `vipctl service add` makes one");
+    if (prefix_parse(address, &prefix, NULL) != 0 || !prefix_is_host(&prefix) || port == 0) {
+        import_add_note(import, IMPORT_LOST, line->at, "virtual_server",
+                        "a service is for named ports of single VIPs, not for ranges, marks (fwmark) or all "
+                        "ports: `vipctl service add` makes one");
         return;
     }
-    const struct draft_vip *vip = draft_vip_of(&import->draft, &prefix.addr);
+    const struct draft_vip *vip = draft_find_vip(&import->draft, &prefix.addr);
     if (vip == NULL) {
-        note(import, IMPORT_NOTE, line->at, statement_word(line, i), "is no address of a vrrp_instance; the service makes it a VIP: take it out of the hosts' own configuration before");
-        vip = draft_add_vip(import, &(struct draft_vip){.name = NEW_NAME(import, vips, IMPORT_PRINT(import, "vip-%s", ADDR_TEXT(&prefix.addr))),
-                                                        .address = {.addr = prefix.addr, .len = addr_bits(&prefix.addr)}, .group = -1, .wish.failback_ms = DRAFT_FAILBACK_UNSAID, .at = line->at});
+        import_add_note(import, IMPORT_NOTE, line->at, address,
+                        "is no address of a vrrp_instance; the service makes it a VIP: take it out of the "
+                        "hosts' own configuration before");
+        vip = add_vip_for_virtual_server(import, &prefix.addr, line->at);
+        if (vip == NULL) {
+            return;
+        }
     }
-    for (size_t j = 0; j < service->n_ports && vip != NULL; j++) {
-        vip = service->ports[j] == port && streq(service->vips[j], vip->name) ? NULL : vip; /* it is there twice */
+    for (size_t i = 0; i < service->n_ports; i++) {
+        if (service->ports[i] == port && streq(service->vips[i], vip->name)) {
+            return;
+        }
     }
-    if (vip != NULL) {
-        APPEND(import, service->vips, service->n_vips, vip->name);
-        APPEND(import, service->ports, service->n_ports, port);
-    }
+    APPEND(import, service->vips, service->n_vips, vip->name);
+    APPEND(import, service->ports, service->n_ports, port);
 }
 
-static void read_fronts(struct import *import, const struct statement *root, const struct statement *server, struct draft_service *service)
+/* Reads the VIPs and ports of a virtual_server, from its own line or from its virtual_server_group. */
+static void read_server_frontends(struct import *import, const struct ka_statement *root,
+                                  const struct ka_statement *server, struct draft_service *service)
 {
-    if (!streq(statement_word(server, 1), "group")) {
-        add_front(import, server, 1, service);
+    if (!streq(statement_get_word(server, 1), "group")) {
+        read_frontend(import, server, 1, service);
         return;
     }
-    FOR_STATEMENTS(group, root, "virtual_server_group")
-    {
-        if (streq(statement_word(group, 1), statement_word(server, 2))) {
-            FOR_LINES(line, group)
-            {
-                add_front(import, line, 0, service);
+    const char *group_name = statement_get_word(server, 2);
+    FOR_STATEMENTS(group, root, "virtual_server_group") {
+        if (streq(statement_get_word(group, 1), group_name)) {
+            FOR_LINES(line, group) {
+                read_frontend(import, line, 0, service);
             }
         }
     }
     if (service->n_ports == 0) {
-        note(import, IMPORT_LOST, server->at, "virtual_server", "there is no virtual_server_group '%.60s' with the port of a VIP", statement_word(server, 2));
+        import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
+                        "there is no virtual_server_group '%.60s' with the port of a VIP", group_name);
     }
 }
 
-/* One service for each port, on the VIPs that have it; ports that the same VIPs have are one service's. */
-static void add_services(struct import *import, const struct draft_service *all)
+static bool earlier_frontend_has_same_port(const struct draft_service *server, size_t frontend)
+{
+    for (size_t i = 0; i < frontend; i++) {
+        if (server->ports[i] == server->ports[frontend]) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns a copy of a virtual server's service that has no ports, and only the VIPs that `port` is used on.
+ */
+static struct draft_service copy_service_for_port(struct import *import, const struct draft_service *server,
+                                                  unsigned port)
+{
+    struct draft_service copy = *server;
+
+    copy.vips = NULL;
+    copy.n_vips = 0;
+    copy.ports = NULL;
+    copy.n_ports = 0;
+    for (size_t i = 0; i < server->n_ports; i++) {
+        if (server->ports[i] == port) {
+            APPEND(import, copy.vips, copy.n_vips, server->vips[i]);
+        }
+    }
+    return copy;
+}
+
+/* Searches the draft's services from index `first` for one with the VIPs of `wanted`. Returns it, or NULL. */
+static struct draft_service *find_service_with_same_vips(const struct draft *draft, size_t first,
+                                                         const struct draft_service *wanted)
+{
+    for (size_t i = first; i < draft->n_services; i++) {
+        struct draft_service *service = &draft->services[i];
+
+        /* Each VIP's name exists once in memory, so it is enough to compare the pointers. */
+        if (service->n_vips == wanted->n_vips &&
+            memcmp(service->vips, wanted->vips, wanted->n_vips * sizeof *wanted->vips) == 0) {
+            return service;
+        }
+    }
+    return NULL;
+}
+
+/* Adds the services for one virtual server. A service has all its ports on all its VIPs, so only ports that
+ * are used on the same VIPs share a service. */
+static void split_frontends_into_services(struct import *import, const struct draft_service *server)
 {
     struct draft *draft = &import->draft;
-    size_t before = draft->n_services;
+    size_t first_service = draft->n_services;
+    size_t backends_size = server->n_backends * sizeof *server->backends;
 
-    for (size_t i = 0; i < all->n_ports; i++) {
-        struct draft_service one = *all, *same = NULL;
-        bool is_done = false;
+    for (size_t i = 0; i < server->n_ports; i++) {
+        unsigned port = server->ports[i];
 
-        one.vips = NULL;
-        one.ports = NULL;
-        one.n_vips = one.n_ports = 0;
-        for (size_t j = 0; j < all->n_ports; j++) {
-            is_done |= j < i && all->ports[j] == all->ports[i];
-            if (all->ports[j] == all->ports[i]) {
-                APPEND(import, one.vips, one.n_vips, all->vips[j]);
-            }
-        }
-        for (size_t j = before; j < draft->n_services && !is_done; j++) {
-            struct draft_service *earlier = &draft->services[j];
-
-            same = earlier->n_vips == one.n_vips && memcmp(earlier->vips, one.vips, one.n_vips * sizeof *one.vips) == 0 ? earlier : same;
-        }
-        if (is_done) {
+        if (earlier_frontend_has_same_port(server, i)) {
             continue;
         }
-        if (same == NULL) {
-            one.name = i == 0 ? all->name : NEW_NAME(import, services, IMPORT_PRINT(import, "%s-%u", one.vips[0], all->ports[i]));
-            one.backends = arena_take(&import->arena, all->n_backends * sizeof *one.backends); /* draft_fit() changes those of each */
-            memcpy(one.backends, all->backends, all->n_backends * sizeof *one.backends);
-            APPEND(import, draft->services, draft->n_services, one);
-            same = &draft->services[draft->n_services - 1];
+        struct draft_service added = copy_service_for_port(import, server, port);
+        struct draft_service *service = find_service_with_same_vips(draft, first_service, &added);
+        if (service == NULL) {
+            if (i > 0) {
+                added.name =
+                    UNIQUE_NAME(import, services, IMPORT_PRINT(import, "%s-%u", server->vips[i], port));
+            }
+            /* Each service needs its own array of backends, because draft_enforce_limits() changes it. */
+            added.backends = arena_take(&import->arena, backends_size);
+            memcpy(added.backends, server->backends, backends_size);
+            APPEND(import, draft->services, draft->n_services, added);
+            service = &draft->services[draft->n_services - 1];
         }
-        APPEND(import, same->ports, same->n_ports, all->ports[i]);
+        APPEND(import, service->ports, service->n_ports, port);
     }
 }
 
 /* ------------------------------------------------------------------ backends */
 
-static const char *method_of(const struct statement *server, const struct statement *real)
+/* Returns the IPVS forwarding method of a real server, such as "NAT" or "DR", or "" if the file sets none. */
+static const char *get_forwarding_method(const struct ka_statement *server,
+                                         const struct ka_statement *real_server)
 {
-    const struct statement *method = statement_last(real, "lvs_method");
+    const struct ka_statement *method = statement_find_last(real_server, "lvs_method");
 
-    method = method != NULL ? method : statement_last(server, "lb_kind");
-    return statement_word(method != NULL ? method : statement_last(server, "lvs_method"), 1);
+    if (method == NULL) {
+        method = statement_find_last(server, "lb_kind");
+    }
+    if (method == NULL) {
+        method = statement_find_last(server, "lvs_method");
+    }
+    return statement_get_word(method, 1);
 }
 
-/* The blocks that become backends. */
-static const struct statement **read_backends(struct import *import, const struct statement *server, struct draft_service *service)
+/* Adds the real servers of a virtual server to `service` as backends.
+ * Returns an array with the real_server block of each backend. */
+static const struct ka_statement **read_real_servers(struct import *import, const struct ka_statement *server,
+                                                     struct draft_service *service)
 {
-    const struct statement **reals = NULL, *usual = statement_last(server, "weight");
-    size_t n = 0;
+    const struct ka_statement **blocks = NULL;
+    size_t n_blocks = 0;
 
-    service->is_direct = true; /* packets go to the backends as they are; where only some get them so, `nat` reaches all */
-    FOR_STATEMENTS(real, server, "real_server")
-    {
-        const struct statement *weight = statement_last(real, "weight") != NULL ? statement_last(real, "weight") : usual;
-        bool is_direct = streq(method_of(server, real), "DR"); /* there the port stays as it is */
-        struct draft_backend backend = {.port = is_direct ? 0 : port_of(statement_word(real, 2)), .weight = weight != NULL ? value_number(import, weight, 1, 0, 65535, 1) : 1};
+    /* The service uses direct routing only if all backends do. Otherwise it uses NAT, which reaches them all.
+     */
+    service->is_direct = true;
+    FOR_STATEMENTS(real_server, server, "real_server") {
+        const struct ka_statement *weight = statement_find_last(real_server, "weight");
+        const char *address = statement_get_word(real_server, 1);
+        struct draft_backend backend = {0};
 
-        if (addr_parse(statement_word(real, 1), &backend.addr) != 0 || backend.weight == 0) {
-            note(import, IMPORT_LOST, real->at, "real_server", backend.weight == 0 ? "a weight of 0 is `vipctl service drain` here: left out, until you add it" : "'%.60s' is no address", statement_word(real, 1));
+        if (weight == NULL) {
+            weight = statement_find_last(server, "weight");
+        }
+        backend.weight = statement_parse_number(import, weight, 0, IPVS_WEIGHT_MAX, 1);
+        if (backend.weight == 0) {
+            import_add_note(import, IMPORT_LOST, real_server->at, "real_server",
+                            "a weight of 0 is `vipctl service drain` here: left out, until you add it");
             continue;
         }
-        service->is_direct &= is_direct;
-        service->keeps |= statement_last(real, "inhibit_on_failure") != NULL;
+        if (addr_parse(address, &backend.addr) != 0) {
+            import_add_note(import, IMPORT_LOST, real_server->at, "real_server", "'%.60s' is no address",
+                            address);
+            continue;
+        }
+        /* Direct routing cannot change the port, so a real server's port matters only with other methods. */
+        if (!streq(get_forwarding_method(server, real_server), "DR")) {
+            backend.port = parse_port_or_zero(statement_get_word(real_server, 2));
+            service->is_direct = false;
+        }
+        if (statement_find_last(real_server, "inhibit_on_failure") != NULL) {
+            service->keeps = true;
+        }
         APPEND(import, service->backends, service->n_backends, backend);
-        APPEND(import, reals, n, real);
+        APPEND(import, blocks, n_blocks, real_server);
     }
-    return reals;
+    return blocks;
 }
 
-/* ------------------------------------------------------------------ a server that is the node itself */
+/* ------------------------------------------------------------------ a real server that is the node itself */
 
-static bool is_loopback(const struct addr *addr)
+static bool is_loopback_address(const struct addr *addr)
 {
-    static const struct addr V6 = {.family = 6, .bytes = {[15] = 1}};
+    static const struct addr IPV6_LOOPBACK = {.family = 6, .bytes = {[15] = 1}};
 
-    return addr->family == 4 ? addr->bytes[0] == 127 : addr_equal(addr, &V6);
-}
-
-/* The node's virtual server for the same address, port and protocol, or NULL. */
-static const struct statement *same_server(const struct ka_config *config, const struct statement *server)
-{
-    const struct statement *at = statement_find(config->root, "virtual_server", NULL);
-
-    while (at != NULL && (!streq(statement_word(at, 1), statement_word(server, 1)) || !streq(statement_word(at, 2), statement_word(server, 2)) ||
-                          strcasecmp(statement_value(at, "protocol"), statement_value(server, "protocol")) != 0)) {
-        at = statement_find(config->root, "virtual_server", at);
+    if (addr->family == 4) {
+        return addr->bytes[0] == IPV4_LOOPBACK_NETWORK;
     }
-    return at;
+    return addr_equal(addr, &IPV6_LOOPBACK);
 }
 
-/* Whether the only real server of the virtual server is the node itself, as in the usual recipe for a pair of databases: each node's file names that
- * node, and `notify_down` ends keepalived when the server fails. */
-static bool is_own_server(const struct import *import, const struct ka_config *configs, size_t n, const struct ka_config *config, const struct statement *server)
+/* Returns a node's virtual_server that has the address, port and protocol of `server`, or NULL. */
+static const struct ka_statement *find_matching_virtual_server(const struct ka_config *config,
+                                                               const struct ka_statement *server)
 {
-    const struct statement *real = statement_find(server, "real_server", NULL);
-    const struct addr *known = &import->draft.nodes[config->node].addr;
-    struct addr own;
+    FOR_STATEMENTS(other, config->root, "virtual_server") {
+        bool is_same_address = streq(statement_get_word(other, 1), statement_get_word(server, 1));
+        bool is_same_port = streq(statement_get_word(other, 2), statement_get_word(server, 2));
 
-    if (real == NULL || statement_find(server, "real_server", real) != NULL || addr_parse(statement_word(real, 1), &own) != 0 ||
-        !streq(statement_word(real, 2), statement_word(server, 2))) {
+        if (is_same_address && is_same_port &&
+            strcasecmp(statement_get_value(other, "protocol"), statement_get_value(server, "protocol")) ==
+                0) {
+            return other;
+        }
+    }
+    return NULL;
+}
+
+/* Returns whether the only real server of a virtual server is the node itself. That is the usual setup for a
+ * pair of databases: each node's file names that node, and `notify_down` stops keepalived if the database
+ * fails. */
+static bool real_server_is_node_itself(const struct import *import, const struct ka_config *configs,
+                                       size_t n_configs, const struct ka_config *config,
+                                       const struct ka_statement *server)
+{
+    const struct ka_statement *real_server = statement_find(server, "real_server", NULL);
+    const struct addr *node_addr = &import->draft.nodes[config->node].addr;
+    const char *address = statement_get_word(real_server, 1);
+    struct addr addr;
+
+    if (real_server == NULL || statement_find(server, "real_server", real_server) != NULL) {
         return false;
     }
-    for (size_t i = 0; i < n; i++) { /* one that two nodes name is not theirs */
-        const struct statement *same = &configs[i] != config ? same_server(&configs[i], server) : NULL;
-
-        if (same != NULL && !is_loopback(&own) && streq(statement_word(statement_find(same, "real_server", NULL), 1), real->words[1])) {
+    if (addr_parse(address, &addr) != 0) {
+        return false;
+    }
+    if (!streq(statement_get_word(real_server, 2), statement_get_word(server, 2))) {
+        return false;
+    }
+    if (is_loopback_address(&addr)) {
+        return true;
+    }
+    /* A real server that the files of two nodes name is a shared backend. */
+    FOR_FIRST(other_config, configs, n_configs) {
+        if (other_config == config) {
+            continue;
+        }
+        const struct ka_statement *other = find_matching_virtual_server(other_config, server);
+        if (other != NULL &&
+            streq(statement_get_word(statement_find(other, "real_server", NULL), 1), address)) {
             return false;
         }
     }
-    return is_loopback(&own) || (known->family != 0 ? addr_equal(&own, known) : statement_last(real, "notify_down") != NULL);
+    if (node_addr->family != 0) {
+        return addr_equal(&addr, node_addr);
+    }
+    return statement_find_last(real_server, "notify_down") != NULL;
 }
 
-/* There is nothing to distribute: the VIP requires a check of the server. */
-static void require_server(struct import *import, const struct statement *server, struct draft_vip *vip)
+/* Adds a health check of a virtual server's port on the loopback address, for `vip` to require.
+ * Returns the check's name, or NULL if no built-in check can replace the real server's checker. */
+static const char *add_loopback_check(struct import *import, const struct ka_statement *server,
+                                      const struct ka_backend_check *backend_check,
+                                      const struct draft_vip *vip)
 {
-    const char *port = statement_word(server, 2), *at = IMPORT_PRINT(import, vip->address.addr.family == 6 ? "[::1]:%s" : "127.0.0.1:%s", port);
-    struct look look = look_read(import, statement_find(server, "real_server", NULL), false);
-    bool is_http = look.kind != NULL && streq(look.kind, "http");
-    struct draft_check check = {.name = NEW_NAME(import, checks, IMPORT_PRINT(import, "%s-%s", vip->name, port)), .kind = is_http ? CHECK_HTTP : CHECK_TCP, .at = server->at,
-                                .every_ms = look.every_ms, .timeout_ms = look.timeout_ms, .fall = look.fall, .rise = 1, .origin = "", .origin_kind = -1};
-    struct draft_wish *wish = vip->group >= 0 ? &import->draft.groups[vip->group].wish : &vip->wish;
+    const char *port = statement_get_word(server, 2);
+    const char *host = vip->address.addr.family == 6 ? "[::1]" : "127.0.0.1";
+    struct draft_check check = {
+        .name = UNIQUE_NAME(import, checks, IMPORT_PRINT(import, "%s-%s", vip->name, port)),
+        .every_ms = backend_check->every_ms,
+        .timeout_ms = backend_check->timeout_ms,
+        .fall = backend_check->fall,
+        .rise = 1,
+        .at = server->at,
+    };
     struct target target;
 
-    check.target = is_http ? IMPORT_PRINT(import, "http://%s%s", at, look.target) : at;
-    if (look.checker == NULL || (look.lines != NULL && !is_http) || target_parse(check.kind, check.target, &target) != NULL || draft_add_check(import, &check) == NULL) {
-        note(import, IMPORT_LOST, server->at, "virtual_server", "its only server is the node itself: let %s require a check of it (`vipctl check add`), so that it leaves a node where that fails", vip->name);
-        return;
+    if (backend_check->checker == NULL) {
+        return NULL;
     }
-    note(import, IMPORT_NOTE, server->at, "virtual_server",
-         "its only server is the node itself: %s requires the check %s instead, and leaves a node where that fails. If notify_down does more than stop keepalived, make it the VIP's hook `after-release`",
-         vip->name, check.name);
-    look_judge(import, &look);
-    APPEND(import, wish->require, wish->n_require, check.name);
+    if (backend_check->kind != NULL && streq(backend_check->kind, "http")) {
+        check.kind = CHECK_HTTP;
+        check.target = IMPORT_PRINT(import, "http://%s:%s%s", host, port, backend_check->target);
+    } else if (backend_check->script == NULL) {
+        check.kind = CHECK_TCP;
+        check.target = IMPORT_PRINT(import, "%s:%s", host, port);
+    } else {
+        return NULL;
+    }
+    if (target_parse(check.kind, check.target, &target) != NULL) {
+        return NULL;
+    }
+    return draft_add_check(import, &check);
 }
 
-/* ------------------------------------------------------------------ the whole */
-
-static void read_server(struct import *import, const struct statement *root, const struct statement *server)
+/* A virtual server whose only real server is the node itself distributes nothing. It therefore becomes a
+ * health check that the VIP requires, and not a service. */
+static void convert_local_server_to_check(struct import *import, const struct ka_statement *server,
+                                          struct draft_vip *vip)
 {
-    const char *protocol = statement_value(server, "protocol"), *sticky = statement_value(server, "persistence_timeout");
-    struct draft_service service = {.at = server->at, .is_udp = strcasecmp(protocol, "TCP") != 0, .is_sticky = sticky[0] != '\0' && !streq(sticky, "0"),
-                                    .keeps = statement_last(server, "inhibit_on_failure") != NULL};
+    struct ka_backend_check backend_check =
+        backend_check_read(import, statement_find(server, "real_server", NULL), false);
+    struct draft_wish *placement = vip->group >= 0 ? &import->draft.groups[vip->group].wish : &vip->wish;
+    const char *check = add_loopback_check(import, server, &backend_check, vip);
 
-    read_fronts(import, root, server, &service);
+    if (check == NULL) {
+        import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
+                        "its only server is the node itself: let %s require a check of it (`vipctl check "
+                        "add`), so that it leaves a node where that fails",
+                        vip->name);
+        return;
+    }
+    import_add_note(
+        import, IMPORT_NOTE, server->at, "virtual_server",
+        "its only server is the node itself: %s requires the check %s instead, and leaves a node where that "
+        "fails. If notify_down does more than stop keepalived, make it the VIP's hook `after-release`",
+        vip->name, check);
+    backend_check_report_status_codes(import, &backend_check);
+    APPEND(import, placement->require, placement->n_require, check);
+}
+
+/* ------------------------------------------------------------------ virtual servers */
+
+/* Sets service->is_udp from a virtual server's protocol. Returns false after a note if that is neither TCP
+ * nor UDP. */
+static bool read_server_protocol(struct import *import, const struct ka_statement *server,
+                                 struct draft_service *service)
+{
+    const char *protocol = statement_get_value(server, "protocol");
+
+    service->is_udp = strcasecmp(protocol, "TCP") != 0;
+    if (protocol[0] == '\0') {
+        import_add_note(
+            import, IMPORT_WARNING, server->at, "protocol",
+            "none is said: keepalived takes UDP, and so does the service. `protocol TCP` if that was meant");
+    } else if (service->is_udp && strcasecmp(protocol, "UDP") != 0) {
+        import_add_note(import, IMPORT_LOST, server->at, "protocol", "'%.20s': services are for TCP and UDP",
+                        protocol);
+        return false;
+    }
+    return true;
+}
+
+static void convert_virtual_server_to_services(struct import *import, const struct ka_statement *root,
+                                               const struct ka_statement *server)
+{
+    const char *persistence = statement_get_value(server, "persistence_timeout");
+    struct draft_service service = {
+        .at = server->at,
+        .is_sticky = persistence[0] != '\0' && !streq(persistence, "0"),
+        .keeps = statement_find_last(server, "inhibit_on_failure") != NULL,
+    };
+
+    read_server_frontends(import, root, server, &service);
     if (service.n_ports == 0) {
         return;
     }
-    if (service.is_udp && strcasecmp(protocol, "UDP") != 0) {
-        note(import, protocol[0] != '\0' ? IMPORT_LOST : IMPORT_WARNING, server->at, "protocol",
-             protocol[0] != '\0' ? "'%.20s': services are for TCP and UDP" : "none is said%s: keepalived takes UDP, and so does the service. `protocol TCP` if that was meant", protocol);
-        if (protocol[0] != '\0') {
-            return;
-        }
+    if (!read_server_protocol(import, server, &service)) {
+        return;
     }
     if (import->draft.n_services == SERVICES_MAX) {
-        note(import, IMPORT_LOST, server->at, "virtual_server", "a cluster has at most %d services", SERVICES_MAX);
+        import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
+                        "a cluster has at most %d services", SERVICES_MAX);
         return;
     }
-    const struct statement **reals = read_backends(import, server, &service);
+    const struct ka_statement **real_servers = read_real_servers(import, server, &service);
     if (service.n_backends == 0) {
-        note(import, IMPORT_LOST, server->at, "virtual_server", "it has no real_server that could be a backend");
+        import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
+                        "it has no real_server that could be a backend");
         return;
     }
-    if (import->draft.n_services == 0) { /* by what clients were kept out until now; told once, for all services */
-        note(import, IMPORT_LOST, server->at, "virtual_server",
-             "the hosts' packet filter has no effect on the ports of services, and with `mode: nat` the servers see the VIP in place of the client's address: if either keeps clients out, let the "
-             "service do that (`allow`)");
+    /* This note about access control applies to all services, so only the first service gets it. */
+    if (import->draft.n_services == 0) {
+        import_add_note(
+            import, IMPORT_LOST, server->at, "virtual_server",
+            "the hosts' packet filter has no effect on the ports of services, and with `mode: nat` the "
+            "servers see the VIP in place of the client's address: if either keeps clients out, let the "
+            "service do that (`allow`)");
     }
-    service.name = NEW_NAME(import, services, IMPORT_PRINT(import, "%s-%u", service.vips[0], service.ports[0]));
-    service_check(import, reals, &service);
-    add_services(import, &service);
+    service.name =
+        UNIQUE_NAME(import, services, IMPORT_PRINT(import, "%s-%u", service.vips[0], service.ports[0]));
+    backend_checks_merge_into_service(import, real_servers, &service);
+    split_frontends_into_services(import, &service);
 }
 
-/* Whether two blocks say the same, in any order: each node's file often has its own server first. */
-static bool same_block(const struct statement *a, const struct statement *b)
+static size_t count_child_statements(const struct ka_statement *block)
 {
-    bool same = a->n_words == b->n_words;
-    int n = 0;
+    size_t n = 0;
 
-    for (int i = 0; i < a->n_words && same; i++) {
-        same = streq(a->words[i], b->words[i]);
+    FOR_LINES(child, block) {
+        n++;
     }
-    FOR_LINES(at, b)
-    {
-        n--;
-    }
-    for (const struct statement *at = same ? a->first : NULL; at != NULL && same; at = at->next, n++) {
-        const struct statement *other = b->first;
+    return n;
+}
 
-        while (other != NULL && !same_block(at, other)) {
-            other = other->next;
+/* Returns whether two statements have the same words and equivalent children. The order of the children is
+ * ignored, because each node's file often lists its own real server first. */
+static bool statements_are_equivalent(const struct ka_statement *a, const struct ka_statement *b)
+{
+    if (a->n_words != b->n_words) {
+        return false;
+    }
+    for (int i = 0; i < a->n_words; i++) {
+        if (!streq(a->words[i], b->words[i])) {
+            return false;
         }
-        same = other != NULL;
     }
-    return same && n == 0;
+    if (count_child_statements(a) != count_child_statements(b)) {
+        return false;
+    }
+    FOR_LINES(child, a) {
+        const struct ka_statement *match = b->first_child;
+
+        while (match != NULL && !statements_are_equivalent(child, match)) {
+            match = match->next;
+        }
+        if (match == NULL) {
+            return false;
+        }
+    }
+    return true;
 }
 
-void keepalived_services(struct import *import, const struct ka_config *configs, size_t n)
+/* Converts a virtual server of the node configs[index], unless an earlier node's file has the same server. */
+static void import_virtual_server(struct import *import, const struct ka_config *configs, size_t n_configs,
+                                  size_t index, const struct ka_statement *server)
 {
-    for (size_t i = 0; i < n && !import->failed; i++) {
-        FOR_STATEMENTS(at, configs[i].root, "virtual_server")
-        {
-            const struct statement *other = NULL; /* the same one of an earlier node */
-            struct addr addr;
-            struct draft_vip *vip = addr_parse(statement_word(at, 1), &addr) == 0 ? draft_vip_of(&import->draft, &addr) : NULL;
-            bool is_own = vip != NULL && is_own_server(import, configs, n, &configs[i], at);
+    const struct ka_statement *earlier = NULL;
+    struct draft_vip *vip = NULL;
+    struct addr addr;
 
-            for (size_t j = 0; j < i && other == NULL; j++) {
-                other = same_server(&configs[j], at);
-            }
-            if (other == NULL && is_own) {
-                require_server(import, at, vip);
-            } else if (other == NULL) {
-                read_server(import, configs[i].root, at);
-            } else if (!is_own && !same_block(at, other)) {
-                note(import, IMPORT_LOST, at->at, "virtual_server", "is another one in %s, line %d, which counts: a service is the same on all nodes", other->at.file, other->at.line);
-            }
+    if (addr_parse(statement_get_word(server, 1), &addr) == 0) {
+        vip = draft_find_vip(&import->draft, &addr);
+    }
+    bool is_local =
+        vip != NULL && real_server_is_node_itself(import, configs, n_configs, &configs[index], server);
+
+    for (size_t i = 0; i < index && earlier == NULL; i++) {
+        earlier = find_matching_virtual_server(&configs[i], server);
+    }
+    if (earlier != NULL) {
+        if (!is_local && !statements_are_equivalent(server, earlier)) {
+            import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
+                            "is another one in %s, line %d, which counts: a service is the same on all nodes",
+                            earlier->at.file, earlier->at.line);
+        }
+    } else if (is_local) {
+        convert_local_server_to_check(import, server, vip);
+    } else {
+        convert_virtual_server_to_services(import, configs[index].root, server);
+    }
+}
+
+void keepalived_read_virtual_servers(struct import *import, const struct ka_config *configs, size_t n_configs)
+{
+    for (size_t i = 0; i < n_configs && !import->failed; i++) {
+        FOR_STATEMENTS(server, configs[i].root, "virtual_server") {
+            import_virtual_server(import, configs, n_configs, i, server);
         }
     }
 }

@@ -1,25 +1,34 @@
 #ifndef VIPD_IMPORT_KEEPALIVED_SERVICE_H
 #define VIPD_IMPORT_KEEPALIVED_SERVICE_H
 
+/* Converts the checkers of keepalived's real servers to the health check of a service. The functions are in
+ * keepalived_backend.c. */
+
 #include "import/keepalived_unit.h"
 
-/* keepalived_backend.c: how a real server is checked. */
-struct look
+/* The health check of one real server, in vipd's terms. */
+struct ka_backend_check
 {
-    const struct statement *checker; /* NULL: it is not */
-    const char *kind;                /* of the check: "http", "tcp", "exec"; NULL: what a service does without one */
-    const char *target;              /* a path, or NULL */
-    const char *lines;               /* of a program that asks the same, or NULL */
-    unsigned port, fall;
-    uint32_t every_ms, timeout_ms;
+    const struct ka_statement *checker; /* block such as TCP_CHECK, or NULL if the server is not checked */
+    const char *kind;                   /* "http", "tcp", "exec", or NULL for the service's default check */
+    const char *target;                 /* path of the first URL, or NULL */
+    const char *script;                 /* shell lines that test the same as the checker, or NULL */
+    unsigned port;                      /* port that is checked, or 0 for the server's own port */
+    unsigned fall;
+    uint32_t every_ms;
+    uint32_t timeout_ms;
 };
 
-struct look look_read(struct import *import, const struct statement *real, bool is_udp);
+/* Reads the first checker in the block of a real_server. Returns the equivalent check. */
+struct ka_backend_check backend_check_read(struct import *import, const struct ka_statement *real_server,
+                                           bool is_udp);
 
-/* Notes what the check of the document passes, and that one did not. */
-void look_judge(struct import *import, const struct look *look);
+/* Adds a note if the check fetches a URL, because vipd accepts more HTTP status codes than keepalived. */
+void backend_check_report_status_codes(struct import *import, const struct ka_backend_check *check);
 
-/* The service's check; `reals` are the blocks of its backends. */
-void service_check(struct import *import, const struct statement *const *reals, struct draft_service *service);
+/* Combines the checkers of all backends into the one health check of `service`. `real_servers` has the
+ * real_server block of each of the service's backends. */
+void backend_checks_merge_into_service(struct import *import, const struct ka_statement *const *real_servers,
+                                       struct draft_service *service);
 
 #endif

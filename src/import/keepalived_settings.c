@@ -1,101 +1,135 @@
-/* What keepalived's files say of a node's own address and its peers, of announcements, and of mails: in vipd the nodes' files, and settings of the cluster. */
+/* Reads the parts of keepalived.conf that become cluster settings or go into the nodes' files: the addresses
+ * of the nodes, the repetition of gratuitous ARP (announcements), and notification mails. */
 
 #include "import/keepalived_unit.h"
 
-#define COUNT_MAX 100
-#define REFRESH_MAX_S 86400
-#define REPEAT_DEFAULT 5
-#define INTERVAL_MIN_MS 10
-#define INTERVAL_MAX_MS 1000 /* a neighbour that misses one waits no longer for the next */
+#define ANNOUNCE_COUNT_MAX 100
+#define ANNOUNCE_TIME_MAX_S 86400
+#define GARP_REPEAT_DEFAULT 5 /* keepalived's default for garp_master_repeat */
+#define ANNOUNCE_INTERVAL_MIN_MS 10
+#define ANNOUNCE_INTERVAL_MAX_MS 1000 /* longest wait of a neighbour that has missed an announcement */
 
 /* ------------------------------------------------------------------ nodes */
 
-static void read_node(struct import *import, const struct ka_config *config, const struct statement *instance)
+static void add_peer_address(struct import *import, const struct addr *addr)
 {
     struct draft *draft = &import->draft;
-    const struct statement *peers = statement_last(instance, "unicast_peer"), *own = statement_last(instance, "unicast_src_ip");
+
+    FOR_FIRST(peer, draft->peers, draft->n_peers) {
+        if (addr_equal(peer, addr)) {
+            return;
+        }
+    }
+    APPEND(import, draft->peers, draft->n_peers, *addr);
+}
+
+/* Reads the node's own address and the addresses of its peers from one vrrp_instance. */
+static void read_node_addresses(struct import *import, const struct ka_config *config,
+                                const struct ka_statement *instance)
+{
+    struct draft_node *node = &import->draft.nodes[config->node];
+    const struct ka_statement *peers = statement_find_last(instance, "unicast_peer");
+    const struct ka_statement *source_ip = statement_find_last(instance, "unicast_src_ip");
     struct prefix prefix;
 
-    own = own != NULL ? own : statement_last(instance, "mcast_src_ip");
-    if (draft->nodes[config->node].addr.family == 0 && prefix_parse(statement_word(own, 1), &prefix, NULL) == 0) {
-        draft->nodes[config->node].addr = prefix.addr;
+    if (source_ip == NULL) {
+        source_ip = statement_find_last(instance, "mcast_src_ip");
     }
-    for (const struct statement *line = peers != NULL ? peers->first : NULL; line != NULL; line = line->next) {
-        bool known = prefix_parse(line->words[0], &prefix, NULL) != 0;
-
-        for (size_t i = 0; i < draft->n_peers && !known; i++) {
-            known = addr_equal(&draft->peers[i], &prefix.addr);
-        }
-        if (!known) {
-            APPEND(import, draft->peers, draft->n_peers, prefix.addr);
+    if (node->addr.family == 0 && prefix_parse(statement_get_word(source_ip, 1), &prefix, NULL) == 0) {
+        node->addr = prefix.addr;
+    }
+    if (peers == NULL) {
+        return;
+    }
+    FOR_LINES(line, peers) {
+        if (prefix_parse(line->words[0], &prefix, NULL) == 0) {
+            add_peer_address(import, &prefix.addr);
         }
     }
 }
 
 /* ------------------------------------------------------------------ announcements */
 
-/* The first value that is said, of all nodes and instances: vipd has one for the cluster. */
-static uint32_t read_announce(struct import *import, const struct ka_config *configs, size_t n, const char *name, unsigned least, unsigned most)
+/* Reads a garp_* keyword, and its global form vrrp_garp_*, from all nodes and instances. vipd has one value
+ * for the whole cluster, so this returns the first non-zero value, limited to `min` and `max`, or else 0. */
+static uint32_t read_garp_setting(struct import *import, const struct ka_config *configs, size_t n_configs,
+                                  const char *keyword, unsigned min, unsigned max)
 {
-    const char *global = IMPORT_PRINT(import, "vrrp_%s", name);
-    uint32_t value = 0;
+    const char *global_keyword = IMPORT_PRINT(import, "vrrp_%s", keyword);
+    uint32_t first_value = 0;
 
-    FOR_FIRST(config, configs, n) {
-        FOR_LINES(block, config->root)
-        {
-            FOR_LINES(at, block)
-            {
-                if (!streq(at->words[0], name) && !streq(at->words[0], global)) {
+    FOR_FIRST(config, configs, n_configs) {
+        FOR_LINES(block, config->root) {
+            FOR_LINES(line, block) {
+                if (!streq(line->words[0], keyword) && !streq(line->words[0], global_keyword)) {
                     continue;
                 }
-                unsigned own = value_number(import, at, 1, 0, INT32_MAX, 0);
-                own = own < least ? least : MIN(own, most);
-                if (value != 0 && value != own) {
-                    NOTE_STATEMENT(import, IMPORT_LOST, at, "announcements are the same for all VIPs: %u, which is said first, counts", value);
+                unsigned value = statement_parse_number(import, line, 0, INT32_MAX, 0);
+                value = MIN(value, max);
+                value = MAX(value, min);
+                if (first_value == 0) {
+                    first_value = value;
+                } else if (value != first_value) {
+                    NOTE_STATEMENT(import, IMPORT_LOST, line,
+                                   "announcements are the same for all VIPs: %u, which is said first, counts",
+                                   first_value);
                 }
-                value = value != 0 ? value : own;
             }
         }
     }
-    return value;
+    return first_value;
 }
 
-static void read_announcements(struct import *import, const struct ka_config *configs, size_t n)
+static void read_announcement_settings(struct import *import, const struct ka_config *configs,
+                                       size_t n_configs)
 {
     struct draft *draft = &import->draft;
-    uint32_t delay_ms = 1000 * read_announce(import, configs, n, "garp_master_delay", 0, REFRESH_MAX_S);
+    uint32_t delay_ms =
+        1000 * read_garp_setting(import, configs, n_configs, "garp_master_delay", 0, ANNOUNCE_TIME_MAX_S);
 
-    draft->announce_count = read_announce(import, configs, n, "garp_master_repeat", 1, COUNT_MAX);
-    draft->announce_refresh_s = read_announce(import, configs, n, "garp_master_refresh", 0, REFRESH_MAX_S);
-    if (delay_ms != 0) { /* the second series, after that time: there is one, with as many announcements, that lasts as long */
-        uint32_t count = 2 * (draft->announce_count != 0 ? draft->announce_count : REPEAT_DEFAULT) - 1, interval_ms = delay_ms / count / INTERVAL_MIN_MS * INTERVAL_MIN_MS;
-
-        interval_ms = interval_ms < INTERVAL_MIN_MS ? INTERVAL_MIN_MS : MIN(interval_ms, INTERVAL_MAX_MS);
-        draft->announce_interval_ms = interval_ms;
-        draft->announce_count = delay_ms / interval_ms < COUNT_MAX ? delay_ms / interval_ms + 1 : COUNT_MAX;
+    draft->announce_count =
+        read_garp_setting(import, configs, n_configs, "garp_master_repeat", 1, ANNOUNCE_COUNT_MAX);
+    draft->announce_refresh_s =
+        read_garp_setting(import, configs, n_configs, "garp_master_refresh", 0, ANNOUNCE_TIME_MAX_S);
+    if (delay_ms == 0) {
+        return;
     }
+    /* keepalived sends a second burst after garp_master_delay. vipd has one evenly spaced series instead, so
+     * the announcements of both bursts are spread over that delay. */
+    uint32_t n_per_burst = draft->announce_count != 0 ? draft->announce_count : GARP_REPEAT_DEFAULT;
+    uint32_t interval_ms = delay_ms / (2 * n_per_burst - 1);
+
+    interval_ms -= interval_ms % ANNOUNCE_INTERVAL_MIN_MS;
+    interval_ms = MAX(interval_ms, ANNOUNCE_INTERVAL_MIN_MS);
+    interval_ms = MIN(interval_ms, ANNOUNCE_INTERVAL_MAX_MS);
+    draft->announce_interval_ms = interval_ms;
+    draft->announce_count = MIN(delay_ms / interval_ms + 1, ANNOUNCE_COUNT_MAX);
 }
 
 /* ------------------------------------------------------------------ mails */
 
-/* A smtp_alert at any depth: without one keepalived sends nothing, whatever addresses it has. */
-static bool alerts(const struct statement *block)
+/* Returns whether a block enables smtp_alert at any depth. Without it keepalived sends no mail, even if
+ * recipients are configured. */
+static bool block_enables_smtp_alert(const struct ka_statement *block)
 {
-    FOR_LINES(at, block)
-    {
-        if ((strncmp(at->words[0], "smtp_alert", 10) == 0 && !text_lists("off no false", statement_word(at, 1))) || alerts(at)) {
+    FOR_LINES(line, block) {
+        if (string_has_prefix(line->words[0], "smtp_alert") &&
+            !text_lists("off no false", statement_get_word(line, 1))) {
+            return true;
+        }
+        if (block_enables_smtp_alert(line)) {
             return true;
         }
     }
     return false;
 }
 
-static bool is_mail(const char *word)
+static bool is_mail_address(const char *word)
 {
-    return strchr(word, '@') != NULL && word[strcspn(word, ",<>\"' ")] == '\0';
+    return strchr(word, '@') != NULL && strpbrk(word, ",<>\"' ") == NULL;
 }
 
-static void add_mail(struct import *import, struct place at, const char *word)
+static void add_mail_recipient(struct import *import, struct place at, const char *word)
 {
     struct draft *draft = &import->draft;
 
@@ -104,52 +138,76 @@ static void add_mail(struct import *import, struct place at, const char *word)
             return;
         }
     }
-    if (is_mail(word)) {
-        APPEND(import, draft->mails, draft->n_mails, word);
-    } else {
-        note(import, IMPORT_WARNING, at, "notification_email", "'%.60s' is no mail address", word);
+    if (!is_mail_address(word)) {
+        import_add_note(import, IMPORT_WARNING, at, "notification_email", "'%.60s' is no mail address", word);
+        return;
     }
+    APPEND(import, draft->mails, draft->n_mails, word);
 }
 
-static void read_mails(struct import *import, const struct statement *root, bool any)
+/* Converts the statement "smtp_server HOST [PORT]" to a URL. Returns NULL if there is no statement or host.
+ */
+static const char *format_smtp_relay_url(struct import *import, const struct ka_statement *server)
+{
+    const char *host = statement_get_word(server, 1);
+
+    if (host[0] == '\0') {
+        return NULL;
+    }
+    const char *port = server->n_words > 2 ? server->words[2] : "25";
+    if (strchr(host, ':') != NULL) {
+        return IMPORT_PRINT(import, "smtp://[%s]:%s", host, port);
+    }
+    return IMPORT_PRINT(import, "smtp://%s:%s", host, port);
+}
+
+/* Adds one node's mail recipients to the draft. The sender and the relay come from the first node that has
+ * them. */
+static void read_mail_settings(struct import *import, const struct ka_statement *root, bool has_smtp_alert)
 {
     struct draft *draft = &import->draft;
-    const struct statement *list = global_last(root, "notification_email"), *server = global_last(root, "smtp_server");
-    const char *from = statement_word(global_last(root, "notification_email_from"), 1), *host = statement_word(server, 1);
+    const struct ka_statement *recipients = statement_find_global(root, "notification_email");
+    const char *sender = statement_get_word(statement_find_global(root, "notification_email_from"), 1);
 
-    if (list == NULL) {
+    if (recipients == NULL) {
         return;
     }
-    if (!any) {
-        note(import, IMPORT_NOTE, list->at, "notification_email", "keepalived sends nothing there without smtp_alert, and so it stays: `vipctl notify add ops --mail ADDRESS` changes that");
+    if (!has_smtp_alert) {
+        import_add_note(import, IMPORT_NOTE, recipients->at, "notification_email",
+                        "keepalived sends nothing there without smtp_alert, and so it stays: `vipctl notify "
+                        "add ops --mail ADDRESS` changes that");
         return;
     }
-    FOR_LINES(line, list)
-    {
+    FOR_LINES(line, recipients) {
         FOR_FIRST(word, line->words, line->n_words) {
-            add_mail(import, line->at, *word);
+            add_mail_recipient(import, line->at, *word);
         }
     }
-    draft->mails_at = draft->mails_at.line == 0 ? list->at : draft->mails_at;
-    draft->mail_from = draft->mail_from == NULL && is_mail(from) ? from : draft->mail_from;
-    if (draft->mail_relay == NULL && host[0] != '\0') {
-        draft->mail_relay = IMPORT_PRINT(import, strchr(host, ':') != NULL ? "smtp://[%s]:%s" : "smtp://%s:%s", host, server->n_words > 2 ? server->words[2] : "25");
+    if (draft->mails_at.line == 0) {
+        draft->mails_at = recipients->at;
+    }
+    if (draft->mail_from == NULL && is_mail_address(sender)) {
+        draft->mail_from = sender;
+    }
+    if (draft->mail_relay == NULL) {
+        draft->mail_relay = format_smtp_relay_url(import, statement_find_global(root, "smtp_server"));
     }
 }
 
-void keepalived_settings(struct import *import, const struct ka_config *configs, size_t n)
+void keepalived_read_settings(struct import *import, const struct ka_config *configs, size_t n_configs)
 {
-    bool any = false;
+    bool has_smtp_alert = false;
 
-    FOR_FIRST(config, configs, n) {
-        any |= alerts(config->root);
-        FOR_STATEMENTS(at, config->root, "vrrp_instance")
-        {
-            read_node(import, config, at);
+    FOR_FIRST(config, configs, n_configs) {
+        if (block_enables_smtp_alert(config->root)) {
+            has_smtp_alert = true;
+        }
+        FOR_STATEMENTS(instance, config->root, "vrrp_instance") {
+            read_node_addresses(import, config, instance);
         }
     }
-    read_announcements(import, configs, n);
-    for (size_t i = 0; i < n; i++) {
-        read_mails(import, configs[i].root, any);
+    read_announcement_settings(import, configs, n_configs);
+    FOR_FIRST(config, configs, n_configs) {
+        read_mail_settings(import, config->root, has_smtp_alert);
     }
 }

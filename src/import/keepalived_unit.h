@@ -1,47 +1,67 @@
 #ifndef VIPD_IMPORT_KEEPALIVED_UNIT_H
 #define VIPD_IMPORT_KEEPALIVED_UNIT_H
 
-/* A unit: the instances, on all nodes, whose addresses move together. */
+/* A failover unit is the set of VRRP instances, from the files of all nodes, whose addresses move together.
+ * Each unit becomes one VIP or one group of VIPs. */
 
 #include "import/keepalived_config.h"
 
+/* One VRRP instance of one node. */
 struct unit_member
 {
     const struct ka_config *config;
     const struct ka_instance *instance;
-    size_t unit; /* the index of its unit's first member */
+    size_t unit; /* index of the first member of the same failover unit, which identifies the unit */
 };
 
-struct unit
+struct failover_unit
 {
     struct import *import;
-    const struct unit_member *members; /* all of them, of other units too */
-    size_t n_members, first;
+    const struct unit_member *members; /* the instances of all failover units; see FOR_MEMBERS() */
+    size_t n_members;
+    size_t first; /* index of this unit's first member */
     const char *name;
-    bool has_preference; /* whose file is whose is known */
+    bool has_preference; /* There are files of several nodes, so their priorities can be compared. */
 };
 
-/* For each member of a unit. */
-#define FOR_MEMBERS(unit, member)                                                                                              \
-    for (const struct unit_member *member = (unit)->members + (unit)->first; member < (unit)->members + (unit)->n_members; member++) \
+/* Declares `member`, and iterates over the VRRP instances that belong to a failover unit. */
+#define FOR_MEMBERS(unit, member)                                                                            \
+    for (const struct unit_member *member = (unit)->members + (unit)->first;                                 \
+         member < (unit)->members + (unit)->n_members; member++)                                             \
         if (member->unit == (unit)->first)
 
-/* keepalived_weight.c: priorities, weights and preemption as preferences, checks and failback. */
-void unit_wish(const struct unit *unit, struct draft_wish *ret);
+/* ------------------------------------------------------------------ keepalived_weight.c */
 
-/* What the member's priority is when all passes that it tracks. */
-unsigned member_priority(const struct unit_member *member);
+/* Converts a failover unit's priorities, tracked weights and preemption to `prefer`, `require` and
+ * `failback`. The required health checks are added to the draft. */
+void unit_convert_priorities(const struct failover_unit *unit, struct draft_wish *ret_placement);
 
-/* keepalived_check.c: the check that belongs to what the unit tracks, first in that configuration, with that weight; NULL after a note. */
-const char *tracked_check(const struct unit *unit, const struct ka_config *config, const struct tracked *tracked, unsigned weight);
+/* Returns the VRRP priority that an instance has while all its tracked scripts and processes succeed. */
+unsigned unit_member_get_healthy_priority(const struct unit_member *member);
 
-/* keepalived_hook.c: the programs that call the notify scripts, or NULL. */
-void unit_hooks(const struct unit *unit, const char **ret_after_take, const char **ret_after_release);
+/* ------------------------------------------------------------------ keepalived_check.c */
 
-/* keepalived_settings.c: what is the cluster's or a node's. `configs`: of n nodes. */
-void keepalived_settings(struct import *import, const struct ka_config *configs, size_t n);
+/* Converts a tracked script or process to a health check with this weight, unless the draft has that check
+ * already. `config` is the first configuration that tracks it.
+ * Returns the name of the check, or NULL after a note. */
+const char *unit_add_tracked_check(const struct failover_unit *unit, const struct ka_config *config,
+                                   const struct ka_tracked *tracked, unsigned weight);
 
-/* keepalived_service.c: the virtual servers of all nodes, once the draft has its VIPs. */
-void keepalived_services(struct import *import, const struct ka_config *configs, size_t n);
+/* ------------------------------------------------------------------ keepalived_hook.c */
+
+/* Generates the programs that call a failover unit's notify scripts, and makes them the user hooks
+ * `after-take` and `after-release` of `vip`. */
+void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_vip *vip);
+
+/* ------------------------------------------------------------------ keepalived_settings.c */
+
+/* Reads the node addresses and the settings for gratuitous ARP and mail from the files of all nodes. */
+void keepalived_read_settings(struct import *import, const struct ka_config *configs, size_t n_configs);
+
+/* ------------------------------------------------------------------ keepalived_service.c */
+
+/* Converts the virtual servers of all nodes to services. The draft must have its VIPs already. */
+void keepalived_read_virtual_servers(struct import *import, const struct ka_config *configs,
+                                     size_t n_configs);
 
 #endif

@@ -1,54 +1,81 @@
-/* Scripts that keepalived runs as a user of their own. vipd has no right to change its user, so that systemd does it: the program of a check or hook
- * asks a socket, behind which a unit runs the script. Without these units it runs as the daemon's user. */
+/* Supports scripts that keepalived runs as a particular user.
+ *
+ * vipd has no privilege to change its user, so systemd does it: the generated program of a health check or
+ * user hook connects to a socket unit, whose service runs the program again as that user. If these units are
+ * not installed, the script runs as the daemon's user. */
 
 #include "import/keepalived_config.h"
 
-const char *script_user(const struct statement *root, const struct statement *script)
-{
-    const struct statement *user = statement_last(script, "user");
-    const char *name = statement_word(user != NULL ? user : global_last(root, "script_user"), 1);
+#define USER_NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
-    return name[0] != '\0' && name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-")] == '\0' ? name : NULL;
+/* A user hook needs the environment variables that describe the event. The program sends them to the socket
+ * as one line, and the service reads that line from its standard input. */
+#define PERL_SEND_HOOK_VARIABLES "print $s \"@ENV{qw(VIPD_NODE VIPD_REASON VIPD_STOPPING)}\\n\"; "
+#define SHELL_READ_HOOK_VARIABLES                                                                            \
+    "read -r VIPD_NODE VIPD_REASON VIPD_STOPPING; export VIPD_NODE VIPD_REASON VIPD_STOPPING; "
+
+const char *script_find_user(const struct ka_statement *root, const struct ka_statement *script)
+{
+    const struct ka_statement *user = statement_find_last(script, "user");
+
+    if (user == NULL) {
+        user = statement_find_global(root, "script_user");
+    }
+    const char *name = statement_get_word(user, 1);
+    if (name[0] == '\0' || name[strspn(name, USER_NAME_CHARS)] != '\0') {
+        return NULL;
+    }
+    return name;
 }
 
-/* A hook's script is told what happened, in one line. */
-static bool is_hook(const struct user_program *program)
+static const char *get_program_kind_name(const struct user_program *program)
 {
-    return streq(program->kind, "hook");
+    return program->is_hook ? "hook" : "check";
 }
 
-const char *user_call(struct import *import, const struct user_program *program)
+const char *user_program_format_prologue(struct import *import, const struct user_program *program)
 {
-    return IMPORT_PRINT(import,
-                       "# As %s, where the units of systemd.d are installed; the last line that the socket gives is the exit status.\n"
-                       "socket=/run/vipd-%s-%s\n"
-                       "if [ \"$1\" != run ] && [ -S \"$socket\" ]; then\n"
-                       "    exec perl -MIO::Socket::UNIX -e '$s = IO::Socket::UNIX->new(shift) or die \"$!\\n\"; %s@l = <$s>; $r = pop @l; print @l; exit($r =~ /^(\\d+)$/ ? $1 : 1)' \"$socket\"\n"
-                       "fi\n",
-                       program->user, program->kind, program->name, is_hook(program) ? "print $s \"@ENV{qw(VIPD_NODE VIPD_REASON VIPD_STOPPING)}\\n\"; " : "");
+    return IMPORT_PRINT(
+        import,
+        "# As %s, where the units of systemd.d are installed; the last line that the socket gives is the "
+        "exit status.\n"
+        "socket=/run/vipd-%s-%s\n"
+        "if [ \"$1\" != run ] && [ -S \"$socket\" ]; then\n"
+        "    exec perl -MIO::Socket::UNIX -e '$s = IO::Socket::UNIX->new(shift) or die \"$!\\n\"; %s@l = "
+        "<$s>; $r = pop @l; print @l; exit($r =~ /^(\\d+)$/ ? $1 : 1)' \"$socket\"\n"
+        "fi\n",
+        program->user, get_program_kind_name(program), program->name,
+        program->is_hook ? PERL_SEND_HOOK_VARIABLES : "");
 }
 
-void user_units(struct import *import, const struct user_program *program, const char *file, struct place at)
+void user_program_add_units(struct import *import, const struct user_program *program, const char *file,
+                            struct place at)
 {
-    static const char TOLD[] = "read -r VIPD_NODE VIPD_REASON VIPD_STOPPING; export VIPD_NODE VIPD_REASON VIPD_STOPPING; ";
-    struct arena *arena = &import->arena;
-    const char *title = arena_print(arena, "%s %s of vipd, as %s", is_hook(program) ? "Hook" : "Check", program->name, program->user);
-    const char *unit = arena_print(arena, "vipd-%s-%s", program->kind, program->name);
+    const char *kind = get_program_kind_name(program);
+    const char *description = IMPORT_PRINT(import, "%s %s of vipd, as %s",
+                                           program->is_hook ? "Hook" : "Check", program->name, program->user);
+    const char *unit_name = IMPORT_PRINT(import, "vipd-%s-%s", kind, program->name);
+    const char *socket_unit =
+        IMPORT_PRINT(import,
+                     "[Unit]\nDescription=%s\n\n"
+                     "[Socket]\nListenStream=/run/%s\nSocketUser=vipd\nSocketMode=0600\nAccept=yes\n\n"
+                     "[Install]\nWantedBy=sockets.target\n",
+                     description, unit_name);
+    const char *service_unit = IMPORT_PRINT(
+        import,
+        "[Unit]\nDescription=%s\nCollectMode=inactive-or-failed\n\n"
+        "[Service]\nUser=%s\nExecStart=/bin/sh -c '%s/etc/vipd/%ss.d/%s run 2>&1; r=$$?; echo; echo $$r'\n"
+        "%sStandardOutput=socket\nRuntimeMaxSec=%us\nLogLevelMax=notice\n",
+        description, program->user, program->is_hook ? SHELL_READ_HOOK_VARIABLES : "", kind, file,
+        program->is_hook ? "StandardInput=socket\n" : "", program->timeout_s);
 
-    draft_product(import, arena_print(arena, "systemd.d/%s.socket", unit), false,
-                  arena_print(arena,
-                              "[Unit]\nDescription=%s\n\n"
-                              "[Socket]\nListenStream=/run/%s\nSocketUser=vipd\nSocketMode=0600\nAccept=yes\n\n"
-                              "[Install]\nWantedBy=sockets.target\n",
-                              title, unit));
-    draft_product(import, arena_print(arena, "systemd.d/%s@.service", unit), false,
-                  arena_print(arena,
-                              "[Unit]\nDescription=%s\nCollectMode=inactive-or-failed\n\n"
-                              "[Service]\nUser=%s\nExecStart=/bin/sh -c '%s/etc/vipd/%ss.d/%s run 2>&1; r=$$?; echo; echo $$r'\n"
-                              "%sStandardOutput=socket\nRuntimeMaxSec=%us\nLogLevelMax=notice\n",
-                              title, program->user, is_hook(program) ? TOLD : "", program->kind, file, is_hook(program) ? "StandardInput=socket\n" : "", program->limit_s));
-    note(import, IMPORT_NOTE, at, "user",
-         "%s runs as %s by two units of systemd, which --nodes DIR writes: copy systemd.d to /etc/systemd/system, and `systemctl enable --now %s.socket`. "
-         "Without them it runs as the user vipd. /etc/vipd/%ss.d/%s has to belong to root: who can change it can do what %s can",
-         program->name, program->user, unit, program->kind, file, program->user);
+    draft_add_output_file(import, IMPORT_PRINT(import, "systemd.d/%s.socket", unit_name), false, socket_unit);
+    draft_add_output_file(import, IMPORT_PRINT(import, "systemd.d/%s@.service", unit_name), false,
+                          service_unit);
+    import_add_note(import, IMPORT_NOTE, at, "user",
+                    "%s runs as %s by two units of systemd, which --nodes DIR writes: copy systemd.d to "
+                    "/etc/systemd/system, and `systemctl enable --now %s.socket`. "
+                    "Without them it runs as the user vipd. /etc/vipd/%ss.d/%s has to belong to root: who "
+                    "can change it can do what %s can",
+                    program->name, program->user, unit_name, kind, file, program->user);
 }

@@ -1,144 +1,201 @@
-/* keepalived's arithmetic of priorities, as preferences of the document.
+/* Converts keepalived's priorities and tracking weights to vipd's preferences and weighted health checks.
  *
- * keepalived: the priority of an instance is its base, plus each positive weight of what passes, less each negative weight of what
- * fails, never below 1 nor above 254. The highest priority takes the addresses from a lower one, unless it says nopreempt. An
- * instance of priority 255 does not heed weights, and neither does one in a sync group without sync_group_tracking_weight; both
- * leave out what is tracked with one.
+ * In keepalived, an instance's priority is its base priority, plus the positive weight of each tracked object
+ * that succeeds, minus the negative weight of each that fails, limited to the range 1 to 254. The instance
+ * with the highest priority takes the addresses from a lower one, unless it has nopreempt. An instance of
+ * priority 255 ignores every object that is tracked with a weight, and so does an instance in a sync group
+ * without sync_group_tracking_weight.
  *
- * The document: the preference is what the priority is when all passes, and a failing check takes its weight from it, whatever its
- * sign was. That moves the VIP to a node with a higher preference, and `failback: auto` moves it back. */
+ * In the document, a node's preference is the priority that it has while all objects succeed. A failing check
+ * subtracts its weight, whatever the sign was in keepalived. The VIP then moves to a node with a higher
+ * preference, and `failback: auto` moves it back. */
 
 #include "import/keepalived_unit.h"
 
-#define PREFER_OWNER 60000 /* more than all checks can take away */
+#define OWNER_PREFERENCE 60000 /* preference for priority 255; more than all failing checks can subtract */
 
-struct standing /* of one node */
+/* The VRRP priority of one node in a failover unit. */
+struct node_priority
 {
-    bool takes_part;
-    bool is_owner, nopreempt;
+    bool is_member; /* The node has an instance in the failover unit. */
+    bool is_owner;  /* The node's instance has priority 255. */
+    bool nopreempt;
     unsigned base;
-    int bonus; /* sum of the positive weights */
-    uint32_t delay_ms;
+    int bonus; /* sum of the positive weights that the node tracks */
+    uint32_t preempt_delay_ms;
 };
 
-struct object /* what the nodes of a unit track, under one name */
+/* A vrrp_script or vrrp_track_process that some nodes of a failover unit track under the same name. */
+struct tracked_object
 {
-    const struct ka_config *config;
-    struct tracked tracked; /* of the first node that has it */
-    int weight[NODES_MAX];  /* without its sign */
-    uint64_t nodes;
+    const struct ka_config *config; /* configuration of the first node that tracks the object */
+    struct ka_tracked tracked;      /* the reference to the object in `config` */
+    int weight[NODES_MAX];          /* absolute value of the object's weight on each node */
+    uint64_t nodes;                 /* nodes that track the object */
 };
 
-struct sum
+/* The priorities and tracked objects of all nodes of a failover unit. */
+struct unit_priorities
 {
-    const struct unit *unit;
-    struct standing standings[NODES_MAX];
-    struct object *objects;
+    const struct failover_unit *unit;
+    struct node_priority nodes[NODES_MAX];
+    struct tracked_object *objects;
     size_t n_objects;
 };
 
-static int clamp(int priority)
+static int clamp_vrrp_priority(int priority)
 {
-    return priority < 1 ? 1 : MIN(priority, PRIORITY_MAX);
+    if (priority < 1) {
+        return 1;
+    }
+    return MIN(priority, PRIORITY_MAX);
 }
 
-/* When all passes; less `lost`. */
-static int effective(const struct standing *standing, int lost)
+/* Returns a node's VRRP priority while tracked objects with the total weight `failed_weight` fail. */
+static int compute_effective_priority(const struct node_priority *node, int failed_weight)
 {
-    return standing->is_owner ? PRIORITY_OWNER : clamp((int)standing->base + standing->bonus - lost);
+    if (node->is_owner) {
+        return PRIORITY_OWNER;
+    }
+    return clamp_vrrp_priority((int)node->base + node->bonus - failed_weight);
 }
 
-/* ------------------------------------------------------------------ what is tracked */
-
-static void add_object(struct sum *sum, const struct ka_config *config, const struct tracked *tracked)
+static int compute_healthy_priority(const struct node_priority *node)
 {
-    struct object *object = NULL;
-    int weight = abs(tracked->weight);
+    return compute_effective_priority(node, 0);
+}
 
-    for (size_t i = 0; i < sum->n_objects && object == NULL; i++) {
-        bool same = streq(sum->objects[i].tracked.definition->words[0], tracked->definition->words[0]) && streq(sum->objects[i].tracked.name, tracked->name);
+/* ------------------------------------------------------------------ collecting the tracked objects */
 
-        object = same ? &sum->objects[i] : NULL;
+static struct tracked_object *find_or_add_tracked_object(struct unit_priorities *priorities,
+                                                         const struct ka_config *config,
+                                                         const struct ka_tracked *tracked)
+{
+    FOR_FIRST(object, priorities->objects, priorities->n_objects) {
+        bool is_same_kind = streq(object->tracked.definition->words[0], tracked->definition->words[0]);
+
+        if (is_same_kind && streq(object->tracked.name, tracked->name)) {
+            return object;
+        }
     }
-    if (object == NULL) {
-        APPEND(sum->unit->import, sum->objects, sum->n_objects, (struct object){.config = config, .tracked = *tracked});
-        object = &sum->objects[sum->n_objects - 1];
+    struct tracked_object added = {.config = config, .tracked = *tracked};
+    APPEND(priorities->unit->import, priorities->objects, priorities->n_objects, added);
+    return &priorities->objects[priorities->n_objects - 1];
+}
+
+/* Records that a node tracks an object. Only the node's first reference to the object counts. */
+static void record_tracked_weight(struct unit_priorities *priorities, const struct ka_config *config,
+                                  const struct ka_tracked *tracked)
+{
+    struct tracked_object *object = find_or_add_tracked_object(priorities, config, tracked);
+
+    if (has_bit(object->nodes, config->node)) {
+        return;
     }
-    if (!has_bit(object->nodes, config->node)) {
-        object->nodes |= 1ull << config->node;
-        object->weight[config->node] = weight;
-        sum->standings[config->node].bonus += tracked->weight > 0 ? weight : 0;
+    object->nodes |= 1ull << config->node;
+    object->weight[config->node] = abs(tracked->weight);
+    if (tracked->weight > 0) {
+        priorities->nodes[config->node].bonus += tracked->weight;
     }
 }
 
-/* `ignored`: why keepalived does not heed weights there, or NULL. */
-static void add_tracked(struct sum *sum, const struct unit_member *member, const struct tracked *tracked, const char *ignored)
+/* Returns the reason why keepalived ignores an instance's weights, as part of a message, or NULL if it does
+ * not. */
+static const char *explain_ignored_weights(const struct ka_instance *instance)
 {
-    if (tracked->weight != 0 && ignored != NULL) {
-        note(sum->unit->import, IMPORT_WARNING, tracked->at, tracked->name,
-             "keepalived does not heed a weight %s, and leaves it out; so does the document. `require: [%s]` makes the VIP leave where it fails", ignored,
-             draft_name(sum->unit->import, tracked->name));
-    } else {
-        add_object(sum, member->config, tracked);
+    if (instance->priority == PRIORITY_OWNER) {
+        return "at priority 255";
     }
+    if (instance->sync != NULL && !instance->sync->has_weights) {
+        return "in a sync group";
+    }
+    return NULL;
 }
 
-static void add_member(struct sum *sum, const struct unit_member *member)
+static void record_instance_priority(struct unit_priorities *priorities, const struct unit_member *member)
 {
+    struct import *import = priorities->unit->import;
     const struct ka_instance *instance = member->instance;
-    const struct ka_sync *sync = member->instance->sync;
-    struct standing *standing = &sum->standings[member->config->node];
+    struct node_priority *node = &priorities->nodes[member->config->node];
+    const char *why_ignored = explain_ignored_weights(instance);
     bool is_owner = instance->priority == PRIORITY_OWNER;
 
-    if (standing->takes_part && standing->base != instance->priority) {
-        note(sum->unit->import, IMPORT_WARNING, instance->at, "priority",
-             "%u, while another instance that moves with it has %u: one preference counts for all of them, that of the first", instance->priority,
-             standing->base);
+    if (!node->is_member) {
+        *node = (struct node_priority){
+            .is_member = true,
+            .is_owner = is_owner,
+            .base = instance->priority,
+            .nopreempt = instance->nopreempt,
+            .preempt_delay_ms = instance->preempt_delay_ms,
+        };
+    } else if (node->base != instance->priority) {
+        import_add_note(import, IMPORT_WARNING, instance->at, "priority",
+                        "%u, while another instance that moves with it has %u: one preference counts for all "
+                        "of them, that of the first",
+                        instance->priority, node->base);
     }
-    if (!standing->takes_part) {
-        *standing = (struct standing){.takes_part = true, .is_owner = is_owner, .base = instance->priority, .nopreempt = instance->nopreempt,
-                                      .delay_ms = instance->preempt_delay_ms};
+    FOR_FIRST(tracked, instance->tracks.tracked, instance->tracks.n_tracked) {
+        if (tracked->weight != 0 && why_ignored != NULL) {
+            import_add_note(import, IMPORT_WARNING, tracked->at, tracked->name,
+                            "keepalived does not heed a weight %s, and leaves it out; so does the document. "
+                            "`require: [%s]` makes the VIP leave where it fails",
+                            why_ignored, draft_sanitize_name(import, tracked->name));
+        } else {
+            record_tracked_weight(priorities, member->config, tracked);
+        }
     }
-    for (size_t i = 0; i < instance->tracks.n_tracked; i++) {
-        add_tracked(sum, member, &instance->tracks.tracked[i],
-                    is_owner ? "at priority 255" : sync != NULL && !sync->has_weights ? "in a sync group" : NULL);
+    if (instance->sync == NULL) {
+        return;
     }
-    for (size_t i = 0; sync != NULL && i < sync->tracks.n_tracked; i++) {
-        struct tracked tracked = sync->tracks.tracked[i];
+    for (size_t i = 0; i < instance->sync->tracks.n_tracked; i++) {
+        struct ka_tracked tracked = instance->sync->tracks.tracked[i];
 
-        tracked.weight = is_owner ? 0 : tracked.weight;
-        add_tracked(sum, member, &tracked, NULL);
+        if (is_owner) {
+            tracked.weight = 0;
+        }
+        record_tracked_weight(priorities, member->config, &tracked);
     }
 }
 
 /* ------------------------------------------------------------------ weights */
 
-/* The node whose priority is the highest when all passes: the one that has the addresses; -1 without any. */
-static int top_node(const struct sum *sum)
+/* Returns the node that is VRRP master while all tracked objects succeed, or -1 if the unit has no node. */
+static int find_master_node(const struct unit_priorities *priorities)
 {
-    int top = -1;
+    const struct node_priority *nodes = priorities->nodes;
+    int master = -1;
 
     for (int node = 0; node < NODES_MAX; node++) {
-        if (sum->standings[node].takes_part && (top < 0 || effective(&sum->standings[node], 0) > effective(&sum->standings[top], 0))) {
-            top = node;
+        if (!nodes[node].is_member) {
+            continue;
+        }
+        if (master < 0 || compute_healthy_priority(&nodes[node]) > compute_healthy_priority(&nodes[master])) {
+            master = node;
         }
     }
-    return top;
+    return master;
 }
 
-/* Whether the document puts every two nodes in keepalived's order, one of them failing the check. */
-static bool same_order(const struct sum *sum, const struct object *object, int weight)
+/* Returns whether a check with this weight ranks every pair of nodes as keepalived does, when the tracked
+ * object fails on one node of the pair. */
+static bool weight_preserves_node_order(const struct unit_priorities *priorities,
+                                        const struct tracked_object *object, int weight)
 {
-    for (int a = 0; a < NODES_MAX; a++) {
-        for (int b = 0; b < NODES_MAX && sum->standings[a].takes_part; b++) {
-            const struct standing *failing = &sum->standings[a], *other = &sum->standings[b];
+    FOR_BITS(node, object->nodes) {
+        const struct node_priority *failing = &priorities->nodes[node];
 
-            if (a == b || !other->takes_part || failing->is_owner || !has_bit(object->nodes, a)) {
+        if (!failing->is_member || failing->is_owner) {
+            continue;
+        }
+        int in_keepalived = compute_effective_priority(failing, object->weight[node]);
+        int in_vipd = compute_healthy_priority(failing) - weight;
+
+        FOR_ALL(other, priorities->nodes) {
+            if (other == failing || !other->is_member) {
                 continue;
             }
-            int theirs = effective(other, 0) - effective(failing, object->weight[a]);
-            int ours = effective(other, 0) - (effective(failing, 0) - weight);
-            if ((theirs > 0) != (ours > 0)) {
+            int other_priority = compute_healthy_priority(other);
+            if ((other_priority > in_keepalived) != (other_priority > in_vipd)) {
                 return false;
             }
         }
@@ -146,167 +203,239 @@ static bool same_order(const struct sum *sum, const struct object *object, int w
     return true;
 }
 
-/* The weight with which the document has the same order; the node's own where none has. */
-static int fitting_weight(const struct sum *sum, const struct object *object, int node)
+/* Returns a weight for the check that ranks the nodes as keepalived does. The object's weight on `node` is
+ * tried first, and is also returned, after a warning, if no weight achieves that ranking. */
+static int choose_check_weight(const struct unit_priorities *priorities, const struct tracked_object *object,
+                               int node)
 {
-    int own = object->weight[node];
+    int configured = object->weight[node];
 
-    if (same_order(sum, object, own)) {
-        return own;
+    if (weight_preserves_node_order(priorities, object, configured)) {
+        return configured;
     }
     for (int weight = 1; weight <= 2 * PRIORITY_MAX; weight++) {
-        if (same_order(sum, object, weight)) {
+        if (weight_preserves_node_order(priorities, object, weight)) {
             return weight;
         }
     }
-    note(sum->unit->import, IMPORT_WARNING, object->tracked.at, object->tracked.name,
-         "its weight and the limits of priorities (1 to 254) order the nodes in a way that one weight cannot: %d is taken", own);
-    return own;
+    import_add_note(priorities->unit->import, IMPORT_WARNING, object->tracked.at, object->tracked.name,
+                    "its weight and the limits of priorities (1 to 254) order the nodes in a way that one "
+                    "weight cannot: %d is taken",
+                    configured);
+    return configured;
 }
 
-enum moves /* what a failure of the check does on the node that has the addresses */
+/* The effect in keepalived when a tracked object fails on the VRRP master. */
+enum failure_effect
 {
-    MOVES_NOT = 0, /* the priority is still the highest */
-    MOVES_BARRED,  /* it is not, and those that are higher say nopreempt */
-    MOVES,
+    FAILURE_KEEPS_MASTER,         /* The master still has the highest priority. */
+    FAILURE_BLOCKED_BY_NOPREEMPT, /* Other nodes have a higher priority then, but all of them have nopreempt.
+                                   */
+    FAILURE_MOVES_ADDRESSES,
 };
 
-static enum moves moves(const struct sum *sum, const struct object *object, int top)
+static enum failure_effect predict_failure_on_master(const struct unit_priorities *priorities,
+                                                     const struct tracked_object *object, int master)
 {
-    enum moves result = MOVES_NOT;
+    int lowered_priority = compute_effective_priority(&priorities->nodes[master], object->weight[master]);
+    enum failure_effect effect = FAILURE_KEEPS_MASTER;
 
     for (int node = 0; node < NODES_MAX; node++) {
-        const struct standing *other = &sum->standings[node];
+        const struct node_priority *other = &priorities->nodes[node];
 
-        if (node != top && other->takes_part && effective(other, 0) > effective(&sum->standings[top], object->weight[top])) {
-            result = !other->nopreempt ? MOVES : result == MOVES_NOT ? MOVES_BARRED : result;
+        if (node == master || !other->is_member || compute_healthy_priority(other) <= lowered_priority) {
+            continue;
         }
+        if (!other->nopreempt) {
+            return FAILURE_MOVES_ADDRESSES;
+        }
+        effect = FAILURE_BLOCKED_BY_NOPREEMPT;
     }
-    return result;
+    return effect;
 }
 
-static void require(const struct sum *sum, struct draft_wish *wish, const struct object *object, int weight)
+/* Adds the check for a tracked object to `require`. With weight 0, the VIP leaves a node where the check
+ * fails. */
+static void add_required_check(const struct unit_priorities *priorities, const struct tracked_object *object,
+                               int weight, struct draft_wish *placement)
 {
-    const char *check = tracked_check(sum->unit, object->config, &object->tracked, (unsigned)weight);
+    const char *check =
+        unit_add_tracked_check(priorities->unit, object->config, &object->tracked, (unsigned)weight);
 
     if (check != NULL) {
-        APPEND(sum->unit->import, wish->require, wish->n_require, check);
+        APPEND(priorities->unit->import, placement->require, placement->n_require, check);
     }
 }
 
-/* Whether the user wrote the script, which may do more than look: as one that comes with the system. */
-static bool is_own_script(const struct tracked *tracked)
+/* Guesses from its path whether a tracked script was written by the user. Unlike a system tool, such a script
+ * may have side effects, for example stopping keepalived. */
+static bool is_user_written_script(const struct ka_tracked *tracked)
 {
-    const char *command = statement_value(tracked->definition, "script");
+    static const char *const SYSTEM_DIRECTORIES[] = {"/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/"};
+    const char *command = statement_get_value(tracked->definition, "script");
 
-    return strstr(command, ".sh") != NULL || (command[0] == '/' && strncmp(command, "/bin/", 5) != 0 && strncmp(command, "/sbin/", 6) != 0 &&
-                                              strncmp(command, "/usr/bin/", 9) != 0 && strncmp(command, "/usr/sbin/", 10) != 0);
+    if (strstr(command, ".sh") != NULL) {
+        return true;
+    }
+    FOR_ALL(directory, SYSTEM_DIRECTORIES) {
+        if (string_has_prefix(command, *directory)) {
+            return false;
+        }
+    }
+    return command[0] == '/';
 }
 
-static void weigh(const struct sum *sum, const struct object *object, int top, struct draft_wish *wish)
+/* Converts a tracked object to an entry of `require`, with a weight that moves the VIP as keepalived would.
+ */
+static void convert_tracked_object(const struct unit_priorities *priorities,
+                                   const struct tracked_object *object, int master,
+                                   struct draft_wish *placement)
 {
-    struct import *import = sum->unit->import;
-    const struct tracked *tracked = &object->tracked;
-    int node = has_bit(object->nodes, top) ? top : __builtin_ctzll(object->nodes);
+    struct import *import = priorities->unit->import;
+    const struct ka_tracked *tracked = &object->tracked;
+    int first_tracking_node = __builtin_ctzll(object->nodes);
+    int node = has_bit(object->nodes, master) ? master : first_tracking_node;
 
     if (object->weight[node] == 0) {
-        require(sum, wish, object, 0);
+        add_required_check(priorities, object, 0, placement);
         return;
     }
-    if (!sum->unit->has_preference) {
-        note(import, IMPORT_NOTE, tracked->at, tracked->name,
-             "whether a weight of %d moves the VIP depends on the other nodes' priorities: it is taken to, so the check is required. "
-             "`vipctl import a=FILE b=FILE` with every node's file reckons it", tracked->weight);
-        require(sum, wish, object, 0);
+    if (!priorities->unit->has_preference) {
+        import_add_note(import, IMPORT_NOTE, tracked->at, tracked->name,
+                        "whether a weight of %d moves the VIP depends on the other nodes' priorities: it is "
+                        "taken to, so the check is required. "
+                        "`vipctl import a=FILE b=FILE` with every node's file reckons it",
+                        tracked->weight);
+        add_required_check(priorities, object, 0, placement);
         return;
     }
-    enum moves result = node == top ? moves(sum, object, top) : MOVES_NOT;
-    if (result != MOVES && node == top && sum->n_objects == 1 && is_own_script(tracked)) {
-        note(import, IMPORT_NOTE, tracked->at, tracked->name,
-             "a weight of %d moves nothing, so the script probably stops keepalived where the service fails: the check is required, and the VIP leaves a node where the script fails",
-             tracked->weight);
-        require(sum, wish, object, 0);
-        return;
+    if (node == master) {
+        enum failure_effect effect = predict_failure_on_master(priorities, object, master);
+        bool is_only_object = priorities->n_objects == 1;
+
+        if (effect != FAILURE_MOVES_ADDRESSES && is_only_object && is_user_written_script(tracked)) {
+            import_add_note(
+                import, IMPORT_NOTE, tracked->at, tracked->name,
+                "a weight of %d moves nothing, so the script probably stops keepalived where the service "
+                "fails: the check is required, and the VIP leaves a node where the script fails",
+                tracked->weight);
+            add_required_check(priorities, object, 0, placement);
+            return;
+        }
+        switch (effect) {
+        case FAILURE_BLOCKED_BY_NOPREEMPT:
+            import_add_note(import, IMPORT_WARNING, tracked->at, tracked->name,
+                            "its failing moves nothing: the node that would be next says nopreempt, which "
+                            "holds here, too; it is left out. `require: [%s]` "
+                            "makes the VIP leave where it fails",
+                            draft_sanitize_name(import, tracked->name));
+            return;
+        case FAILURE_KEEPS_MASTER:
+            if (is_only_object) {
+                import_add_note(import, IMPORT_NOTE, tracked->at, tracked->name,
+                                "a weight of %d is less than what is between the priorities: its failing "
+                                "moves nothing, in keepalived neither",
+                                tracked->weight);
+            }
+            break;
+        case FAILURE_MOVES_ADDRESSES:
+            break;
+        }
     }
-    if (result == MOVES_BARRED) {
-        note(import, IMPORT_WARNING, tracked->at, tracked->name,
-             "its failing moves nothing: the node that would be next says nopreempt, which holds here, too; it is left out. `require: [%s]` "
-             "makes the VIP leave where it fails", draft_name(import, tracked->name));
-        return;
-    }
-    int weight = fitting_weight(sum, object, node);
-    if (result == MOVES_NOT && node == top && sum->n_objects == 1) {
-        note(import, IMPORT_NOTE, tracked->at, tracked->name, "a weight of %d is less than what is between the priorities: its failing moves nothing, in keepalived neither",
-             tracked->weight);
-    }
-    require(sum, wish, object, weight);
+    add_required_check(priorities, object, choose_check_weight(priorities, object, node), placement);
 }
 
-unsigned member_priority(const struct unit_member *member)
+unsigned unit_member_get_healthy_priority(const struct unit_member *member)
 {
     const struct ka_instance *instance = member->instance;
-    const struct ka_sync *sync = member->instance->sync;
     int bonus = 0;
 
-    for (size_t i = 0; i < instance->tracks.n_tracked && (sync == NULL || sync->has_weights); i++) {
-        bonus += MAX(instance->tracks.tracked[i].weight, 0);
+    if (instance->priority == PRIORITY_OWNER) {
+        return PRIORITY_OWNER;
     }
-    return instance->priority == PRIORITY_OWNER ? PRIORITY_OWNER : (unsigned)clamp((int)instance->priority + bonus);
+    if (instance->sync == NULL || instance->sync->has_weights) {
+        FOR_FIRST(tracked, instance->tracks.tracked, instance->tracks.n_tracked) {
+            bonus += MAX(tracked->weight, 0);
+        }
+    }
+    return (unsigned)clamp_vrrp_priority((int)instance->priority + bonus);
 }
 
-/* ------------------------------------------------------------------ the whole */
+/* ------------------------------------------------------------------ preferences and failback */
 
-static void prefer(const struct sum *sum, struct draft_wish *wish)
+static void set_node_preferences(const struct unit_priorities *priorities, struct draft_wish *placement)
 {
     for (int node = 0; node < NODES_MAX; node++) {
-        const struct standing *standing = &sum->standings[node];
+        const struct node_priority *priority = &priorities->nodes[node];
 
-        if (standing->takes_part) {
-            wish->prefer[node] = standing->is_owner ? PREFER_OWNER : (uint32_t)effective(standing, 0);
+        if (priority->is_owner) {
+            placement->prefer[node] = OWNER_PREFERENCE;
+        } else if (priority->is_member) {
+            placement->prefer[node] = (uint32_t)compute_healthy_priority(priority);
         }
     }
 }
 
-/* A document has room for a few preferred nodes only: the least preferred ones go. */
-static void limit_prefers(const struct unit *unit, struct draft_wish *wish)
+static void remove_lowest_preference(struct draft_wish *placement)
 {
-    int n = 0;
+    uint32_t *lowest = NULL;
 
-    for (int node = 0; node < NODES_MAX; node++) {
-        n += wish->prefer[node] != 0;
-    }
-    if (n > PREFERS_MAX) {
-        note(unit->import, IMPORT_NOTE, unit->members[unit->first].instance->at, "priority",
-             "%d nodes have one; the %d highest are preferences, the others come behind them", n, PREFERS_MAX);
-    }
-    for (; n > PREFERS_MAX; n--) {
-        int least = -1;
-
-        for (int node = 0; node < NODES_MAX; node++) {
-            least = wish->prefer[node] != 0 && (least < 0 || wish->prefer[node] < wish->prefer[least]) ? node : least;
+    FOR_ALL(preference, placement->prefer) {
+        if (*preference != 0 && (lowest == NULL || *preference < *lowest)) {
+            lowest = preference;
         }
-        wish->prefer[least] = 0;
+    }
+    if (lowest != NULL) {
+        *lowest = 0;
     }
 }
 
-void unit_wish(const struct unit *unit, struct draft_wish *ret)
+/* A VIP or group can prefer at most PREFERS_MAX nodes, so this removes the lowest preferences beyond that. */
+static void limit_preferred_nodes(const struct failover_unit *unit, struct draft_wish *placement)
 {
-    struct sum sum = {.unit = unit};
+    int n_preferred = 0;
 
-    *ret = (struct draft_wish){.failback_ms = DRAFT_FAILBACK_UNSAID};
-    FOR_MEMBERS(unit, member)
-    {
-        add_member(&sum, member);
+    FOR_ALL(preference, placement->prefer) {
+        if (*preference != 0) {
+            n_preferred++;
+        }
     }
-    int top = top_node(&sum);
-    FOR_FIRST(object, sum.objects, sum.n_objects) {
-        weigh(&sum, object, top, ret);
+    if (n_preferred > PREFERS_MAX) {
+        import_add_note(unit->import, IMPORT_NOTE, unit->members[unit->first].instance->at, "priority",
+                        "%d nodes have one; the %d highest are preferences, the others come behind them",
+                        n_preferred, PREFERS_MAX);
+    }
+    for (; n_preferred > PREFERS_MAX; n_preferred--) {
+        remove_lowest_preference(placement);
+    }
+}
+
+static int64_t convert_preemption_to_failback(const struct node_priority *master)
+{
+    if (master->nopreempt) {
+        return DRAFT_FAILBACK_NEVER;
+    }
+    if (master->preempt_delay_ms > 0) {
+        return master->preempt_delay_ms;
+    }
+    return DRAFT_FAILBACK_AT_ONCE;
+}
+
+void unit_convert_priorities(const struct failover_unit *unit, struct draft_wish *ret_placement)
+{
+    struct unit_priorities priorities = {.unit = unit};
+
+    *ret_placement = (struct draft_wish){.failback_ms = DRAFT_FAILBACK_UNSAID};
+    FOR_MEMBERS(unit, member) {
+        record_instance_priority(&priorities, member);
+    }
+    int master = find_master_node(&priorities);
+    FOR_FIRST(object, priorities.objects, priorities.n_objects) {
+        convert_tracked_object(&priorities, object, master, ret_placement);
     }
     if (unit->has_preference) {
-        const struct standing *first = &sum.standings[top];
-
-        prefer(&sum, ret);
-        limit_prefers(unit, ret);
-        ret->failback_ms = first->nopreempt ? 0 : first->delay_ms > 0 ? first->delay_ms : 1;
+        set_node_preferences(&priorities, ret_placement);
+        limit_preferred_nodes(unit, ret_placement);
+        ret_placement->failback_ms = convert_preemption_to_failback(&priorities.nodes[master]);
     }
 }

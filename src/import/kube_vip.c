@@ -1,229 +1,339 @@
-/* kube-vip's manifest, of a pod or a DaemonSet: the address of Kubernetes' API servers. Its settings are environment variables,
+/* Reads the pod or DaemonSet manifest of kube-vip, and converts the address of the Kubernetes API servers to
+ * a VIP. kube-vip's settings are environment variables:
  *
  *     - name: address
  *       value: 10.0.0.50          or on one line: - {name: address, value: "10.0.0.50"}
  *
- * and nothing else in the manifest matters here. */
+ * The reader ignores everything else in the manifest. */
 
 #include "import/import_private.h"
 
 #define BLANKS " \t"
-#define API_PORT "6443"
-#define KUBE_VIP_AS 65000 /* by default */
+#define DEFAULT_API_PORT "6443"
+#define DEFAULT_BGP_AS 65000 /* kube-vip's default for its own AS number */
 
-struct setting
+struct manifest_variable
 {
     struct place at;
-    const char *name, *value;
+    const char *name;
+    const char *value;
 };
 
 struct manifest
 {
     struct import *import;
-    struct setting *settings;
-    size_t n;
-    const char *name; /* of a variable whose value comes next, or NULL */
+    struct manifest_variable *variables;
+    size_t n_variables;
+    const char *pending_name; /* name of the variable whose `value` key is expected next, or NULL */
 };
 
-/* ------------------------------------------------------------------ the variables */
+/* ------------------------------------------------------------------ environment variables */
 
-/* The text up to a comment, or to one of the bytes in `end`, without quotes around it; *text moves behind it. */
-static const char *take_value(struct import *import, const char **text, const char *end)
+/* Parses a YAML value in quotes, which ends at the closing quote or with the line. *cursor points to the
+ * opening quote, and is advanced past the value. Returns the value without its quotes. */
+static const char *parse_quoted_value(struct import *import, const char **cursor)
 {
-    const char *at = *text + strspn(*text, BLANKS);
-    char quote = *at == '"' || *at == '\'' ? *at : '\0';
+    char quote = **cursor;
+    const char *start = *cursor + 1;
+    size_t len = strcspn(start, quote == '"' ? "\"\n" : "'\n");
+
+    *cursor = start + len;
+    if (**cursor == quote) {
+        (*cursor)++;
+    }
+    return IMPORT_COPY(import, start, len);
+}
+
+/* Parses a YAML value without quotes, which ends at a comment, at one of `terminators`, or with the line.
+ * Advances *cursor past the value. Returns the value without trailing blanks. */
+static const char *parse_plain_value(struct import *import, const char **cursor, const char *terminators)
+{
+    const char *start = *cursor;
     size_t len = 0;
 
-    at += quote != '\0';
-    while (at[len] != '\0' && at[len] != '\n' && (quote != '\0' ? at[len] != quote : strchr(end, at[len]) == NULL && !(at[len] == '#' && len > 0 && strchr(BLANKS, at[len - 1]) != NULL))) {
-        len++;
+    for (; start[len] != '\0' && start[len] != '\n'; len++) {
+        if (strchr(terminators, start[len]) != NULL) {
+            break;
+        }
+        if (start[len] == '#' && len > 0 && strchr(BLANKS, start[len - 1]) != NULL) {
+            break;
+        }
     }
-    *text = at + len + (quote != '\0' && at[len] == quote);
-    while (quote == '\0' && len > 0 && strchr(BLANKS, at[len - 1]) != NULL) {
+    *cursor = start + len;
+    while (len > 0 && strchr(BLANKS, start[len - 1]) != NULL) {
         len--;
     }
-    return IMPORT_COPY(import, at, len);
+    return IMPORT_COPY(import, start, len);
 }
 
-static void take_pair(struct manifest *manifest, const char *key, const char *value, struct place at)
+static const char *parse_yaml_value(struct import *import, const char **cursor, const char *terminators)
+{
+    *cursor += strspn(*cursor, BLANKS);
+    if (**cursor == '"' || **cursor == '\'') {
+        return parse_quoted_value(import, cursor);
+    }
+    return parse_plain_value(import, cursor, terminators);
+}
+
+/* Stores an environment variable when a `value` key directly follows a `name` key. */
+static void handle_key_and_value(struct manifest *manifest, const char *key, const char *value,
+                                 struct place at)
 {
     if (streq(key, "name")) {
-        manifest->name = value;
+        manifest->pending_name = value;
         return;
     }
-    if (streq(key, "value") && manifest->name != NULL) {
-        APPEND(manifest->import, manifest->settings, manifest->n, (struct setting){at, manifest->name, value});
+    if (streq(key, "value") && manifest->pending_name != NULL) {
+        struct manifest_variable variable = {.at = at, .name = manifest->pending_name, .value = value};
+
+        APPEND(manifest->import, manifest->variables, manifest->n_variables, variable);
     }
-    manifest->name = NULL;
+    manifest->pending_name = NULL;
 }
 
-/* "- name: x", "value: y", "- {name: x, value: y}", and the same in JSON */
-static void take_line(struct manifest *manifest, const char *line, struct place at)
+/* Parses a line such as "- name: x", "value: y" or "- {name: x, value: y}", or the same in JSON. */
+static void parse_manifest_line(struct manifest *manifest, const char *line, struct place at)
 {
     line += strspn(line, BLANKS "-");
-    bool is_flow = *line == '{';
+    bool is_flow_map = *line == '{';
 
-    line += is_flow;
+    if (is_flow_map) {
+        line++;
+    }
     do {
-        const char *end = strpbrk(line, ":#\n");
+        const char *colon = strpbrk(line, ":#\n");
 
-        if (end == NULL || *end != ':') {
+        if (colon == NULL || *colon != ':') {
             return;
         }
         line += strspn(line, BLANKS ",\"");
-        const char *key = IMPORT_COPY(manifest->import, line, (size_t)(end - line) - (end > line && end[-1] == '"'));
-        line = end + 1;
-        take_pair(manifest, key, take_value(manifest->import, &line, is_flow ? ",}" : ""), at);
-    } while (is_flow && *line == ',');
+        size_t key_len = (size_t)(colon - line);
+        if (key_len > 0 && colon[-1] == '"') {
+            key_len--;
+        }
+        const char *key = IMPORT_COPY(manifest->import, line, key_len);
+        line = colon + 1;
+        const char *value = parse_yaml_value(manifest->import, &line, is_flow_map ? ",}" : "");
+        handle_key_and_value(manifest, key, value, at);
+    } while (is_flow_map && *line == ',');
 }
 
-static void read_manifest(struct manifest *manifest, const struct source *source)
+static void parse_manifest(struct manifest *manifest, const struct import_source *source)
 {
     struct place at = {source->path, 0};
 
-    for (const char *line = source->bytes; *line != '\0'; line += strcspn(line, "\n"), line += *line == '\n') {
+    for (const char *line = source->bytes; *line != '\0'; line = string_skip_past(line, '\n')) {
         at.line++;
-        take_line(manifest, line, at);
+        parse_manifest_line(manifest, line, at);
     }
 }
 
-/* The last one of that name, or of the older one, which may be NULL. */
-static const struct setting *find(const struct manifest *manifest, const char *name, const char *older)
+/* Returns the last non-empty environment variable called `name` or `old_name`, or NULL if there is none.
+ * `old_name` is the variable's name in older versions of kube-vip, and may be NULL. */
+static const struct manifest_variable *find_variable(const struct manifest *manifest, const char *name,
+                                                     const char *old_name)
 {
-    const struct setting *found = NULL;
+    const struct manifest_variable *found = NULL;
 
-    FOR_FIRST(at, manifest->settings, manifest->n) {
-        found = at->value[0] != '\0' && (streq(at->name, name) || (older != NULL && streq(at->name, older))) ? at : found;
+    FOR_FIRST(variable, manifest->variables, manifest->n_variables) {
+        if (variable->value[0] == '\0') {
+            continue;
+        }
+        if (streq(variable->name, name) || (old_name != NULL && streq(variable->name, old_name))) {
+            found = variable;
+        }
     }
     return found;
 }
 
-/* ------------------------------------------------------------------ the draft */
-
-static bool is_true(const struct manifest *manifest, const char *name)
+static bool is_variable_true(const struct manifest *manifest, const char *name)
 {
-    const struct setting *at = find(manifest, name, NULL);
+    const struct manifest_variable *variable = find_variable(manifest, name, NULL);
 
-    return at != NULL && strcasecmp(at->value, "true") == 0;
+    return variable != NULL && strcasecmp(variable->value, "true") == 0;
 }
 
-/* Its own AS number becomes that of the nodes. Its routers stand in the nodes' files, where they are not the default gateways. */
-static void read_bgp(const struct manifest *manifest)
-{
-    const struct setting *as = find(manifest, "bgp_as", NULL), *peers = find(manifest, "bgp_peers", "bgp_peeraddress");
-    struct import *import = manifest->import;
-    struct text list = {.arena = &import->arena};
-    unsigned long number = as != NULL ? strtoul(as->value, NULL, 10) : KUBE_VIP_AS;
+/* ------------------------------------------------------------------ conversion to the draft */
 
-    if (!is_true(manifest, "bgp_enable")) {
+/* Makes kube-vip's AS number that of the nodes. The BGP peers go into a note only, because a node's file
+ * needs them only if they are not its default gateways. */
+static void read_bgp_settings(const struct manifest *manifest)
+{
+    struct import *import = manifest->import;
+    const struct manifest_variable *as = find_variable(manifest, "bgp_as", NULL);
+    const struct manifest_variable *peers = find_variable(manifest, "bgp_peers", "bgp_peeraddress");
+    struct text addresses = {.arena = &import->arena};
+
+    if (!is_variable_true(manifest, "bgp_enable")) {
         return;
     }
-    import->draft.bgp_as = number > 0 && number <= UINT32_MAX ? (uint32_t)number : KUBE_VIP_AS;
-    for (const char *at = peers != NULL ? peers->value : ""; *at != '\0'; at += strcspn(at, ","), at += *at == ',') { /* "10.1.0.1:65001:PASSWORD:MULTIHOP,..." */
-        text_print(&list, "%s%.*s", list.len > 0 ? ", " : "", (int)strcspn(at, ":,"), at);
+    import->draft.bgp_as = DEFAULT_BGP_AS;
+    if (as != NULL) {
+        unsigned long number = strtoul(as->value, NULL, 10);
+
+        if (number > 0 && number <= UINT32_MAX) {
+            import->draft.bgp_as = (uint32_t)number;
+        }
     }
-    if (list.len > 0) {
-        note(import, IMPORT_NOTE, peers->at, peers->name, "each node announces its VIPs to its default gateway. For other routers, write into its file: `bgp: {neighbors: [%s]}`", text_get(&list));
+    if (peers == NULL) {
+        return;
+    }
+    /* The peers are separated by commas, and each has the form "10.1.0.1:65001:PASSWORD:MULTIHOP". */
+    for (const char *peer = peers->value; *peer != '\0'; peer = string_skip_past(peer, ',')) {
+        text_print(&addresses, "%s%.*s", addresses.len > 0 ? ", " : "", (int)strcspn(peer, ":,"), peer);
+    }
+    if (addresses.len > 0) {
+        import_add_note(import, IMPORT_NOTE, peers->at, peers->name,
+                        "each node announces its VIPs to its default gateway. For other routers, write into "
+                        "its file: `bgp: {neighbors: [%s]}`",
+                        text_get(&addresses));
     }
 }
 
-static void judge(const struct manifest *manifest)
+static void report_unsupported_features(const struct manifest *manifest)
 {
-    static const char *const OTHERS[][2] = {
-        {"svc_enable", "vipd gives no addresses to Services. Let kube-vip go on for them, without `cp_enable`"},
-        {"lb_enable", "`vipctl service add api --vip kube-api --port " API_PORT " --to ADDRESSES` distributes connections over the nodes of the control plane"},
-        {"enable_routing_table", "a router that takes routes by BGP needs `bgp: true`; else every node needs an interface in the VIP's subnet"},
+    static const struct
+    {
+        const char *variable;
+        const char *advice;
+    } FEATURES[] = {
+        {"svc_enable",
+         "vipd gives no addresses to Services. Let kube-vip go on for them, without `cp_enable`"},
+        {"lb_enable", "`vipctl service add api --vip kube-api --port " DEFAULT_API_PORT
+                      " --to ADDRESSES` distributes connections over the nodes of the control plane"},
+        {"enable_routing_table", "a router that takes routes by BGP needs `bgp: true`; else every node needs "
+                                 "an interface in the VIP's subnet"},
     };
 
-    for (size_t i = 0; i < LENGTH(OTHERS); i++) {
-        const struct setting *at = find(manifest, OTHERS[i][0], NULL);
+    FOR_ALL(feature, FEATURES) {
+        const struct manifest_variable *variable = find_variable(manifest, feature->variable, NULL);
 
-        if (is_true(manifest, OTHERS[i][0])) {
-            note(manifest->import, IMPORT_LOST, at->at, at->name, "%s", OTHERS[i][1]);
+        if (is_variable_true(manifest, feature->variable)) {
+            import_add_note(manifest->import, IMPORT_LOST, variable->at, variable->name, "%s",
+                            feature->advice);
         }
     }
-    read_bgp(manifest);
 }
 
-static const char *check_of(const struct manifest *manifest, struct place at)
+/* Adds a TCP check of the node's own API server, unless the draft has a check with that target already.
+ * Returns the name of the check, or NULL after a note. */
+static const char *add_api_server_check(const struct manifest *manifest, struct place at)
 {
     struct import *import = manifest->import;
-    const struct setting *port = find(manifest, "port", NULL);
-    struct draft_check check = {.name = "kube-api", .kind = CHECK_TCP, .at = at, .origin = "kube-api", .origin_kind = -1};
-    struct target target;
+    const struct manifest_variable *port = find_variable(manifest, "port", NULL);
+    struct draft_check check = {.kind = CHECK_TCP, .target = "127.0.0.1:" DEFAULT_API_PORT, .at = at};
 
-    check.target = "127.0.0.1:" API_PORT;
     if (port != NULL) {
-        const char *own = IMPORT_PRINT(import, "127.0.0.1:%s", port->value);
+        const char *configured = IMPORT_PRINT(import, "127.0.0.1:%s", port->value);
+        struct target target;
 
-        if (target_parse(check.kind, own, &target) == NULL) {
-            check.target = own;
+        if (target_parse(check.kind, configured, &target) == NULL) {
+            check.target = configured;
         } else {
-            note(import, IMPORT_WARNING, port->at, "port", "'%.40s' is no port: " API_PORT " is taken", port->value);
+            import_add_note(import, IMPORT_WARNING, port->at, "port",
+                            "'%.40s' is no port: " DEFAULT_API_PORT " is taken", port->value);
         }
     }
-    for (size_t i = 0; i < import->draft.n_checks; i++) {
-        if (streq(import->draft.checks[i].target, check.target)) {
-            return import->draft.checks[i].name;
+    FOR_FIRST(existing, import->draft.checks, import->draft.n_checks) {
+        if (streq(existing->target, check.target)) {
+            return existing->name;
         }
     }
-    check.name = NEW_NAME(import, checks, check.name);
+    check.name = UNIQUE_NAME(import, checks, "kube-api");
     return draft_add_check(import, &check);
 }
 
-static void add_vip(const struct manifest *manifest, const struct setting *address, const char *word, const char *check, int node)
+/* Returns the interface for the VIP of the API servers, or NULL if the document is to name none. */
+static const char *find_vip_interface(const struct manifest *manifest)
 {
-    const struct setting *interface = find(manifest, "vip_interface", NULL);
-    const char *dev = interface != NULL && strlen(interface->value) < DEV_SIZE && strpbrk(interface->value, "/,") == NULL ? interface->value : NULL;
-    uint64_t nodes = node >= 0 ? 1ull << node : 0;
+    const struct manifest_variable *interface = find_variable(manifest, "vip_interface", NULL);
+
+    /* With BGP, vipd uses the interface towards the router, whereas kube-vip may have put the VIP on lo. */
+    if (interface == NULL || is_variable_true(manifest, "bgp_enable")) {
+        return NULL;
+    }
+    if (strlen(interface->value) >= DEV_SIZE) {
+        return NULL;
+    }
+    if (strpbrk(interface->value, "/,") != NULL) {
+        return NULL;
+    }
+    return interface->value;
+}
+
+/* Adds the VIP for `address`, which is one item in the value of `variable`. If the manifest of another node
+ * has added the VIP already, `node` is added to the VIP's nodes. */
+static void add_api_server_vip(const struct manifest *manifest, const struct manifest_variable *variable,
+                               const char *address, const char *check, int node)
+{
     struct import *import = manifest->import;
-    bool is_bgp = is_true(manifest, "bgp_enable");
+    const char *dev = find_vip_interface(manifest);
+    uint64_t nodes = node >= 0 ? 1ull << node : 0;
     struct prefix prefix;
 
-    dev = is_bgp ? NULL : dev; /* that of the router; kube-vip may have put it on lo */
-
-    if (prefix_parse(word, &prefix, NULL) < 0 || !prefix_is_host(&prefix)) {
-        note(import, IMPORT_LOST, address->at, address->name, "'%.60s' is no address: a VIP needs one, not a name", word);
+    if (prefix_parse(address, &prefix, NULL) < 0 || !prefix_is_host(&prefix)) {
+        import_add_note(import, IMPORT_LOST, variable->at, variable->name,
+                        "'%.60s' is no address: a VIP needs one, not a name", address);
         return;
     }
-    struct draft_vip *known = draft_vip_of(&import->draft, &prefix.addr);
-    if (known != NULL) {
-        known->nodes |= nodes;
-        known->dev = known->dev != NULL && dev != NULL && streq(known->dev, dev) ? dev : NULL;
+    struct draft_vip *existing = draft_find_vip(&import->draft, &prefix.addr);
+    if (existing != NULL) {
+        existing->nodes |= nodes;
+        if (existing->dev == NULL || dev == NULL || !streq(existing->dev, dev)) {
+            existing->dev = NULL;
+        }
         return;
     }
-    struct draft_vip vip = {.name = NEW_NAME(import, vips, "kube-api"), .address = prefix, .dev = dev, .is_bgp = is_bgp, .group = -1, .nodes = nodes, .wish.failback_ms = DRAFT_FAILBACK_UNSAID, .at = address->at};
+    struct draft_vip vip = {
+        .name = UNIQUE_NAME(import, vips, "kube-api"),
+        .address = prefix,
+        .dev = dev,
+        .is_bgp = is_variable_true(manifest, "bgp_enable"),
+        .group = DRAFT_NO_GROUP,
+        .nodes = nodes,
+        .wish.failback_ms = DRAFT_FAILBACK_UNSAID,
+        .at = variable->at,
+    };
     if (check != NULL) {
         APPEND(import, vip.wish.require, vip.wish.n_require, check);
     }
     draft_add_vip(import, &vip);
 }
 
-static void read_source(struct import *import, const struct source *source)
+static void import_manifest(struct import *import, const struct import_source *source)
 {
     struct manifest manifest = {.import = import};
+    struct place whole_file = {source->path, 0};
+    int node = DRAFT_NO_NODE;
 
-    read_manifest(&manifest, source);
-    const struct setting *address = find(&manifest, "address", "vip_address");
-    int node = source->node != NULL ? draft_node(import, source->node, true, (struct place){source->path, 0}) : DRAFT_NO_NODE;
+    parse_manifest(&manifest, source);
+    if (source->node != NULL) {
+        node = draft_find_or_add_node(import, source->node, true, whole_file);
+    }
+    report_unsupported_features(&manifest);
+    read_bgp_settings(&manifest);
 
-    judge(&manifest);
-    if (address == NULL) {
-        note(import, IMPORT_WARNING, (struct place){source->path, 0}, "address", "no address of API servers stands in it");
+    const struct manifest_variable *addresses = find_variable(&manifest, "address", "vip_address");
+    if (addresses == NULL) {
+        import_add_note(import, IMPORT_WARNING, whole_file, "address",
+                        "no address of API servers stands in it");
         return;
     }
-    const char *check = check_of(&manifest, address->at);
-    for (const char *word = address->value; *word != '\0' && !import->failed; word += strcspn(word, ","), word += *word == ',') {
-        add_vip(&manifest, address, IMPORT_COPY(import, word, strcspn(word, ",")), check, node); /* one of each family */
+    const char *check = add_api_server_check(&manifest, addresses->at);
+
+    /* A dual-stack manifest has an IPv4 and an IPv6 address, separated by a comma. */
+    for (const char *item = addresses->value; *item != '\0' && !import->failed;
+         item = string_skip_past(item, ',')) {
+        add_api_server_vip(&manifest, addresses, IMPORT_COPY(import, item, strcspn(item, ",")), check, node);
     }
 }
 
-void kube_vip_read(struct import *import)
+void kube_vip_read_sources(struct import *import)
 {
     for (size_t i = 0; i < import->n_sources && !import->failed; i++) {
         if (import->sources[i].kind == SOURCE_KUBE_VIP) {
             import->draft.origin = "kube-vip";
-            read_source(import, &import->sources[i]);
+            import_manifest(import, &import->sources[i]);
         }
     }
 }

@@ -1,75 +1,98 @@
-/* Warnings and notes about the files, each with its file and line. */
+/* Collects and sorts the importer's notes, warnings and errors, each of which has a file and a line. */
 
 #include "import/import_private.h"
 
-#define SAME_MAX 8 /* notes that say the same of the same keyword; then one says how many more there are */
+/* One message about one keyword is shown for at most this many lines. The last of these notes counts the
+ * lines that are left out. */
+#define NOTE_REPEATS_MAX 8
 
-void note(struct import *import, enum import_weight weight, struct place at, const char *keyword, const char *format, ...)
+void import_add_note(struct import *import, enum import_severity severity, struct place at,
+                     const char *keyword, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    const char *text = arena_vprint(&import->arena, format, args);
+    const char *text = arena_vprintf(&import->arena, format, args);
     va_end(args);
-    import->failed |= weight == IMPORT_ERROR;
-    import->notes = arena_room(&import->arena, import->notes, import->n_notes, sizeof *import->notes);
-    import->notes[import->n_notes++] =
-        (struct import_note){.weight = weight, .file = at.file, .line = at.line, .keyword = keyword, .text = text};
+    if (severity == IMPORT_ERROR) {
+        import->failed = true;
+    }
+    struct import_note note = {
+        .weight = severity, .file = at.file, .line = at.line, .keyword = keyword, .text = text};
+    APPEND(import, import->notes, import->n_notes, note);
 }
 
-static int compare_meaning(const void *a, const void *b)
+static int compare_note_messages(const struct import_note *a, const struct import_note *b)
 {
-    const struct import_note *one = a, *other = b;
-    int differ = strcmp(one->keyword, other->keyword);
+    int order = strcmp(a->keyword, b->keyword);
 
-    differ = differ != 0 ? differ : strcmp(one->text, other->text);
-    differ = differ != 0 ? differ : strcmp(one->file, other->file);
-    return differ != 0 ? differ : one->line - other->line;
+    if (order != 0) {
+        return order;
+    }
+    return strcmp(a->text, b->text);
 }
 
-static int compare_place(const void *a, const void *b)
+static int compare_note_positions(const struct import_note *a, const struct import_note *b)
 {
-    const struct import_note *one = a, *other = b;
-    int differ = strcmp(one->file, other->file);
+    int order = strcmp(a->file, b->file);
 
-    differ = differ != 0 ? differ : one->line - other->line;
-    differ = differ != 0 ? differ : strcmp(one->keyword, other->keyword);
-    return differ != 0 ? differ : strcmp(one->text, other->text);
+    if (order != 0) {
+        return order;
+    }
+    return a->line - b->line;
 }
 
-static bool same_meaning(const struct import_note *a, const struct import_note *b)
+static int compare_by_message_then_position(const void *a, const void *b)
 {
-    return streq(a->keyword, b->keyword) && streq(a->text, b->text);
+    int order = compare_note_messages(a, b);
+
+    if (order != 0) {
+        return order;
+    }
+    return compare_note_positions(a, b);
 }
 
-void notes_sort(struct import *import)
+static int compare_by_position_then_message(const void *a, const void *b)
+{
+    int order = compare_note_positions(a, b);
+
+    if (order != 0) {
+        return order;
+    }
+    return compare_note_messages(a, b);
+}
+
+void import_sort_notes(struct import *import)
 {
     struct import_note *notes = import->notes;
-    size_t kept = 0;
+    size_t n_kept = 0;
+    size_t i = 0;
 
     if (import->n_notes == 0) {
         return;
     }
-    qsort(notes, import->n_notes, sizeof *notes, compare_meaning);
-    for (size_t i = 0, n; i < import->n_notes; i += n) {
-        size_t distinct = 0;
+    qsort(notes, import->n_notes, sizeof *notes, compare_by_message_then_position);
+    while (i < import->n_notes) {
+        const struct import_note first = notes[i];
+        size_t n_lines = 0;
 
-        for (n = 0; i + n < import->n_notes && same_meaning(&notes[i], &notes[i + n]); n++) {
-            const struct import_note *last = kept > 0 ? &notes[kept - 1] : NULL;
-            struct import_note one = notes[i + n];
-
-            if (distinct > 0 && last->line == one.line && streq(last->file, one.file)) {
-                continue; /* a line that was read several times */
+        for (; i < import->n_notes && compare_note_messages(&first, &notes[i]) == 0; i++) {
+            /* A line that was read several times produces the same note several times. */
+            if (n_lines > 0 && compare_note_positions(&notes[n_kept - 1], &notes[i]) == 0) {
+                continue;
             }
-            distinct++;
-            if (distinct <= SAME_MAX) {
-                notes[kept++] = one;
+            n_lines++;
+            if (n_lines <= NOTE_REPEATS_MAX) {
+                notes[n_kept++] = notes[i];
             }
         }
-        if (distinct > SAME_MAX) {
-            notes[kept - 1].text = IMPORT_PRINT(import, "%s (and in %zu lines more)", notes[kept - 1].text, distinct - SAME_MAX);
+        if (n_lines > NOTE_REPEATS_MAX) {
+            struct import_note *last = &notes[n_kept - 1];
+
+            last->text =
+                IMPORT_PRINT(import, "%s (and in %zu lines more)", last->text, n_lines - NOTE_REPEATS_MAX);
         }
     }
-    import->n_notes = kept;
-    qsort(notes, kept, sizeof *notes, compare_place);
+    import->n_notes = n_kept;
+    qsort(notes, n_kept, sizeof *notes, compare_by_position_then_message);
 }

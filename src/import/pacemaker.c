@@ -1,21 +1,25 @@
-/* Pacemaker's configuration as `cibadmin --query` tells it: resources that are addresses become VIPs. Those of a group, and those that are colocated
- * for good, move together; what must not be on one node is apart; scores are preferences. */
+/* Reads Pacemaker's configuration, the CIB, in the XML form that `cibadmin --query` prints.
+ *
+ * Each IP address resource becomes a VIP. Addresses that are in one resource group, or are colocated with a
+ * positive score, form a failover unit and become a group of VIPs. A negative colocation score becomes
+ * `apart-from`, and location scores become preferences. */
 
 #include "import/xml.h"
 #include "table/zone.h"
 
-#define SCORE_INFINITY 1000000
-#define ADDRESSES_MAX 1024
-#define NOT_A_VIP "%s cannot be a VIP: it is a network, broadcast, multicast or loopback address, or a link-local one without `nic`"
+#define SCORE_INFINITY 1000000 /* Pacemaker's value for the score INFINITY */
+#define CIB_ADDRESSES_MAX 1024
+#define IPV4_BITS 32
 
-struct address /* a resource that is one */
+/* An IPaddr2, IPaddr or IPv6addr resource. */
+struct cib_address
 {
     const struct xml_element *element;
     const char *name;
-    const struct xml_element *group; /* or NULL */
+    const struct xml_element *group; /* resource group that contains the resource, or NULL */
     struct prefix prefix;
-    size_t unit; /* the index of the first that it moves with */
-    size_t vip;  /* of the draft */
+    size_t unit; /* index of the first address that moves together with this one */
+    size_t vip;  /* index of the address's VIP in draft.vips */
 };
 
 struct cib
@@ -23,429 +27,684 @@ struct cib
     struct import *import;
     const char *file;
     const struct xml_element *root;
-    struct address *addresses;
+    struct cib_address *addresses;
     size_t n_addresses;
     const struct xml_element **constraints;
     size_t n_constraints;
-    bool is_opt_in; /* a resource runs only where a location says so */
+    bool is_opt_in; /* Resources run only on nodes that a location constraint enables
+                       (symmetric-cluster=false). */
 };
 
 /* ------------------------------------------------------------------ elements */
 
-static bool is(const struct xml_element *element, const char *name)
+/* Returns whether an XML element has this tag name. `element` may be NULL. */
+static bool element_has_tag(const struct xml_element *element, const char *tag)
 {
-    return streq(element->name, name);
+    return element != NULL && streq(element->name, tag);
 }
 
-static const char *attribute(const struct xml_element *element, const char *name)
+/* Returns the value of an XML attribute, or "" if the element does not have it. */
+static const char *get_attribute(const struct xml_element *element, const char *name)
 {
-    const char *value = xml_attribute(element, name);
+    const char *value = xml_find_attribute(element, name);
 
     return value != NULL ? value : "";
 }
 
-static const struct xml_element *find(const struct cib *cib, const char *name)
+static const struct xml_element *find_element_by_tag(const struct cib *cib, const char *tag)
 {
-    const struct xml_element *at = cib->root;
+    const struct xml_element *element = cib->root;
 
-    while (at != NULL && !is(at, name)) {
-        at = xml_next(cib->root, at);
+    while (element != NULL && !element_has_tag(element, tag)) {
+        element = xml_next_element(cib->root, element);
     }
-    return at;
+    return element;
 }
 
-/* What stands in the element's own set of that name; NULL: nothing, or a rule gives it to some nodes only. */
-static const char *own_setting(const struct xml_element *element, const char *set, const char *name)
+/* Looks up a name-value pair in those children of `element` that have the tag `set_tag`. Returns the value,
+ * or NULL if `element` is NULL, there is no such pair, or a rule limits the pair to some nodes. */
+static const char *find_nvpair_value(const struct xml_element *element, const char *set_tag, const char *name)
 {
-    for (const struct xml_element *at = element != NULL ? element->first : NULL; at != NULL; at = at->next) {
-        for (const struct xml_element *pair = is(at, set) ? at->first : NULL; pair != NULL && !is(pair, "rule"); pair = pair->next) {
-            if (streq(attribute(pair, "name"), name)) {
-                return attribute(pair, "value");
+    if (element == NULL) {
+        return NULL;
+    }
+    for (const struct xml_element *set = element->first_child; set != NULL; set = set->next) {
+        if (!element_has_tag(set, set_tag)) {
+            continue;
+        }
+        for (const struct xml_element *pair = set->first_child; pair != NULL; pair = pair->next) {
+            if (element_has_tag(pair, "rule")) {
+                break;
+            }
+            if (streq(get_attribute(pair, "name"), name)) {
+                return get_attribute(pair, "value");
             }
         }
     }
     return NULL;
 }
 
-/* The template that a resource is made by, or NULL. */
-static const struct xml_element *template_of(const struct cib *cib, const struct xml_element *element)
+/* Returns the template that a resource refers to, or NULL if there is none. */
+static const struct xml_element *find_resource_template(const struct cib *cib,
+                                                        const struct xml_element *resource)
 {
-    const char *name = xml_attribute(element, "template");
-    const struct xml_element *at = name != NULL ? cib->root : NULL;
+    const char *id = xml_find_attribute(resource, "template");
 
-    while (at != NULL && (!is(at, "template") || !streq(attribute(at, "id"), name))) {
-        at = xml_next(cib->root, at);
+    if (id == NULL) {
+        return NULL;
     }
-    return at;
-}
-
-/* An attribute of a resource, its own or its template's. */
-static const char *setting(const struct cib *cib, const struct xml_element *element, const char *set, const char *name)
-{
-    const char *value = own_setting(element, set, name);
-
-    return value != NULL ? value : own_setting(template_of(cib, element), set, name);
-}
-
-/* What a resource says itself, or has from its group, its clone or the defaults; or "". */
-static const char *meta(const struct cib *cib, const struct xml_element *element, const char *name)
-{
-    const char *value = NULL;
-
-    for (; element != NULL && value == NULL; element = element->parent) {
-        value = setting(cib, element, "meta_attributes", name);
+    for (const struct xml_element *element = cib->root; element != NULL;
+         element = xml_next_element(cib->root, element)) {
+        if (element_has_tag(element, "template") && streq(get_attribute(element, "id"), id)) {
+            return element;
+        }
     }
-    value = value != NULL ? value : own_setting(find(cib, "rsc_defaults"), "meta_attributes", name);
-    return value != NULL ? value : "";
+    return NULL;
 }
 
-/* "INFINITY", "-INFINITY", "50" */
-static int score_of(const char *text)
+/* Looks up a name-value pair in a resource, and then in its template. Returns the value, or NULL. */
+static const char *find_resource_value(const struct cib *cib, const struct xml_element *resource,
+                                       const char *set_tag, const char *name)
+{
+    const char *value = find_nvpair_value(resource, set_tag, name);
+
+    if (value != NULL) {
+        return value;
+    }
+    return find_nvpair_value(find_resource_template(cib, resource), set_tag, name);
+}
+
+static const char *find_instance_attribute(const struct cib *cib, const struct xml_element *resource,
+                                           const char *name)
+{
+    return find_resource_value(cib, resource, "instance_attributes", name);
+}
+
+/* Returns a meta attribute that a resource has itself or inherits from its group, its clone or rsc_defaults.
+ * Returns "" if the attribute is not set. */
+static const char *get_meta_attribute(const struct cib *cib, const struct xml_element *resource,
+                                      const char *name)
+{
+    for (const struct xml_element *element = resource; element != NULL; element = element->parent) {
+        const char *value = find_resource_value(cib, element, "meta_attributes", name);
+
+        if (value != NULL) {
+            return value;
+        }
+    }
+    const char *default_value =
+        find_nvpair_value(find_element_by_tag(cib, "rsc_defaults"), "meta_attributes", name);
+    return default_value != NULL ? default_value : "";
+}
+
+/* Parses a Pacemaker score such as "50", "INFINITY" or "-INFINITY". Returns 0 for an invalid score. */
+static int parse_score(const char *text)
 {
     bool is_negative = text[0] == '-';
-    const char *size = text + (text[0] == '-' || text[0] == '+');
-    long value = strcasecmp(size, "INFINITY") == 0 ? SCORE_INFINITY : strtol(size, NULL, 10);
+    long magnitude = SCORE_INFINITY;
 
-    value = value < 0 ? 0 : MIN(value, SCORE_INFINITY);
-    return (int)(is_negative ? -value : value);
+    if (text[0] == '-' || text[0] == '+') {
+        text++;
+    }
+    if (strcasecmp(text, "INFINITY") != 0) {
+        magnitude = strtol(text, NULL, 10);
+    }
+    if (magnitude < 0) {
+        return 0;
+    }
+    if (magnitude > SCORE_INFINITY) {
+        magnitude = SCORE_INFINITY;
+    }
+    return (int)(is_negative ? -magnitude : magnitude);
 }
 
-static struct place place_of(const struct cib *cib, const struct xml_element *element)
+static struct place get_element_position(const struct cib *cib, const struct xml_element *element)
 {
     return (struct place){cib->file, element->line};
 }
 
 /* ------------------------------------------------------------------ resources */
 
-/* A length, or a netmask like 255.255.255.0. */
-static bool read_length(const char *text, uint8_t bits, uint8_t *ret)
+/* Parses a prefix length of at most `max_bits`, or a netmask such as 255.255.255.0.
+ * Returns false if the text is neither. */
+static bool parse_prefix_length(const char *text, uint8_t max_bits, uint8_t *ret_len)
 {
-    struct addr mask;
     char *end;
     unsigned long len = strtoul(text, &end, 10);
+    bool is_number = end != text && *end == '\0';
+    struct addr mask;
 
-    if (end == text || *end != '\0' || len > bits) {
-        if (addr_parse(text, &mask) != 0 || mask.family != 4) {
-            return false;
-        }
-        for (len = 0; len < 32 && (mask.bytes[len / 8] >> (7 - len % 8) & 1) != 0;) {
-            len++;
+    if (is_number && len <= max_bits) {
+        *ret_len = (uint8_t)len;
+        return true;
+    }
+    if (addr_parse(text, &mask) != 0 || mask.family != 4) {
+        return false;
+    }
+    for (len = 0; len < IPV4_BITS; len++) {
+        if (!has_bit(mask.bytes[len / 8], (int)(7 - len % 8))) {
+            break;
         }
     }
-    *ret = (uint8_t)len;
+    *ret_len = (uint8_t)len;
     return true;
 }
 
-static void read_address(struct cib *cib, const struct xml_element *element, const struct xml_element *group)
+/* Returns the parameter `nic` of an address resource, or NULL if it is missing, empty or too long. */
+static const char *find_resource_interface(const struct cib *cib, const struct xml_element *resource)
+{
+    const char *nic = find_instance_attribute(cib, resource, "nic");
+
+    if (nic == NULL || nic[0] == '\0') {
+        return NULL;
+    }
+    if (strlen(nic) >= DEV_SIZE) {
+        return NULL;
+    }
+    return nic;
+}
+
+static void read_address_resource(struct cib *cib, const struct xml_element *resource,
+                                  const struct xml_element *group)
 {
     struct import *import = cib->import;
-    struct address address = {.element = element, .name = attribute(element, "id"), .group = group, .unit = cib->n_addresses};
-    const char *ip = setting(cib, element, "instance_attributes", "ip"), *length = setting(cib, element, "instance_attributes", "cidr_netmask");
-    struct place at = place_of(cib, element);
+    struct cib_address address = {
+        .element = resource, .name = get_attribute(resource, "id"), .group = group, .unit = cib->n_addresses};
+    struct place at = get_element_position(cib, resource);
+    const char *ip = find_instance_attribute(cib, resource, "ip");
 
-    ip = ip != NULL ? ip : setting(cib, element, "instance_attributes", "ipv6addr");
+    if (ip == NULL) {
+        ip = find_instance_attribute(cib, resource, "ipv6addr");
+    }
     if (ip == NULL || prefix_parse(ip, &address.prefix, NULL) < 0) {
-        note(import, IMPORT_LOST, at, address.name, "'%s' is no address", ip != NULL ? ip : "");
+        import_add_note(import, IMPORT_LOST, at, address.name, "'%s' is no address", ip != NULL ? ip : "");
         return;
     }
-    if (length != NULL && !read_length(length, addr_bits(&address.prefix.addr), &address.prefix.len)) {
-        note(import, IMPORT_WARNING, at, address.name, "'%s' is no length of a subnet: /%u is taken", length, address.prefix.len);
+    const char *netmask = find_instance_attribute(cib, resource, "cidr_netmask");
+    if (netmask != NULL &&
+        !parse_prefix_length(netmask, addr_bits(&address.prefix.addr), &address.prefix.len)) {
+        import_add_note(import, IMPORT_WARNING, at, address.name,
+                        "'%s' is no length of a subnet: /%u is taken", netmask, address.prefix.len);
     }
-    const char *nic = setting(cib, element, "instance_attributes", "nic");
-    bool is_link_local = zone_can_be_vip(&address.prefix) && nic != NULL && nic[0] != '\0' && strlen(nic) < DEV_SIZE;
-    if (is_link_local) {
+    const char *nic = find_resource_interface(cib, resource);
+    if (zone_can_be_vip(&address.prefix) && nic != NULL) {
         address.prefix.addr = addr_with_zone(&address.prefix.addr, zone_of_interface(nic));
+    } else if (!prefix_is_host(&address.prefix)) {
+        import_add_note(import, IMPORT_LOST, at, address.name,
+                        "%s cannot be a VIP: it is a network, broadcast, multicast or loopback address, or a "
+                        "link-local one without `nic`",
+                        ip);
+        return;
     }
-    if (!is_link_local && !prefix_is_host(&address.prefix)) {
-        note(import, IMPORT_LOST, at, address.name, NOT_A_VIP, ip);
-    } else if (cib->n_addresses == ADDRESSES_MAX) {
-        note(import, IMPORT_ERROR, at, "", "more than %d addresses of Pacemaker: import it in parts", ADDRESSES_MAX);
-    } else {
-        APPEND(import, cib->addresses, cib->n_addresses, address);
+    if (cib->n_addresses == CIB_ADDRESSES_MAX) {
+        import_add_note(import, IMPORT_ERROR, at, "",
+                        "more than %d addresses of Pacemaker: import it in parts", CIB_ADDRESSES_MAX);
+        return;
     }
+    APPEND(import, cib->addresses, cib->n_addresses, address);
 }
 
-static void read_resource(struct cib *cib, const struct xml_element *element)
+static void read_primitive_resource(struct cib *cib, const struct xml_element *resource)
 {
-    const struct xml_element *parent = element->parent, *group = parent != NULL && is(parent, "group") ? parent : NULL;
-    const struct xml_element *template = template_of(cib, element);
-    const char *type = attribute(template != NULL ? template : element, "type"), *name = attribute(element, "id");
-    bool is_address = text_lists("IPaddr2 IPaddr IPv6addr", type), is_clone = group != NULL && group->parent != NULL ? is(group->parent, "clone") : parent != NULL && is(parent, "clone");
+    const struct xml_element *group = element_has_tag(resource->parent, "group") ? resource->parent : NULL;
+    const struct xml_element *container = group != NULL ? group->parent : resource->parent;
+    const struct xml_element *template = find_resource_template(cib, resource);
+    const char *type = get_attribute(template != NULL ? template : resource, "type");
+    const char *name = get_attribute(resource, "id");
+    struct place at = get_element_position(cib, resource);
+    bool is_address = text_lists("IPaddr2 IPaddr IPv6addr", type);
 
     if (!is_address && !streq(type, "IPsrcaddr")) {
-        note(cib->import, IMPORT_LOST, place_of(cib, element), name,
-             "%s:%s stays with Pacemaker, or systemd starts it on every node; a check that the VIP requires takes it away where the service is not well", attribute(element, "class"), type);
-    } else if (is_clone) {
-        note(cib->import, IMPORT_LOST, place_of(cib, element), name, "an address that several nodes have at a time (clusterip_hash) cannot be a VIP");
+        import_add_note(cib->import, IMPORT_LOST, at, name,
+                        "%s:%s stays with Pacemaker, or systemd starts it on every node; a check that the "
+                        "VIP requires takes it away where the service is not well",
+                        get_attribute(resource, "class"), type);
+    } else if (element_has_tag(container, "clone")) {
+        import_add_note(cib->import, IMPORT_LOST, at, name,
+                        "an address that several nodes have at a time (clusterip_hash) cannot be a VIP");
     } else if (is_address) {
-        read_address(cib, element, group);
+        read_address_resource(cib, resource, group);
     }
 }
 
-static void collect(struct cib *cib)
+/* Adds the CIB's nodes to the draft, and collects its address resources and constraints in `cib`. */
+static void collect_cib_elements(struct cib *cib)
 {
-    for (const struct xml_element *at = cib->root; at != NULL; at = xml_next(cib->root, at)) {
-        if (is(at, "node") && at->parent != NULL && is(at->parent, "nodes") && attribute(at, "uname")[0] != '\0') {
-            draft_node(cib->import, draft_name(cib->import, attribute(at, "uname")), true, place_of(cib, at));
-        } else if (is(at, "primitive")) {
-            read_resource(cib, at);
-        } else if (strncmp(at->name, "rsc_", 4) == 0 && at->parent != NULL && is(at->parent, "constraints")) {
-            APPEND(cib->import, cib->constraints, cib->n_constraints, at);
+    struct import *import = cib->import;
+
+    for (const struct xml_element *element = cib->root; element != NULL;
+         element = xml_next_element(cib->root, element)) {
+        if (element_has_tag(element, "node") && element_has_tag(element->parent, "nodes")) {
+            const char *name = get_attribute(element, "uname");
+
+            if (name[0] != '\0') {
+                draft_find_or_add_node(import, draft_sanitize_name(import, name), true,
+                                       get_element_position(cib, element));
+            }
+        } else if (element_has_tag(element, "primitive")) {
+            read_primitive_resource(cib, element);
+        } else if (string_has_prefix(element->name, "rsc_") &&
+                   element_has_tag(element->parent, "constraints")) {
+            APPEND(import, cib->constraints, cib->n_constraints, element);
         }
     }
-    const char *symmetric = own_setting(find(cib, "crm_config"), "cluster_property_set", "symmetric-cluster");
+    const char *symmetric = find_nvpair_value(find_element_by_tag(cib, "crm_config"), "cluster_property_set",
+                                              "symmetric-cluster");
     cib->is_opt_in = symmetric != NULL && streq(symmetric, "false");
 }
 
-/* ------------------------------------------------------------------ what moves together */
+/* ------------------------------------------------------------------ colocation */
 
-/* Whether a constraint that speaks of `name` means the address: by its own name or its group's. */
-static bool means(const struct address *address, const char *name)
+/* Returns whether a resource id in a constraint refers to an address, directly or through its group. */
+static bool address_matches_id(const struct cib_address *address, const char *id)
 {
-    return streq(address->name, name) || (address->group != NULL && streq(attribute(address->group, "id"), name));
+    return streq(address->name, id) ||
+           (address->group != NULL && streq(get_attribute(address->group, "id"), id));
 }
 
-static void join(struct cib *cib, size_t a, size_t b)
+/* Merges the failover units of two addresses. The merged unit is identified by the lower index. */
+static void merge_failover_units(struct cib *cib, const struct cib_address *a, const struct cib_address *b)
 {
-    size_t from = cib->addresses[a].unit, to = cib->addresses[b].unit;
+    size_t kept = MIN(a->unit, b->unit);
+    size_t dissolved = MAX(a->unit, b->unit);
 
     FOR_FIRST(address, cib->addresses, cib->n_addresses) {
-        if (address->unit == MAX(from, to)) {
-            address->unit = MIN(from, to);
+        if (address->unit == dissolved) {
+            address->unit = kept;
         }
     }
 }
 
-/* Joins the addresses that a constraint puts on one node; keeps apart, once there are VIPs, those that it forbids there. */
-static void colocate(struct cib *cib, const struct xml_element *constraint, bool has_vips)
+/* Returns the score of a colocation constraint, or 0 for a constraint of another kind. */
+static int get_colocation_score(const struct xml_element *constraint)
 {
-    int score = is(constraint, "rsc_colocation") ? score_of(attribute(constraint, "score")) : 0;
+    if (!element_has_tag(constraint, "rsc_colocation")) {
+        return 0;
+    }
+    return parse_score(get_attribute(constraint, "score"));
+}
 
-    for (size_t i = 0; i < cib->n_addresses && score != 0; i++) {
-        for (size_t j = 0; j < cib->n_addresses; j++) {
-            struct address *one = &cib->addresses[i], *other = &cib->addresses[j];
+static bool colocation_matches_pair(const struct xml_element *constraint, const struct cib_address *address,
+                                    const struct cib_address *other)
+{
+    return address_matches_id(address, get_attribute(constraint, "rsc")) &&
+           address_matches_id(other, get_attribute(constraint, "with-rsc"));
+}
 
-            if (!means(one, attribute(constraint, "rsc")) || !means(other, attribute(constraint, "with-rsc"))) {
+/* Merges the failover units of the addresses that a constraint puts on the same node. */
+static void apply_positive_colocation(struct cib *cib, const struct xml_element *constraint)
+{
+    if (get_colocation_score(constraint) <= 0) {
+        return;
+    }
+    FOR_FIRST(address, cib->addresses, cib->n_addresses) {
+        FOR_FIRST(other, cib->addresses, cib->n_addresses) {
+            if (colocation_matches_pair(constraint, address, other)) {
+                merge_failover_units(cib, address, other);
+            }
+        }
+    }
+}
+
+/* Sets `apart-from` for the addresses that a constraint puts on different nodes. Their VIPs must exist. */
+static void apply_negative_colocation(struct cib *cib, const struct xml_element *constraint)
+{
+    struct draft *draft = &cib->import->draft;
+
+    if (get_colocation_score(constraint) >= 0) {
+        return;
+    }
+    FOR_FIRST(address, cib->addresses, cib->n_addresses) {
+        FOR_FIRST(other, cib->addresses, cib->n_addresses) {
+            if (!colocation_matches_pair(constraint, address, other) || address->unit == other->unit) {
                 continue;
             }
-            if (score > 0 && !has_vips) {
-                join(cib, i, j);
-            } else if (score < 0 && has_vips && one->unit != other->unit) {
-                struct draft_vip *vip = &cib->import->draft.vips[one->vip];
-
-                if (vip->n_apart < APART_MAX) {
-                    vip->apart[vip->n_apart++] = cib->import->draft.vips[other->vip].name;
-                }
+            struct draft_vip *vip = &draft->vips[address->vip];
+            if (vip->n_apart < APART_MAX) {
+                vip->apart[vip->n_apart++] = draft->vips[other->vip].name;
             }
         }
     }
 }
 
-static void join_all(struct cib *cib)
+static void build_failover_units(struct cib *cib)
 {
     for (size_t i = 0; i < cib->n_addresses; i++) {
-        for (size_t j = 0; j < i; j++) {
-            if (cib->addresses[i].group != NULL && cib->addresses[i].group == cib->addresses[j].group) {
-                join(cib, i, j);
+        const struct cib_address *address = &cib->addresses[i];
+
+        FOR_FIRST(earlier, cib->addresses, i) {
+            if (address->group != NULL && address->group == earlier->group) {
+                merge_failover_units(cib, address, earlier);
             }
         }
     }
     FOR_FIRST(constraint, cib->constraints, cib->n_constraints) {
-        colocate(cib, *constraint, false);
+        apply_positive_colocation(cib, *constraint);
     }
 }
 
 /* ------------------------------------------------------------------ preferences */
 
-/* What holds the addresses on their node: the sum of all resources that are in a group with one of them. */
-static int stickiness_of(const struct cib *cib, size_t unit)
+/* Returns `sum` plus the resource-stickiness of a primitive resource, limited to SCORE_INFINITY. */
+static int add_resource_stickiness(const struct cib *cib, int sum, const struct xml_element *resource)
 {
-    const struct xml_element *last = NULL;
+    if (element_has_tag(resource, "primitive")) {
+        sum += parse_score(get_meta_attribute(cib, resource, "resource-stickiness"));
+    }
+    return MIN(sum, SCORE_INFINITY);
+}
+
+/* Returns the score that keeps a failover unit on its current node: the sum of the resource-stickiness of its
+ * addresses and of all resources that are in a group with one of them. */
+static int sum_unit_stickiness(const struct cib *cib, size_t unit)
+{
+    const struct xml_element *last_group = NULL;
     int sum = 0;
 
     FOR_FIRST(address, cib->addresses, cib->n_addresses) {
-        if (address->unit != unit || (address->group != NULL && address->group == last)) {
-            continue; /* the addresses of a group follow each other */
+        if (address->unit != unit) {
+            continue;
         }
-        last = address->group;
-        for (const struct xml_element *at = last != NULL ? last->first : address->element; at != NULL; at = last != NULL ? at->next : NULL) {
-            sum += is(at, "primitive") ? score_of(meta(cib, at, "resource-stickiness")) : 0;
-            sum = MIN(sum, SCORE_INFINITY);
+        /* The addresses of a group are consecutive, so comparing with last_group counts each group once. */
+        if (address->group == NULL) {
+            sum = add_resource_stickiness(cib, sum, address->element);
+        } else if (address->group != last_group) {
+            for (const struct xml_element *child = address->group->first_child; child != NULL;
+                 child = child->next) {
+                sum = add_resource_stickiness(cib, sum, child);
+            }
         }
+        last_group = address->group;
     }
     return sum;
 }
 
-/* The node that a location is for, named or by the rule "#uname eq NODE"; NULL: it is for others. */
-static const char *location_node(const struct xml_element *location, int *ret_score)
+/* Returns the node that a location constraint names, directly or by the single rule "#uname eq NODE".
+ * Returns NULL if the constraint has another form. */
+static const char *find_location_node(const struct xml_element *location)
 {
-    const struct xml_element *rule = location->first, *expression = rule != NULL ? rule->first : NULL;
-    const char *node = xml_attribute(location, "node");
-    bool is_name = expression != NULL && rule->next == NULL && expression->next == NULL && streq(attribute(expression, "attribute"), "#uname") &&
-                   streq(attribute(expression, "operation"), "eq");
-
-    *ret_score = score_of(attribute(node != NULL ? location : rule != NULL ? rule : location, "score"));
-    return xml_attribute(location, "rsc") == NULL ? NULL : node != NULL ? node : is_name ? xml_attribute(expression, "value") : NULL;
+    if (xml_find_attribute(location, "rsc") == NULL) {
+        return NULL;
+    }
+    const char *node = xml_find_attribute(location, "node");
+    if (node != NULL) {
+        return node;
+    }
+    const struct xml_element *rule = location->first_child;
+    if (rule == NULL || rule->next != NULL) {
+        return NULL;
+    }
+    const struct xml_element *expression = rule->first_child;
+    if (expression == NULL || expression->next != NULL) {
+        return NULL;
+    }
+    if (!streq(get_attribute(expression, "attribute"), "#uname") ||
+        !streq(get_attribute(expression, "operation"), "eq")) {
+        return NULL;
+    }
+    return xml_find_attribute(expression, "value");
 }
 
-/* Scores of the nodes as preferences, the lowest of them 0; nodes with -INFINITY are left out of *ret_nodes. */
-static void weigh(const struct cib *cib, size_t unit, struct draft_wish *wish, uint64_t *ret_nodes)
+/* Returns the score of a location constraint, which is in its rule if the constraint has no `node`. */
+static int get_location_score(const struct xml_element *location)
+{
+    bool has_rule = xml_find_attribute(location, "node") == NULL && location->first_child != NULL;
+
+    return parse_score(get_attribute(has_rule ? location->first_child : location, "score"));
+}
+
+static bool unit_matches_id(const struct cib *cib, size_t unit, const char *id)
+{
+    FOR_FIRST(address, cib->addresses, cib->n_addresses) {
+        if (address->unit == unit && address_matches_id(address, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The combined location constraints of one failover unit. */
+struct location_scores
+{
+    int by_node[NODES_MAX];
+    uint64_t banned_nodes;  /* nodes that have a constraint with the score -INFINITY */
+    uint64_t enabled_nodes; /* nodes that have a constraint with a positive score */
+};
+
+/* Adds up the location constraints of a failover unit. Nodes that only a constraint names join the draft. */
+static struct location_scores sum_location_scores(const struct cib *cib, size_t unit)
+{
+    struct import *import = cib->import;
+    struct location_scores scores = {0};
+
+    for (size_t i = 0; i < cib->n_constraints; i++) {
+        const struct xml_element *location = cib->constraints[i];
+
+        if (!element_has_tag(location, "rsc_location")) {
+            continue;
+        }
+        const char *name = find_location_node(location);
+        if (name == NULL || !unit_matches_id(cib, unit, get_attribute(location, "rsc"))) {
+            continue;
+        }
+        int node = draft_find_or_add_node(import, draft_sanitize_name(import, name), true,
+                                          get_element_position(cib, location));
+        if (node == DRAFT_NO_NODE) {
+            continue;
+        }
+        int score = get_location_score(location);
+        scores.by_node[node] += score;
+        if (score <= -SCORE_INFINITY) {
+            scores.banned_nodes |= 1ull << node;
+        }
+        if (score > 0) {
+            scores.enabled_nodes |= 1ull << node;
+        }
+    }
+    return scores;
+}
+
+/* Converts the location scores of a failover unit to preferences, shifted so that none is negative, and
+ * derives `failback` from the stickiness. Returns the nodes that may hold the unit, or 0 for all nodes. */
+static uint64_t convert_location_scores(const struct cib *cib, size_t unit, struct draft_wish *placement)
 {
     const struct draft *draft = &cib->import->draft;
-    int scores[NODES_MAX] = {0}, least = 0, most = 0;
-    uint64_t barred = 0, named = 0;
+    struct location_scores scores = sum_location_scores(cib, unit);
+    uint64_t all_nodes = draft->n_nodes == 64 ? UINT64_MAX : (1ull << draft->n_nodes) - 1;
+    int lowest = 0;
+    int highest = 0;
 
-    FOR_FIRST(constraint, cib->constraints, cib->n_constraints) {
-        const struct xml_element *at = *constraint;
-        int score;
-        const char *name = is(at, "rsc_location") ? location_node(at, &score) : NULL;
-        bool is_meant = false;
-
-        for (size_t j = 0; j < cib->n_addresses && name != NULL; j++) {
-            is_meant |= cib->addresses[j].unit == unit && means(&cib->addresses[j], attribute(at, "rsc"));
-        }
-        int node = is_meant ? draft_node(cib->import, draft_name(cib->import, name), true, place_of(cib, at)) : DRAFT_NO_NODE;
-        if (node >= 0) {
-            scores[node] += score;
-            barred |= (uint64_t)(score <= -SCORE_INFINITY) << node;
-            named |= (uint64_t)(score > 0) << node;
-        }
-    }
-    uint64_t all = draft->n_nodes == 64 ? UINT64_MAX : (1ull << draft->n_nodes) - 1;
-    barred |= cib->is_opt_in ? all & ~named : 0;
-    for (int node = 0; node < draft->n_nodes; node++) {
-        least = !has_bit(barred, node) && scores[node] < least ? scores[node] : least;
+    if (cib->is_opt_in) {
+        scores.banned_nodes |= all_nodes & ~scores.enabled_nodes;
     }
     for (int node = 0; node < draft->n_nodes; node++) {
-        int score = !has_bit(barred, node) ? scores[node] - least : 0;
-
-        wish->prefer[node] = score > UINT16_MAX ? UINT16_MAX : (uint32_t)score;
-        most = MAX(score, most);
+        if (!has_bit(scores.banned_nodes, node)) {
+            lowest = MIN(scores.by_node[node], lowest);
+        }
     }
-    *ret_nodes = barred != 0 ? all & ~barred : 0;
-    wish->failback_ms = most == 0 ? DRAFT_FAILBACK_UNSAID : most > stickiness_of(cib, unit);
+    for (int node = 0; node < draft->n_nodes; node++) {
+        int score = has_bit(scores.banned_nodes, node) ? 0 : scores.by_node[node] - lowest;
+
+        placement->prefer[node] = (uint32_t)MIN(score, UINT16_MAX);
+        highest = MAX(score, highest);
+    }
+    if (highest == 0) {
+        placement->failback_ms = DRAFT_FAILBACK_UNSAID;
+    } else if (highest > sum_unit_stickiness(cib, unit)) {
+        placement->failback_ms = DRAFT_FAILBACK_AT_ONCE;
+    } else {
+        placement->failback_ms = DRAFT_FAILBACK_NEVER;
+    }
+    return scores.banned_nodes != 0 ? all_nodes & ~scores.banned_nodes : 0;
 }
 
 /* ------------------------------------------------------------------ VIPs */
 
-static void add_unit(struct cib *cib, size_t unit)
+/* Adds a VIP group for a failover unit that has several addresses. The group is named after the unit's first
+ * resource group, or else after its first address. Returns the group's index, or DRAFT_NO_GROUP. */
+static int add_group_for_unit(struct cib *cib, size_t unit, const struct draft_wish *placement)
 {
     struct import *import = cib->import;
     struct draft *draft = &import->draft;
-    const struct address *first = &cib->addresses[unit];
-    struct draft_wish wish = {0};
-    uint64_t nodes;
-    size_t members = 0;
-    int group = -1;
+    const struct cib_address *named = &cib->addresses[unit];
+    size_t n_members = 0;
 
-    weigh(cib, unit, &wish, &nodes);
-    for (size_t i = 0; i < cib->n_addresses; i++) {
-        members += cib->addresses[i].unit == unit;
-        first = first->group == NULL && cib->addresses[i].unit == unit ? &cib->addresses[i] : first; /* one that is of a group has a name for all */
+    FOR_FIRST(address, cib->addresses, cib->n_addresses) {
+        if (address->unit != unit) {
+            continue;
+        }
+        n_members++;
+        if (named->group == NULL && address->group != NULL) {
+            named = address;
+        }
     }
-    if (members > 1 && draft->n_groups < GROUPS_MAX) {
-        const struct address *named = first->group != NULL ? first : &cib->addresses[unit];
+    if (n_members <= 1) {
+        return DRAFT_NO_GROUP;
+    }
+    if (draft->n_groups >= GROUPS_MAX) {
+        return DRAFT_NO_GROUP;
+    }
+    const char *name = named->group != NULL ? get_attribute(named->group, "id") : named->name;
+    struct draft_group group = {
+        .name = UNIQUE_NAME(import, groups, name),
+        .wish = *placement,
+        .at = get_element_position(cib, named->element),
+    };
+    APPEND(import, draft->groups, draft->n_groups, group);
+    return (int)draft->n_groups - 1;
+}
 
-        group = (int)draft->n_groups;
-        APPEND(import, draft->groups, draft->n_groups,
-               (struct draft_group){.name = NEW_NAME(import, groups, named->group != NULL ? attribute(named->group, "id") : named->name), .wish = wish, .at = place_of(cib, named->element)});
-    }
+static void add_vips_for_unit(struct cib *cib, size_t unit)
+{
+    struct import *import = cib->import;
+    struct draft_wish placement = {0};
+    uint64_t nodes = convert_location_scores(cib, unit, &placement);
+    int group = add_group_for_unit(cib, unit, &placement);
+
     for (size_t i = 0; i < cib->n_addresses && !import->failed; i++) {
-        struct address *address = &cib->addresses[i];
+        struct cib_address *address = &cib->addresses[i];
 
         if (address->unit != unit) {
             continue;
         }
-        struct draft_vip vip = {.name = NEW_NAME(import, vips, address->name), .address = address->prefix, .group = group, .nodes = nodes,
-                                .is_disabled = strcasecmp(meta(cib, address->element, "target-role"), "Stopped") == 0, .at = place_of(cib, address->element)};
-        const char *nic = setting(cib, address->element, "instance_attributes", "nic");
-        vip.dev = nic != NULL && nic[0] != '\0' && strlen(nic) < DEV_SIZE ? nic : NULL;
-        if (group < 0) {
-            vip.wish = wish;
+        struct draft_vip vip = {
+            .name = UNIQUE_NAME(import, vips, address->name),
+            .address = address->prefix,
+            .dev = find_resource_interface(cib, address->element),
+            .group = group,
+            .nodes = nodes,
+            .is_disabled =
+                strcasecmp(get_meta_attribute(cib, address->element, "target-role"), "Stopped") == 0,
+            .at = get_element_position(cib, address->element),
+        };
+        if (group == DRAFT_NO_GROUP) {
+            vip.wish = placement;
         }
-        address->vip = draft->n_vips;
+        address->vip = import->draft.n_vips;
         draft_add_vip(import, &vip);
     }
 }
 
-/* ------------------------------------------------------------------ what there is besides */
+/* ------------------------------------------------------------------ other constraints and resources */
 
-static bool is_any(const struct cib *cib, const char *name)
+static bool any_address_matches_id(const struct cib *cib, const char *id)
 {
-    bool found = false;
-
     FOR_FIRST(address, cib->addresses, cib->n_addresses) {
-        found |= means(address, name);
+        if (address_matches_id(address, id)) {
+            return true;
+        }
     }
-    return found;
+    return false;
 }
 
-/* Constraints that no VIP can have: by rules, sets and patterns, or with what stays with Pacemaker or systemd. */
-static void judge(const struct cib *cib, const struct xml_element *at)
+/* Adds a note if a constraint cannot be converted: it uses rules, sets or patterns, or it makes an address
+ * depend on a resource that is not an address. */
+static void report_unsupported_constraint(const struct cib *cib, const struct xml_element *constraint)
 {
-    const char *one = is(at, "rsc_order") ? attribute(at, "then") : attribute(at, "rsc"), *other = is(at, "rsc_order") ? attribute(at, "first") : attribute(at, "with-rsc");
-    int score;
+    static const char UNSUPPORTED_FORM[] =
+        "rules, sets and patterns are not read: give the VIPs that are meant a group, `prefer`, or a check "
+        "(like `ping: gateway` in place of pingd)";
+    struct place at = get_element_position(cib, constraint);
 
-    if (is(at, "rsc_location") ? location_node(at, &score) == NULL : one[0] == '\0' || other[0] == '\0') {
-        note(cib->import, IMPORT_LOST, place_of(cib, at), at->name, "rules, sets and patterns are not read: give the VIPs that are meant a group, `prefer`, or a check (like `ping: gateway` in place of pingd)");
-    } else if (!is(at, "rsc_location") && is_any(cib, one) && !is_any(cib, other)) {
-        note(cib->import, IMPORT_LOST, place_of(cib, at), one, "it depends on %s, which is no address: a check of that, in `require`, does the same", other);
+    if (element_has_tag(constraint, "rsc_location")) {
+        if (find_location_node(constraint) == NULL) {
+            import_add_note(cib->import, IMPORT_LOST, at, constraint->name, "%s", UNSUPPORTED_FORM);
+        }
+        return;
+    }
+    bool is_order = element_has_tag(constraint, "rsc_order");
+    const char *dependent = get_attribute(constraint, is_order ? "then" : "rsc");
+    const char *dependency = get_attribute(constraint, is_order ? "first" : "with-rsc");
+
+    if (dependent[0] == '\0' || dependency[0] == '\0') {
+        import_add_note(cib->import, IMPORT_LOST, at, constraint->name, "%s", UNSUPPORTED_FORM);
+    } else if (any_address_matches_id(cib, dependent) && !any_address_matches_id(cib, dependency)) {
+        import_add_note(cib->import, IMPORT_LOST, at, dependent,
+                        "it depends on %s, which is no address: a check of that, in `require`, does the same",
+                        dependency);
     }
 }
 
-/* IPsrcaddr: what the node sends comes from that address. */
-static void read_source(struct cib *cib, const struct xml_element *element)
+/* An IPsrcaddr resource makes a VIP the source address of the node's packets, like `source: true` in vipd. */
+static void read_ipsrcaddr_resource(struct cib *cib, const struct xml_element *resource)
 {
-    const char *ip = setting(cib, element, "instance_attributes", "ipaddress");
+    const char *ip = find_instance_attribute(cib, resource, "ipaddress");
+    struct draft_vip *vip = NULL;
     struct prefix prefix;
-    struct draft_vip *vip = ip != NULL && prefix_parse(ip, &prefix, NULL) == 0 ? draft_vip_of(&cib->import->draft, &prefix.addr) : NULL;
 
-    if (vip != NULL) {
-        vip->is_source = true;
-    } else {
-        note(cib->import, IMPORT_LOST, place_of(cib, element), attribute(element, "id"), "%s is no address of an IPaddr2", ip != NULL ? ip : "it");
+    if (ip != NULL && prefix_parse(ip, &prefix, NULL) == 0) {
+        vip = draft_find_vip(&cib->import->draft, &prefix.addr);
     }
+    if (vip == NULL) {
+        import_add_note(cib->import, IMPORT_LOST, get_element_position(cib, resource),
+                        get_attribute(resource, "id"), "%s is no address of an IPaddr2",
+                        ip != NULL ? ip : "it");
+        return;
+    }
+    vip->is_source = true;
 }
 
-static void read_cib(struct cib *cib)
+static void convert_cib_to_draft(struct cib *cib)
 {
-    collect(cib);
-    join_all(cib);
+    collect_cib_elements(cib);
+    build_failover_units(cib);
     for (size_t i = 0; i < cib->n_addresses && !cib->import->failed; i++) {
         if (cib->addresses[i].unit == i) {
-            add_unit(cib, i);
+            add_vips_for_unit(cib, i);
         }
     }
     for (size_t i = 0; i < cib->n_constraints && !cib->import->failed; i++) {
-        colocate(cib, cib->constraints[i], true);
-        judge(cib, cib->constraints[i]);
+        apply_negative_colocation(cib, cib->constraints[i]);
+        report_unsupported_constraint(cib, cib->constraints[i]);
     }
-    for (const struct xml_element *at = cib->root; at != NULL; at = xml_next(cib->root, at)) {
-        if (is(at, "primitive") && streq(attribute(at, "type"), "IPsrcaddr")) {
-            read_source(cib, at);
+    for (const struct xml_element *element = cib->root; element != NULL;
+         element = xml_next_element(cib->root, element)) {
+        if (element_has_tag(element, "primitive") && streq(get_attribute(element, "type"), "IPsrcaddr")) {
+            read_ipsrcaddr_resource(cib, element);
         }
     }
 }
 
-void pacemaker_read(struct import *import)
+void pacemaker_read_sources(struct import *import)
 {
     struct cib cib = {.import = import};
 
     for (size_t i = 0; i < import->n_sources && !import->failed; i++) {
-        const struct source *source = &import->sources[i];
+        const struct import_source *source = &import->sources[i];
 
         if (source->kind != SOURCE_CIB) {
             continue;
         }
         if (cib.file != NULL) {
-            note(import, IMPORT_ERROR, (struct place){source->path, 0}, "", "one file has the whole of Pacemaker's configuration: name one");
+            import_add_note(import, IMPORT_ERROR, (struct place){source->path, 0}, "",
+                            "one file has the whole of Pacemaker's configuration: name one");
             return;
         }
         cib.file = source->path;
-        cib.root = xml_read(import, source);
+        cib.root = xml_parse_source(import, source);
         import->draft.origin = "Pacemaker";
         if (cib.root != NULL) {
-            read_cib(&cib);
+            convert_cib_to_draft(&cib);
         }
     }
 }

@@ -1,19 +1,24 @@
-/* The files that the user names: their text, what kind they are, which is told by their content, and whose they are. */
+/* Prepares the input files: decodes their text, detects their kind from their content, and guesses the node
+ * that each belongs to. */
 
 #include "base/utf16.h"
 #include "base/utf8.h"
 #include "import/import_private.h"
 
 #define BLANKS " \t"
+#define KEYWORD_SIZE 32 /* enough for each keyword by which the kind of a file is detected */
 
-/* ------------------------------------------------------------------ text */
+/* ------------------------------------------------------------------ decoding */
 
 char *import_utf16(const char *bytes, size_t size, size_t *ret_size)
 {
-    return utf16_is(bytes, size) ? utf16_to_utf8(bytes, size, ret_size) : NULL;
+    if (!utf16_is(bytes, size)) {
+        return NULL;
+    }
+    return utf16_to_utf8(bytes, size, ret_size);
 }
 
-const char *source_path(struct import *import, const char *path)
+const char *source_sanitize_path(struct import *import, const char *path)
 {
     char *text = IMPORT_COPY(import, path, strlen(path));
 
@@ -21,192 +26,294 @@ const char *source_path(struct import *import, const char *path)
     return text;
 }
 
-/* Plain line ends; control characters become blanks, and bytes of another encoding, which stand in comments nearly always, question marks. */
-static size_t clean(struct import *import, const char *path, char *text)
+/* Converts line endings to "\n" and other control characters, except tabs, to blanks, in place. Bytes that
+ * are not UTF-8 become '?' and cause only a warning, because they are nearly always in comments. */
+static void normalize_file_content(struct import *import, const char *path, char *text)
 {
-    char *to = text;
-    int line = 1, foreign = 0;
+    char *out = text;
+    int line = 1;
+    int first_invalid_line = 0;
 
-    for (size_t width; *text != '\0'; text += width) {
+    while (*text != '\0') {
         uint32_t code;
+        size_t width = utf8_take(text, &code);
 
-        width = utf8_take(text, &code);
-        line += code == '\n';
-        if (code == '\r') {
-            width += text[1] == '\n';
-            *to++ = '\n';
+        if (code == '\r' || code == '\n') {
+            if (code == '\r' && text[1] == '\n') {
+                width++;
+            }
+            *out++ = '\n';
             line++;
-        } else if (utf8_is_control(code) && code != '\n' && code != '\t') {
-            foreign = foreign == 0 && code == UTF8_INVALID ? line : foreign;
-            *to++ = code == UTF8_INVALID ? '?' : ' ';
+        } else if (code == UTF8_INVALID) {
+            if (first_invalid_line == 0) {
+                first_invalid_line = line;
+            }
+            *out++ = '?';
+        } else if (utf8_is_control(code) && code != '\t') {
+            *out++ = ' ';
         } else {
-            memmove(to, text, width);
-            to += width;
+            memmove(out, text, width);
+            out += width;
         }
+        text += width;
     }
-    *to = '\0';
-    if (foreign != 0) {
-        note(import, IMPORT_WARNING, (struct place){path, foreign}, "", "this is no UTF-8: other characters than ASCII are taken for question marks");
+    *out = '\0';
+    if (first_invalid_line != 0) {
+        import_add_note(import, IMPORT_WARNING, (struct place){path, first_invalid_line}, "",
+                        "this is no UTF-8: other characters than ASCII are taken for question marks");
     }
-    return (size_t)(to - text);
 }
 
-const char *source_text(struct import *import, const char *path, const void *bytes, size_t size, size_t *ret_size)
+/* Copies a file's content into the arena, and converts it to UTF-8 if it is UTF-16.
+ * Returns the copy, or NULL if the content is too large or contains a NUL. */
+static char *copy_content_as_utf8(struct import *import, const void *bytes, size_t size)
 {
-    static const char MARK[] = "\xef\xbb\xbf";
-    char *wide = size <= IMPORT_FILE_MAX ? import_utf16(bytes, size, &size) : NULL;
-    char *text = IMPORT_COPY(import, wide != NULL ? wide : bytes, size);
-    bool is_text = size <= IMPORT_FILE_MAX && memchr(text, '\0', size) == NULL;
-
-    free(wide);
-    if (!is_text) {
-        note(import, IMPORT_ERROR, (struct place){path, 0}, "", "this is no text file, or it is larger than %u bytes", IMPORT_FILE_MAX);
+    if (size > IMPORT_FILE_MAX) {
         return NULL;
     }
-    text += strncmp(text, MARK, 3) == 0 ? 3 : 0;
-    clean(import, path, text);
+    char *converted = import_utf16(bytes, size, &size);
+    char *text = IMPORT_COPY(import, converted != NULL ? converted : bytes, size);
+    free(converted);
+
+    /* The conversion from UTF-16 can make the content longer. */
+    if (size > IMPORT_FILE_MAX) {
+        return NULL;
+    }
+    if (memchr(text, '\0', size) != NULL) {
+        return NULL;
+    }
+    return text;
+}
+
+const char *source_decode_text(struct import *import, const char *path, const void *bytes, size_t size,
+                               size_t *ret_size)
+{
+    static const char BYTE_ORDER_MARK[] = "\xef\xbb\xbf";
+    char *text = copy_content_as_utf8(import, bytes, size);
+
+    if (text == NULL) {
+        import_add_note(import, IMPORT_ERROR, (struct place){path, 0}, "",
+                        "this is no text file, or it is larger than %u bytes", IMPORT_FILE_MAX);
+        return NULL;
+    }
+    if (string_has_prefix(text, BYTE_ORDER_MARK)) {
+        text += strlen(BYTE_ORDER_MARK);
+    }
+    normalize_file_content(import, path, text);
     *ret_size = strlen(text);
     return text;
 }
 
-/* ------------------------------------------------------------------ kinds */
+/* ------------------------------------------------------------------ kinds of file */
 
-/* Whether a line begins with one of those words. */
-static bool has_line(const char *text, const char *words)
+/* Returns whether any line of `text` begins with one of the space-separated `keywords`. */
+static bool any_line_begins_with(const char *text, const char *keywords)
 {
-    for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
-        const char *at = text + strspn(text, BLANKS);
-        char word[32] = "";
-        size_t len = strcspn(at, BLANKS "\n{");
+    for (const char *line = text; *line != '\0'; line = string_skip_past(line, '\n')) {
+        const char *start = line + strspn(line, BLANKS);
+        size_t len = strcspn(start, BLANKS "\n{");
+        char word[KEYWORD_SIZE] = "";
 
-        memcpy(word, at, len < sizeof word ? len : 0);
-        if (word[0] != '\0' && text_lists(words, word)) {
+        if (len == 0) {
+            continue;
+        }
+        if (len >= sizeof word) {
+            continue;
+        }
+        memcpy(word, start, len);
+        if (text_lists(keywords, word)) {
             return true;
         }
     }
     return false;
 }
 
-/* Lines that are an address, with a length and an interface or without. */
-static enum source_kind ctdb_kind(const char *text)
+/* A file belongs to CTDB if most of its lines begin with an address. It is public_addresses if one of these
+ * has a prefix length, and otherwise the list of nodes. */
+static enum source_kind detect_ctdb_file_kind(const char *text)
 {
-    unsigned addresses = 0, others = 0;
-    bool has_length = false;
+    unsigned n_addresses = 0;
+    unsigned n_other_lines = 0;
+    bool any_has_length = false;
 
-    for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
-        const char *at = text + strspn(text, BLANKS);
-        size_t len = strcspn(at, BLANKS "\n");
+    for (const char *line = text; *line != '\0'; line = string_skip_past(line, '\n')) {
+        const char *start = line + strspn(line, BLANKS);
+        size_t len = strcspn(start, BLANKS "\n");
         char word[PREFIX_TEXT_MAX] = "";
         struct prefix prefix;
-        bool is_long = false;
+        bool has_length = false;
 
-        memcpy(word, at, len < sizeof word ? len : 0);
-        if (len > 0 && at[0] != '#') {
-            bool is_address = prefix_parse(word, &prefix, &is_long) == 0;
-
-            addresses += is_address;
-            others += !is_address;
-            has_length |= is_address && is_long;
+        if (len == 0 || start[0] == '#') {
+            continue;
+        }
+        if (len >= sizeof word) {
+            n_other_lines++;
+            continue;
+        }
+        memcpy(word, start, len);
+        if (prefix_parse(word, &prefix, &has_length) != 0) {
+            n_other_lines++;
+            continue;
+        }
+        n_addresses++;
+        if (has_length) {
+            any_has_length = true;
         }
     }
-    return addresses <= others ? SOURCE_UNKNOWN : has_length ? SOURCE_CTDB_ADDRESSES : SOURCE_CTDB_NODES;
+    if (n_addresses <= n_other_lines) {
+        return SOURCE_UNKNOWN;
+    }
+    return any_has_length ? SOURCE_CTDB_ADDRESSES : SOURCE_CTDB_NODES;
 }
 
-static enum source_kind kind_of(const char *text)
+static enum source_kind detect_file_kind(const char *text)
 {
-    if (text[strspn(text, BLANKS "\n")] == '<') { /* a whole CIB, or one section of it */
-        return strstr(text, "<cib") != NULL || strstr(text, "<primitive") != NULL ? SOURCE_CIB : SOURCE_UNKNOWN;
+    if (text[strspn(text, BLANKS "\n")] == '<') {
+        /* The XML may be a whole CIB or only one section of it. */
+        bool is_cib = strstr(text, "<cib") != NULL || strstr(text, "<primitive") != NULL;
+
+        return is_cib ? SOURCE_CIB : SOURCE_UNKNOWN;
     }
-    if (has_line(text, "Resources: Resource: primitive")) {
+    if (any_line_begins_with(text, "Resources: Resource: primitive")) {
         return SOURCE_PACEMAKER_TEXT;
     }
-    if (has_line(text, "global_defs vrrp_instance vrrp_sync_group vrrp_script vrrp_track_process virtual_server virtual_server_group static_ipaddress include")) {
+    if (any_line_begins_with(text, "global_defs vrrp_instance vrrp_sync_group vrrp_script vrrp_track_process "
+                                   "virtual_server virtual_server_group static_ipaddress include")) {
         return SOURCE_KEEPALIVED;
     }
-    if (strstr(text, "vip_interface") != NULL || strstr(text, "vip_arp") != NULL || strstr(text, "cp_enable") != NULL) { /* every manifest has one of them */
+    /* Every manifest of kube-vip sets at least one of these variables. */
+    if (strstr(text, "vip_interface") != NULL || strstr(text, "vip_arp") != NULL ||
+        strstr(text, "cp_enable") != NULL) {
         return SOURCE_KUBE_VIP;
     }
-    return has_line(text, "vips:") ? SOURCE_DOCUMENT : ctdb_kind(text);
+    if (any_line_begins_with(text, "vips:")) {
+        return SOURCE_DOCUMENT;
+    }
+    return detect_ctdb_file_kind(text);
 }
 
 bool import_reads(const char *text)
 {
-    enum source_kind kind = kind_of(text);
-
-    return kind == SOURCE_CIB ? strstr(text, "<cib") != NULL : kind != SOURCE_DOCUMENT && kind != SOURCE_UNKNOWN;
+    switch (detect_file_kind(text)) {
+    case SOURCE_KEEPALIVED:
+    case SOURCE_CTDB_NODES:
+    case SOURCE_CTDB_ADDRESSES:
+    case SOURCE_PACEMAKER_TEXT:
+    case SOURCE_KUBE_VIP:
+        return true;
+    case SOURCE_CIB:
+        return strstr(text, "<cib") != NULL;
+    case SOURCE_DOCUMENT:
+    case SOURCE_UNKNOWN:
+        break;
+    }
+    return false;
 }
 
-bool source_kind(struct import *import, struct source *source)
+/* Returns the message that explains why a file cannot be imported, or NULL if it can be. */
+static const char *explain_unimportable_file(const struct import_source *source)
 {
-    const char *what = NULL;
+    const char *reason = NULL;
 
-    source->kind = kind_of(source->bytes);
     if (source->bytes[strspn(source->bytes, BLANKS "\n")] == '\0') {
-        what = "the file is empty";
-    } else if (source->kind == SOURCE_DOCUMENT) {
-        what = "this is a document of vipd, which needs no import: `vipctl diff -f FILE` shows what it would change, `vipctl apply -f FILE` changes it";
-    } else if (source->kind == SOURCE_PACEMAKER_TEXT) {
-        what = "this is what `pcs config` or `crm configure show` writes. Import what `cibadmin --query` writes: `cibadmin --query > cib.xml`, then `vipctl import cib.xml`";
-    } else if (strstr(source->bytes, "metallb.io/") != NULL) {
-        what = "this is MetalLB's: it gives addresses to Kubernetes' Services while they come and go, and vipd holds addresses that its document names. Let MetalLB go on, with other addresses";
-    } else if (source->kind == SOURCE_UNKNOWN) {
-        what = "this is no configuration that is known here: neither keepalived.conf, nor CTDB's nodes or public_addresses, nor Pacemaker's CIB (`cibadmin --query`), nor kube-vip's manifest";
+        return "the file is empty";
     }
-    if (what != NULL) {
-        note(import, IMPORT_ERROR, (struct place){source->path, 1}, "", "%s", what);
+    switch (source->kind) {
+    case SOURCE_DOCUMENT:
+        return "this is a document of vipd, which needs no import: `vipctl diff -f FILE` shows what it would "
+               "change, `vipctl apply -f FILE` changes it";
+    case SOURCE_PACEMAKER_TEXT:
+        return "this is what `pcs config` or `crm configure show` writes. Import what `cibadmin --query` "
+               "writes: `cibadmin --query > cib.xml`, then `vipctl import cib.xml`";
+    case SOURCE_UNKNOWN:
+        reason = "this is no configuration that is known here: neither keepalived.conf, nor CTDB's nodes or "
+                 "public_addresses, nor Pacemaker's CIB (`cibadmin --query`), nor kube-vip's manifest";
+        break;
+    case SOURCE_KEEPALIVED:
+    case SOURCE_CTDB_NODES:
+    case SOURCE_CTDB_ADDRESSES:
+    case SOURCE_CIB:
+    case SOURCE_KUBE_VIP:
+        break;
     }
-    return what == NULL;
+    if (strstr(source->bytes, "metallb.io/") != NULL) {
+        return "this is MetalLB's: it gives addresses to Kubernetes' Services while they come and go, and "
+               "vipd holds addresses that its document names. Let MetalLB go on, with other addresses";
+    }
+    return reason;
 }
 
-/* ------------------------------------------------------------------ nodes */
-
-/* Names that stand in many files, as they came with an example, and those of the files themselves. */
-static bool is_usual(const char *name)
+bool source_detect_kind(struct import *import, struct import_source *source)
 {
-    return name[0] == '\0' || text_lists("LVS_DEVEL LVS_MAIN LVS_MASTER LVS_BACKUP keepalived conf cfg txt etc localhost ctdb public_addresses", name);
+    source->kind = detect_file_kind(source->bytes);
+
+    const char *reason = explain_unimportable_file(source);
+    if (reason != NULL) {
+        import_add_note(import, IMPORT_ERROR, (struct place){source->path, 1}, "", "%s", reason);
+        return false;
+    }
+    return true;
 }
 
-bool source_name_is_taken(const struct import *import, const char *name)
-{
-    bool taken = false;
+/* ------------------------------------------------------------------ node names */
 
-    FOR_FIRST(node, import->draft.nodes, import->draft.n_nodes) {
-        taken |= streq(node->name, name);
-    }
-    return taken;
+/* Returns whether a name cannot identify a node: it is empty, a router_id from a widely copied example, or a
+ * usual part of a configuration file's path. */
+static bool is_generic_node_name(const char *name)
+{
+    return name[0] == '\0' || text_lists("LVS_DEVEL LVS_MAIN LVS_MASTER LVS_BACKUP keepalived conf cfg txt "
+                                         "etc localhost ctdb public_addresses",
+                                         name);
 }
 
-/* "lb1" of /tmp/lb1.conf, keepalived.conf.lb1 or lb1/keepalived.conf: the parts of the file's name, then its folder. */
-const char *source_name(struct import *import, const char *said, const char *path)
+/* Returns the name of the folder that directly contains `path`, or "" if `path` names no folder. */
+static const char *get_parent_folder_name(struct import *import, const char *path)
 {
-    const char *slash = strrchr(path, '/'), *file = slash != NULL ? slash + 1 : path, *folder = slash;
-    struct text names = {.arena = &import->arena};
+    const char *end = strrchr(path, '/');
 
-    while (folder != NULL && folder > path && folder[-1] != '/') {
-        folder--;
+    if (end == NULL) {
+        return "";
     }
-    text_print(&names, "%s\n%s\n", said, file);
-    for (char *dot = strchr(names.bytes + strlen(said) + 1, '.'); dot != NULL; dot = strchr(dot, '.')) {
-        *dot = '\n';
+    const char *start = end;
+    while (start > path && start[-1] != '/') {
+        start--;
     }
-    text_print(&names, "%.*s\n", folder != NULL ? (int)(slash - folder) : 0, folder != NULL ? folder : "");
-    for (const char *at = names.bytes; *at != '\0'; at += strcspn(at, "\n") + 1) {
-        const char *part = IMPORT_COPY(import, at, strcspn(at, "\n")), *name = draft_name(import, part);
+    return IMPORT_COPY(import, start, (size_t)(end - start));
+}
 
-        if (!is_usual(part) && !source_name_is_taken(import, name)) {
+const char *source_guess_node_name(struct import *import, const char *configured_name, const char *path)
+{
+    struct text candidates = {.arena = &import->arena};
+
+    /* The candidates are listed one to a line. The paths /tmp/lb1.conf, keepalived.conf.lb1 and
+     * lb1/keepalived.conf all lead to the name "lb1". */
+    text_print(&candidates, "%s\n", configured_name);
+    for (const char *part = path_skip_directory(path); *part != '\0'; part = string_skip_past(part, '.')) {
+        text_print(&candidates, "%.*s\n", (int)strcspn(part, "."), part);
+    }
+    text_print(&candidates, "%s\n", get_parent_folder_name(import, path));
+
+    for (const char *line = text_get(&candidates); *line != '\0'; line = string_skip_past(line, '\n')) {
+        const char *candidate = IMPORT_COPY(import, line, strcspn(line, "\n"));
+        const char *name = draft_sanitize_name(import, candidate);
+
+        if (!is_generic_node_name(candidate) && !draft_has_node(&import->draft, name)) {
             return name;
         }
     }
     return IMPORT_PRINT(import, "node-%d", import->draft.n_nodes + 1);
 }
 
-void source_names_tell(struct import *import)
+void source_report_guessed_names(struct import *import)
 {
-    for (int i = 0; i < import->draft.n_nodes && import->draft.n_nodes > 1; i++) {
-        const struct draft_node *node = &import->draft.nodes[i];
-
-        if (!node->is_named) {
-            note(import, IMPORT_NOTE, node->at, "", "is taken for the file of node %s; NODE=%s names another one", node->name, node->at.file);
+    if (import->draft.n_nodes <= 1) {
+        return;
+    }
+    FOR_FIRST(node, import->draft.nodes, import->draft.n_nodes) {
+        if (!node->has_explicit_name) {
+            import_add_note(import, IMPORT_NOTE, node->at, "",
+                            "is taken for the file of node %s; NODE=%s names another one", node->name,
+                            node->at.file);
         }
     }
 }

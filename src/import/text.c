@@ -1,16 +1,20 @@
+/* The importer's string builder and string functions. */
+
 #include "import/text.h"
+
+#define SPARE_BYTES 128 /* extra capacity, so that a short string is not reallocated for every append */
 
 void text_add(struct text *text, const char *bytes, size_t len)
 {
-    if (text->len + len + 1 > text->size) {
-        size_t size = 2 * (text->len + len + 128);
-        char *larger = arena_take(text->arena, size);
+    if (text->len + len + 1 > text->capacity) {
+        size_t capacity = 2 * (text->len + len + SPARE_BYTES);
+        char *larger = arena_take(text->arena, capacity);
 
         if (text->len > 0) {
             memcpy(larger, text->bytes, text->len);
         }
         text->bytes = larger;
-        text->size = size;
+        text->capacity = capacity;
     }
     memcpy(text->bytes + text->len, bytes, len);
     text->len += len;
@@ -22,7 +26,7 @@ void text_print(struct text *text, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    const char *added = arena_vprint(text->arena, format, args);
+    const char *added = arena_vprintf(text->arena, format, args);
     va_end(args);
     text_add(text, added, strlen(added));
 }
@@ -36,25 +40,43 @@ bool text_lists(const char *list, const char *word)
 {
     size_t len = strlen(word);
 
-    for (size_t other; *list != '\0'; list += other + (list[other] == ' ')) {
-        other = strcspn(list, " ");
-        if (other == len && memcmp(list, word, len) == 0) {
+    for (const char *item = list; *item != '\0'; item = string_skip_past(item, ' ')) {
+        if (strcspn(item, " ") == len && memcmp(item, word, len) == 0) {
             return true;
         }
     }
     return false;
 }
 
-const char *shell_word(struct arena *arena, const char *word)
+const char *string_skip_past(const char *string, char separator)
 {
-    struct text text = {.arena = arena};
+    const char *end = strchrnul(string, separator);
+
+    return *end != '\0' ? end + 1 : end;
+}
+
+bool string_has_prefix(const char *string, const char *prefix)
+{
+    return strncmp(string, prefix, strlen(prefix)) == 0;
+}
+
+const char *path_skip_directory(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash != NULL ? slash + 1 : path;
+}
+
+const char *shell_quote_word(struct arena *arena, const char *word)
+{
+    struct text escaped = {.arena = arena};
 
     for (const char *c = word; *c != '\0'; c++) {
         if (*c == '\'') {
-            text_add(&text, "'\\''", 4);
+            text_add(&escaped, "'\\''", 4);
         } else {
-            text_add(&text, c, 1);
+            text_add(&escaped, c, 1);
         }
     }
-    return arena_print(arena, "'%s'", text_get(&text));
+    return arena_printf(arena, "'%s'", text_get(&escaped));
 }

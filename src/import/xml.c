@@ -1,81 +1,94 @@
+/* Builds a tree of XML elements from the callbacks of expat. */
+
 #include "import/xml.h"
 
 #include <expat.h>
 
 #include "base/utf8.h"
 
-#define DEPTH_MAX 64
-#if XML_MAJOR_VERSION > 2 || XML_MINOR_VERSION >= 9 /* where the other name is deprecated */
+#define NESTING_DEPTH_MAX 64
+
+/* Newer versions of expat deprecate XML_GetCurrentLineNumber() in favour of the 64-bit variant. */
+#if XML_MAJOR_VERSION > 2 || XML_MINOR_VERSION >= 9
 #define XML_GetCurrentLineNumber XML_GetCurrentLineNumber64
 #endif
 
-struct reader
+struct xml_reader
 {
     struct import *import;
     XML_Parser parser;
-    struct xml_element *open, *root;
+    struct xml_element *root;
+    struct xml_element *open; /* innermost element whose end tag has not been read yet */
     int depth;
 };
 
-static void start(void *user, const char *name, const char **attributes)
+static void handle_start_tag(void *user, const char *name, const char **attributes)
 {
-    struct reader *reader = user;
-    struct arena *arena = &reader->import->arena;
-    struct xml_element *element = arena_take(arena, sizeof *element), *parent = reader->open;
+    struct xml_reader *reader = user;
+    struct import *import = reader->import;
+    struct xml_element *element = arena_take(&import->arena, sizeof *element);
+    struct xml_element *parent = reader->open;
+    size_t n_strings = 0;
 
-    *element = (struct xml_element){.name = arena_copy(arena, name, strlen(name)), .line = (int)XML_GetCurrentLineNumber(reader->parser), .parent = parent};
-    for (; attributes[element->n_attributes] != NULL; element->n_attributes++) {
-        char *text = arena_copy(arena, attributes[element->n_attributes], strlen(attributes[element->n_attributes]));
+    element->name = IMPORT_COPY(import, name, strlen(name));
+    element->line = (int)XML_GetCurrentLineNumber(reader->parser);
+    element->parent = parent;
+    for (const char **attribute = attributes; *attribute != NULL; attribute++) {
+        char *copy = IMPORT_COPY(import, *attribute, strlen(*attribute));
 
-        utf8_clean(text, '?'); /* &#127; and the like */
-        element->attributes = arena_room(arena, element->attributes, (size_t)element->n_attributes, sizeof *element->attributes);
-        element->attributes[element->n_attributes] = text;
+        /* A character reference such as &#127; can produce a control character. */
+        utf8_clean(copy, '?');
+        APPEND(import, element->attributes, n_strings, copy);
     }
+    element->n_attribute_strings = (int)n_strings;
+
     if (parent == NULL) {
         reader->root = element;
-    } else if (parent->first == NULL) {
-        parent->first = element;
+    } else if (parent->first_child == NULL) {
+        parent->first_child = element;
+        parent->last_child = element;
     } else {
-        parent->last->next = element;
-    }
-    if (parent != NULL) {
-        parent->last = element;
+        parent->last_child->next = element;
+        parent->last_child = element;
     }
     reader->open = element;
-    if (++reader->depth > DEPTH_MAX) {
+    reader->depth++;
+    if (reader->depth > NESTING_DEPTH_MAX) {
         XML_StopParser(reader->parser, XML_FALSE);
     }
 }
 
-static void end(void *user, const char *name)
+static void handle_end_tag(void *user, const char *name)
 {
-    struct reader *reader = user;
+    struct xml_reader *reader = user;
 
     reader->open = reader->open->parent;
     reader->depth--;
 }
 
-struct xml_element *xml_read(struct import *import, const struct source *source)
+struct xml_element *xml_parse_source(struct import *import, const struct import_source *source)
 {
-    struct reader reader = {.import = import, .parser = XML_ParserCreate("UTF-8")};
+    struct xml_reader reader = {.import = import, .parser = XML_ParserCreate("UTF-8")};
 
     if (reader.parser == NULL) {
         abort();
     }
     XML_SetUserData(reader.parser, &reader);
-    XML_SetElementHandler(reader.parser, start, end);
-    bool is_read = XML_Parse(reader.parser, source->bytes, (int)source->size, XML_TRUE) == XML_STATUS_OK;
-    if (!is_read) {
-        note(import, IMPORT_ERROR, (struct place){source->path, (int)XML_GetCurrentLineNumber(reader.parser)}, "", "this is no XML, or cut short: %s",
-             XML_ErrorString(XML_GetErrorCode(reader.parser)));
+    XML_SetElementHandler(reader.parser, handle_start_tag, handle_end_tag);
+    if (XML_Parse(reader.parser, source->bytes, (int)source->size, XML_TRUE) != XML_STATUS_OK) {
+        struct place at = {source->path, (int)XML_GetCurrentLineNumber(reader.parser)};
+
+        import_add_note(import, IMPORT_ERROR, at, "", "this is no XML, or cut short: %s",
+                        XML_ErrorString(XML_GetErrorCode(reader.parser)));
+        reader.root = NULL;
     }
     XML_ParserFree(reader.parser);
-    return is_read ? reader.root : NULL;
+    return reader.root;
 }
 
-const char *xml_attribute(const struct xml_element *element, const char *name)
+const char *xml_find_attribute(const struct xml_element *element, const char *name)
 {
-    for (int i = 0; i < element->n_attributes; i += 2) {
+    for (int i = 0; i < element->n_attribute_strings; i += 2) {
         if (streq(element->attributes[i], name)) {
             return element->attributes[i + 1];
         }
@@ -83,15 +96,15 @@ const char *xml_attribute(const struct xml_element *element, const char *name)
     return NULL;
 }
 
-const struct xml_element *xml_next(const struct xml_element *top, const struct xml_element *after)
+const struct xml_element *xml_next_element(const struct xml_element *top, const struct xml_element *after)
 {
-    const struct xml_element *at = after != NULL ? after : top;
+    const struct xml_element *element = after != NULL ? after : top;
 
-    if (at->first != NULL) {
-        return at->first;
+    if (element->first_child != NULL) {
+        return element->first_child;
     }
-    while (at != top && at->next == NULL) {
-        at = at->parent;
+    while (element != top && element->next == NULL) {
+        element = element->parent;
     }
-    return at == top ? NULL : at->next;
+    return element == top ? NULL : element->next;
 }

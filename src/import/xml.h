@@ -1,7 +1,8 @@
 #ifndef VIPD_IMPORT_XML_H
 #define VIPD_IMPORT_XML_H
 
-/* The XML that programs write for each other: elements with attributes, read by expat. Texts between elements are passed over. */
+/* Parses XML with expat into a tree of elements and their attributes. Text between the elements is ignored.
+ */
 
 #include "import/import_private.h"
 
@@ -9,17 +10,22 @@ struct xml_element
 {
     const char *name;
     int line;
-    const char **attributes; /* name, value, name, value ... */
-    int n_attributes;        /* of both */
-    struct xml_element *parent, *first, *last, *next;
+    const char **attributes; /* attribute names and values, alternating */
+    int n_attribute_strings; /* length of `attributes`, which is twice the number of attributes */
+    struct xml_element *parent;
+    struct xml_element *first_child;
+    struct xml_element *last_child;
+    struct xml_element *next;
 };
 
-/* The outermost element; NULL after a note. */
-struct xml_element *xml_read(struct import *import, const struct source *source);
+/* Parses an input file as XML. Returns the root element in the arena, or NULL after an error note. */
+struct xml_element *xml_parse_source(struct import *import, const struct import_source *source);
 
-/* The attribute's value, or NULL. */
-const char *xml_attribute(const struct xml_element *element, const char *name);
-/* The next element behind `after` (NULL: the first) in the order of the text, within `top`, at any depth. */
-const struct xml_element *xml_next(const struct xml_element *top, const struct xml_element *after);
+/* Returns the value of an element's attribute, or NULL if the element does not have it. */
+const char *xml_find_attribute(const struct xml_element *element, const char *name);
+
+/* Walks the tree below `top` in document order. Returns the element that follows `after`, or the first one if
+ * `after` is NULL. Returns NULL after the last element. */
+const struct xml_element *xml_next_element(const struct xml_element *top, const struct xml_element *after);
 
 #endif

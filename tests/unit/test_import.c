@@ -1,8 +1,16 @@
-/* vipctl import, by the files of tests/import: each has configurations, the notes that are to be made of them and the document. A
- * line "--- NODE=NAME" or "--- NAME" begins a file that is named to the import, "--- &NAME" one that others may include,
- * "--- notes" and "--- document" what is expected: notes as "file:line: keyword: kind", the document without its comments but rows that the user is to complete; "--- programs", where it
- * is there, what the programs of the nodes are. Each document is also given to the product's own reader. What differs is shown whole, to be looked at
- * and copied. */
+/* Tests the importer with the examples in tests/import. An example file consists of sections, each of which
+ * begins with one of these lines:
+ *
+ *     --- NAME, --- NODE=NAME   an input file that is passed to the importer
+ *     --- &NAME                 a file that the input files may include
+ *     --- notes                 the expected notes, each as "file:line: keyword: severity"
+ *     --- document              the expected document, without comments other than rows for the user to
+ * complete
+ *     --- programs              the expected generated files; this section is optional
+ *
+ * Each document must also be accepted by vipd's own reader. If a section differs, the actual output is
+ * printed in full, so that it can be reviewed and copied. With the environment variable ONLY set, only the
+ * examples whose file name contains its value are run. */
 
 #include <dirent.h>
 #include <errno.h>
@@ -19,40 +27,47 @@
 
 #include "document/cluster_document.h"
 #include "import/import.h"
+#include "import/text.h"
 #include "table/format.h"
 
-#define CASES "tests/import"
-#define PARTS_MAX 24
+#define EXAMPLES_DIR "tests/import"
+#define SECTIONS_MAX 24
 #define TEXT_SIZE 262144
+#define SECTION_MARK "--- "
+#define SECTION_NAME_SIZE 128
+#define EXAMPLE_PATH_SIZE 512
 
 static struct table table;
 static struct cluster_document wanted;
-static unsigned n_differ; /* parts of examples: all of them are shown */
+static unsigned n_differing_sections; /* sections that differed; the test prints them all before it fails */
 
-struct part
+struct example_section
 {
-    char name[128];
-    char *text;
+    char name[SECTION_NAME_SIZE];
+    const char *text;
     size_t len;
 };
 
 struct example
 {
-    char name[512];
+    char name[EXAMPLE_PATH_SIZE];
     char text[TEXT_SIZE];
-    struct part parts[PARTS_MAX];
+    struct example_section sections[SECTIONS_MAX];
     int n;
 };
 
-/* ------------------------------------------------------------------ the cluster that a document is for */
+/* ------------------------------------------------------------------ the cluster that validates the documents
+ */
 
-static int start(void **state)
+/* Bootstraps a cluster that has every node name of the examples. Each node has the interfaces eth0 and eth1.
+ */
+static int set_up_cluster_table(void **state)
 {
     static const char *const NAMES[] = {"a", "b", "c", "main", "backup", "lb1", "lb2"};
-    static struct found_node nodes[sizeof NAMES / sizeof NAMES[0]];
+    static struct found_node nodes[LENGTH(NAMES)];
     struct command command = {.type = COMMAND_FOUND};
     struct outcome outcome;
-    int n = sizeof NAMES / sizeof NAMES[0];
+    int n = LENGTH(NAMES);
 
     table_init(&table);
     for (int i = 0; i < n; i++) {
@@ -76,8 +91,10 @@ static int start(void **state)
             strcpy(at->name, link == 0 ? "eth0" : "eth1");
             at->up = true;
             at->n_prefixes = 2;
-            assert_int_equal(prefix_parse(link == 0 ? "10.255.0.1/8" : "192.168.255.1/16", &at->prefixes[0], NULL), 0);
-            assert_int_equal(prefix_parse(link == 0 ? "fd00::ffff/64" : "fd01::ffff/64", &at->prefixes[1], NULL), 0);
+            assert_int_equal(
+                prefix_parse(link == 0 ? "10.255.0.1/8" : "192.168.255.1/16", &at->prefixes[0], NULL), 0);
+            assert_int_equal(
+                prefix_parse(link == 0 ? "fd00::ffff/64" : "fd01::ffff/64", &at->prefixes[1], NULL), 0);
         }
         table.nodes[i].n_links = 2;
     }
@@ -85,42 +102,45 @@ static int start(void **state)
     return 0;
 }
 
-static void assert_applicable(const char *name, const char *yaml)
+static void assert_cluster_accepts_document(const char *name, const char *yaml)
 {
     static char error[CONFIG_ERROR_SIZE];
     struct document *document;
     struct cluster_reader reader = {.config.error = error, .table = &table, .into = &wanted};
-    int rv = document_parse("document", yaml, strlen(yaml), &document, error);
+    int err = document_parse("document", yaml, strlen(yaml), &document, error);
 
-    if (rv == 0) {
+    if (err == 0) {
         reader.config.document = document;
-        rv = cluster_read(&reader);
-        rv = rv != 0 ? rv : cluster_judge(&reader);
+        err = cluster_read(&reader);
+        if (err == 0) {
+            err = cluster_judge(&reader);
+        }
         document_free(document);
     }
-    if (rv != 0) {
+    if (err != 0) {
         fail_msg("%s: vipd refuses the document: %s\n%s", name, error, yaml);
     }
 }
 
-/* ------------------------------------------------------------------ files */
+/* ------------------------------------------------------------------ example files */
 
-static const struct part *part(const struct example *example, const char *name)
+static const struct example_section *find_example_section(const struct example *example, const char *name)
 {
     for (int i = 0; i < example->n; i++) {
-        if (strcmp(example->parts[i].name, name) == 0) {
-            return &example->parts[i];
+        if (strcmp(example->sections[i].name, name) == 0) {
+            return &example->sections[i];
         }
     }
     return NULL;
 }
 
-static int read_part(void *user, const char *path, char **ret_bytes, size_t *ret_size)
+/* This import_access callback reads an included file from the example's section "&PATH". */
+static int read_included_section(void *user, const char *path, char **ret_bytes, size_t *ret_size)
 {
-    char name[512];
+    char name[EXAMPLE_PATH_SIZE];
 
     snprintf(name, sizeof name, "&%s", path);
-    const struct part *found = part(user, name);
+    const struct example_section *found = find_example_section(user, name);
     if (found == NULL) {
         return -ENOENT;
     }
@@ -130,214 +150,249 @@ static int read_part(void *user, const char *path, char **ret_bytes, size_t *ret
     return 0;
 }
 
-static int match_part(void *user, const char *pattern, char ***ret_paths, size_t *ret_n)
+/* This import_access callback matches a glob pattern against the example's sections "&PATH". */
+static int match_included_sections(void *user, const char *pattern, char ***ret_paths, size_t *ret_n)
 {
     const struct example *example = user;
 
-    *ret_paths = calloc(PARTS_MAX, sizeof **ret_paths);
+    *ret_paths = calloc(SECTIONS_MAX, sizeof **ret_paths);
     *ret_n = 0;
     for (int i = 0; i < example->n; i++) {
-        if (example->parts[i].name[0] == '&' && fnmatch(pattern, example->parts[i].name + 1, FNM_PATHNAME) == 0) {
-            (*ret_paths)[(*ret_n)++] = strdup(example->parts[i].name + 1);
+        if (example->sections[i].name[0] == '&' &&
+            fnmatch(pattern, example->sections[i].name + 1, FNM_PATHNAME) == 0) {
+            (*ret_paths)[(*ret_n)++] = strdup(example->sections[i].name + 1);
         }
     }
     return 0;
 }
 
-static void read_example(const char *file, struct example *ret)
+static void load_example_file(const char *file, struct example *ret)
 {
-    snprintf(ret->name, sizeof ret->name, "%s/%s", CASES, file);
+    snprintf(ret->name, sizeof ret->name, "%s/%s", EXAMPLES_DIR, file);
     FILE *from = fopen(ret->name, "re");
     assert_non_null(from);
     size_t len = fread(ret->text, 1, sizeof ret->text - 1, from);
     fclose(from);
     ret->text[len] = '\0';
     ret->n = 0;
-    for (char *line = ret->text; line != NULL; line = strchr(line, '\n'), line += line != NULL) {
-        if (strncmp(line, "--- ", 4) != 0) {
+    for (const char *line = ret->text; *line != '\0'; line = string_skip_past(line, '\n')) {
+        if (!string_has_prefix(line, SECTION_MARK)) {
             continue;
         }
-        assert_true(ret->n < PARTS_MAX);
-        struct part *at = &ret->parts[ret->n++];
-        snprintf(at->name, sizeof at->name, "%.*s", (int)strcspn(line + 4, "\n"), line + 4);
-        at->text = line + strcspn(line, "\n") + 1;
-        char *next = strstr(at->text - 1, "\n--- ");
+        assert_true(ret->n < SECTIONS_MAX);
+        struct example_section *at = &ret->sections[ret->n++];
+        const char *name = line + strlen(SECTION_MARK);
+        snprintf(at->name, sizeof at->name, "%.*s", (int)strcspn(name, "\n"), name);
+        at->text = string_skip_past(line, '\n');
+        const char *next = strstr(at->text - 1, "\n" SECTION_MARK);
         at->len = next != NULL ? (size_t)(next + 1 - at->text) : strlen(at->text);
     }
 }
 
-/* ------------------------------------------------------------------ what was made of them */
+/* ------------------------------------------------------------------ comparing the importer's output */
 
-static const char *without_comments(const char *text, char *to)
+static const char *strip_document_comments(const char *text, char *out)
 {
-    char *end = to;
+    char *end = out;
 
-    for (const char *line = text; *line != '\0'; line += strcspn(line, "\n"), line += *line == '\n') {
+    for (const char *line = text; *line != '\0'; line = string_skip_past(line, '\n')) {
         size_t len = strcspn(line, "\n");
         const char *comment = strstr(line, "  # ");
-
-        bool is_row = strncmp(line, "#  ", 3) == 0 && line[3] != ' '; /* for the user to complete */
+        /* A commented-out row is kept, because it is there for the user to complete. */
+        bool is_row = strncmp(line, "#  ", 3) == 0 && line[3] != ' ';
 
         if (len == 0 || (line[0] == '#' && !is_row)) {
             continue;
         }
-        len = comment != NULL && comment < line + len ? (size_t)(comment - line) : len;
+        if (comment != NULL && comment < line + len) {
+            len = (size_t)(comment - line);
+        }
         memcpy(end, line, len);
         end[len] = '\n';
         end += len + 1;
     }
     *end = '\0';
-    return to;
+    return out;
 }
 
-static const char *notes_text(const struct import *import, char *to, size_t size)
+static const char *format_notes_summary(const struct import *import, char *out, size_t size)
 {
-    static const char *const KINDS[] = {"note", "lost", "warning", "error"};
-    size_t n, len = 0;
+    static const char *const SEVERITY_NAMES[] = {"note", "lost", "warning", "error"};
+    _Static_assert(LENGTH(SEVERITY_NAMES) == IMPORT_ERROR + 1, "each severity has a name");
+    size_t n;
+    size_t len = 0;
     const struct import_note *notes = import_notes(import, &n);
 
-    to[0] = '\0';
+    out[0] = '\0';
     for (size_t i = 0; i < n; i++) {
-        len += (size_t)snprintf(to + len, size - len, "%s:%d: %s%s%s\n", notes[i].file, notes[i].line, notes[i].keyword,
-                                notes[i].keyword[0] != '\0' ? ": " : "", KINDS[notes[i].weight]);
+        len += (size_t)snprintf(out + len, size - len, "%s:%d: %s%s%s\n", notes[i].file, notes[i].line,
+                                notes[i].keyword, notes[i].keyword[0] != '\0' ? ": " : "",
+                                SEVERITY_NAMES[notes[i].weight]);
         assert_true(len < size);
     }
-    return to;
+    return out;
 }
 
-static const char *programs_text(const struct import *import, char *to, size_t size)
+static const char *format_generated_files(const struct import *import, char *out, size_t size)
 {
-    size_t n, len = 0;
+    size_t n;
+    size_t len = 0;
     const struct import_product *products = import_products(import, &n);
 
-    to[0] = '\0';
+    out[0] = '\0';
     for (size_t i = 0; i < n; i++) {
-        len += (size_t)snprintf(to + len, size - len, "%s:\n%s", products[i].path, products[i].text);
+        len += (size_t)snprintf(out + len, size - len, "%s:\n%s", products[i].path, products[i].text);
         assert_true(len < size);
     }
-    return to;
+    return out;
 }
 
-static void compare(const struct example *example, const char *what, const char *got)
+static void compare_with_expected_section(const struct example *example, const char *what, const char *actual)
 {
-    const struct part *expected = part(example, what);
+    const struct example_section *expected = find_example_section(example, what);
     size_t len = expected != NULL ? expected->len : 0;
 
-    if (strlen(got) != len || (len > 0 && memcmp(got, expected->text, len) != 0)) {
-        fprintf(stderr, "--- %s\n%s", what, got); /* cmocka would cut it */
+    if (strlen(actual) != len || (len > 0 && memcmp(actual, expected->text, len) != 0)) {
+        /* The output goes directly to stderr, because cmocka's messages are truncated. */
+        fprintf(stderr, "--- %s\n%s", what, actual);
         fprintf(stderr, "%s expects another one: %s\n", example->name, what);
-        n_differ++;
+        n_differing_sections++;
     }
 }
 
-static void try_example(const char *file)
+static void run_example_file(const char *file)
 {
     static struct example example;
     static char text[TEXT_SIZE];
-    struct import_access access = {&example, read_part, match_part};
+    struct import_access access = {&example, read_included_section, match_included_sections};
 
-    read_example(file, &example);
+    load_example_file(file, &example);
     struct import *import = import_new(&access, NULL);
     for (int i = 0; i < example.n; i++) {
-        char *name = example.parts[i].name, *equals = strchr(name, '=');
+        char *name = example.sections[i].name;
+        char *equals = strchr(name, '=');
+        const char *node = NULL;
+        const char *path = name;
 
-        if (name[0] == '&' || strcmp(name, "notes") == 0 || strcmp(name, "document") == 0 || strcmp(name, "programs") == 0) {
+        if (name[0] == '&' || strcmp(name, "notes") == 0 || strcmp(name, "document") == 0 ||
+            strcmp(name, "programs") == 0) {
             continue;
         }
         if (equals != NULL) {
             *equals = '\0';
+            node = name;
+            path = equals + 1;
         }
-        import_file(import, equals != NULL ? name : NULL, equals != NULL ? equals + 1 : name, example.parts[i].text, example.parts[i].len);
+        import_file(import, node, path, example.sections[i].text, example.sections[i].len);
     }
     bool done = import_finish(import);
+    compare_with_expected_section(&example, "notes", format_notes_summary(import, text, sizeof text));
     if (done) {
-        assert_applicable(file, import_document(import));
+        assert_cluster_accepts_document(file, import_document(import));
+        compare_with_expected_section(&example, "document",
+                                      strip_document_comments(import_document(import), text));
+    } else {
+        compare_with_expected_section(&example, "document", "");
     }
-    compare(&example, "notes", notes_text(import, text, sizeof text));
-    compare(&example, "document", done ? without_comments(import_document(import), text) : "");
-    if (part(&example, "programs") != NULL) {
-        compare(&example, "programs", programs_text(import, text, sizeof text));
+    if (find_example_section(&example, "programs") != NULL) {
+        compare_with_expected_section(&example, "programs",
+                                      format_generated_files(import, text, sizeof text));
     }
     import_free(import);
 }
 
-static int is_example(const struct dirent *entry)
+static int is_example_file(const struct dirent *entry)
 {
     const char *dot = strrchr(entry->d_name, '.');
 
     return dot != NULL && strcmp(dot, ".txt") == 0;
 }
 
-static void each_example(void **state)
+static void test_examples_produce_expected_output(void **state)
 {
     struct dirent **entries;
-    int n = scandir(CASES, &entries, is_example, alphasort);
+    int n = scandir(EXAMPLES_DIR, &entries, is_example_file, alphasort);
     const char *only = getenv("ONLY");
 
     assert_true(n > 0);
     for (int i = 0; i < n; i++) {
         if (only == NULL || strstr(entries[i]->d_name, only) != NULL) {
-            try_example(entries[i]->d_name);
+            run_example_file(entries[i]->d_name);
         }
         free(entries[i]);
     }
     free(entries);
-    assert_int_equal(n_differ, 0);
+    assert_int_equal(n_differing_sections, 0);
 }
 
-/* ------------------------------------------------------------------ what a text file cannot show */
+/* ------------------------------------------------------------------ inputs that an example file cannot
+ * contain */
 
-#define PLAIN "vrrp_instance VI_1 {\n    interface eth0\n    virtual_router_id 51\n    virtual_ipaddress {\n        10.0.0.50/24\n    }\n}\n"
+#define MINIMAL_CONFIG                                                                                       \
+    "vrrp_instance VI_1 {\n    interface eth0\n    virtual_router_id 51\n    virtual_ipaddress {\n        "  \
+    "10.0.0.50/24\n    }\n}\n"
 
-static struct import *import_bytes(const void *bytes, size_t size)
+static struct import *start_import_of_bytes(const void *bytes, size_t size)
 {
     static struct example none;
-    struct import_access access = {&none, read_part, match_part};
+    struct import_access access = {&none, read_included_section, match_included_sections};
     struct import *import = import_new(&access, NULL);
 
     import_file(import, NULL, "a.conf", bytes, size);
     return import;
 }
 
-static void assert_plain(const char *bytes, size_t size, size_t n_notes)
+/* Asserts that the input, which is MINIMAL_CONFIG in some encoding, is imported correctly with `n_notes`
+ * notes. */
+static void assert_imports_as_minimal_config(const char *bytes, size_t size, size_t n_notes)
 {
     static char text[4096];
-    struct import *import = import_bytes(bytes, size);
+    struct import *import = start_import_of_bytes(bytes, size);
     size_t n;
 
     assert_true(import_finish(import));
-    assert_string_equal(without_comments(import_document(import), text), "vips:\n  VI_1: {address: 10.0.0.50/24, dev: eth0}\n");
+    assert_string_equal(strip_document_comments(import_document(import), text),
+                        "vips:\n  VI_1: {address: 10.0.0.50/24, dev: eth0}\n");
     import_notes(import, &n);
     assert_int_equal(n, n_notes);
     import_free(import);
 }
 
-static void editors_and_other_systems(void **state)
+static void test_other_encodings_and_line_endings_are_accepted(void **state)
 {
     char text[2048];
     size_t n = 0;
 
-    assert_plain(PLAIN, strlen(PLAIN), 0);
-    assert_plain("\xef\xbb\xbf" PLAIN, strlen(PLAIN) + 3, 0);
-    for (const char *c = PLAIN; *c != '\0'; c++) { /* Windows */
-        n += (size_t)snprintf(text + n, sizeof text - n, *c == '\n' ? "\r\n" : *c == ' ' ? "\t" : "%c", *c);
-    }
-    assert_plain(text, n, 0);
-    for (int is_big = 0; is_big < 2; is_big++) { /* UTF-16 */
-        memcpy(text, is_big ? "\xfe\xff" : "\xff\xfe", 2);
-        for (n = 0; PLAIN[n] != '\0'; n++) {
-            text[2 + 2 * n + (size_t)is_big] = PLAIN[n];
-            text[3 + 2 * n - (size_t)is_big] = '\0';
+    assert_imports_as_minimal_config(MINIMAL_CONFIG, strlen(MINIMAL_CONFIG), 0);
+    assert_imports_as_minimal_config("\xef\xbb\xbf" MINIMAL_CONFIG, strlen(MINIMAL_CONFIG) + 3, 0);
+
+    /* An editor on Windows may write CRLF and tabs. */
+    for (const char *c = MINIMAL_CONFIG; *c != '\0'; c++) {
+        if (*c == '\n') {
+            text[n++] = '\r';
         }
-        assert_plain(text, 2 + 2 * n, 0);
+        text[n++] = *c == ' ' ? '\t' : *c;
     }
-    n = (size_t)snprintf(text, sizeof text, "# f\xfcr alle\n%s", PLAIN); /* Latin-1 */
-    assert_plain(text, n, 1);
+    assert_imports_as_minimal_config(text, n, 0);
+
+    /* UTF-16 is accepted in both byte orders. */
+    for (int is_big_endian = 0; is_big_endian < 2; is_big_endian++) {
+        memcpy(text, is_big_endian ? "\xfe\xff" : "\xff\xfe", 2);
+        for (n = 0; MINIMAL_CONFIG[n] != '\0'; n++) {
+            text[2 + 2 * n + (size_t)is_big_endian] = MINIMAL_CONFIG[n];
+            text[3 + 2 * n - (size_t)is_big_endian] = '\0';
+        }
+        assert_imports_as_minimal_config(text, 2 + 2 * n, 0);
+    }
+
+    /* A comment in Latin-1 causes only a warning. */
+    n = (size_t)snprintf(text, sizeof text, "# f\xfcr alle\n%s", MINIMAL_CONFIG);
+    assert_imports_as_minimal_config(text, n, 1);
 }
 
-static void assert_refused(const char *bytes, size_t size, int line)
+static void assert_import_fails_at_line(const char *bytes, size_t size, int line)
 {
-    struct import *import = import_bytes(bytes, size);
+    struct import *import = start_import_of_bytes(bytes, size);
     size_t n;
 
     assert_false(import_finish(import));
@@ -348,49 +403,55 @@ static void assert_refused(const char *bytes, size_t size, int line)
     import_free(import);
 }
 
-static void no_text_files(void **state)
+static void test_empty_binary_and_oversized_files_are_rejected(void **state)
 {
     static char large[IMPORT_FILE_MAX + 1];
 
-    assert_refused("", 0, 1);
-    assert_refused("# nothing\n\n", 11, 1);
-    assert_refused("<!DOCTYPE html>\n<html><body>404</body></html>\n", 46, 1);
-    assert_refused("\x7f" "ELF\n\2\0\0", 8, 0);
+    assert_import_fails_at_line("", 0, 1);
+    assert_import_fails_at_line("# nothing\n\n", 11, 1);
+    assert_import_fails_at_line("<!DOCTYPE html>\n<html><body>404</body></html>\n", 46, 1);
+    assert_import_fails_at_line("\x7f"
+                                "ELF\n\2\0\0",
+                                8, 0);
     memset(large, '#', sizeof large);
-    assert_refused(large, sizeof large, 0);
+    assert_import_fails_at_line(large, sizeof large, 0);
 }
 
-/* As many as the cluster has room for; one more is told. */
-static void many_addresses(void **state)
+/* VIPS_MAX addresses are imported without a note. With one address more, the import fails with one note. */
+static void test_import_fails_only_above_vip_limit(void **state)
 {
     static char text[TEXT_SIZE * 2];
     size_t n;
 
     if (getenv("ONLY") != NULL) {
-        skip(); /* it takes longer than all examples */
+        skip(); /* This test takes longer than all the examples together. */
     }
-    for (int more = 0; more < 2; more++) {
-        int len = snprintf(text, sizeof text, "vrrp_instance V {\n interface eth0\n virtual_router_id 51\n virtual_ipaddress {\n");
+    for (int n_extra = 0; n_extra < 2; n_extra++) {
+        int len =
+            snprintf(text, sizeof text,
+                     "vrrp_instance V {\n interface eth0\n virtual_router_id 51\n virtual_ipaddress {\n");
 
-        for (int i = 0; i < VIPS_MAX + more; i++) {
+        for (int i = 0; i < VIPS_MAX + n_extra; i++) {
             len += snprintf(text + len, sizeof text - (size_t)len, "10.1.%d.%d\n", 1 + i / 250, 1 + i % 250);
         }
         len += snprintf(text + len, sizeof text - (size_t)len, "}\n}\n");
-        struct import *import = import_bytes(text, (size_t)len);
-        assert_int_equal(import_finish(import), !more);
+        struct import *import = start_import_of_bytes(text, (size_t)len);
+        assert_int_equal(import_finish(import), !n_extra);
         import_notes(import, &n);
-        assert_int_equal(n, more);
+        assert_int_equal(n, n_extra);
         import_free(import);
     }
 }
 
-/* ------------------------------------------------------------------ files for the nodes, and what is said of them */
+/* ------------------------------------------------------------------ generated files of the nodes */
 
-#define ALERTS "global_defs {\n notification_email {\n  ops@example.com\n }\n smtp_server mail\\x\n}\n"
-#define OWN_USER "vrrp_script chk {\n script /usr/local/bin/check\n user root\n}\n"
-#define INSTANCE "vrrp_instance VI_1 {\n interface eth0\n virtual_router_id 51\n smtp_alert\n virtual_ipaddress {\n  10.0.0.50/24\n }\n track_script {\n  chk\n }\n}\n"
+#define MAIL_SETTINGS "global_defs {\n notification_email {\n  ops@example.com\n }\n smtp_server mail\\x\n}\n"
+#define SCRIPT_RUN_AS_ROOT "vrrp_script chk {\n script /usr/local/bin/check\n user root\n}\n"
+#define INSTANCE                                                                                             \
+    "vrrp_instance VI_1 {\n interface eth0\n virtual_router_id 51\n smtp_alert\n virtual_ipaddress {\n  "    \
+    "10.0.0.50/24\n }\n track_script {\n  chk\n }\n}\n"
 
-static void assert_node_file(const struct import *import, const char *expected)
+static void assert_node_file_contains(const struct import *import, const char *expected)
 {
     size_t n;
     const struct import_product *products = import_products(import, &n);
@@ -404,40 +465,43 @@ static void assert_node_file(const struct import *import, const char *expected)
     fail();
 }
 
-static void assert_note(const struct import *import, const char *keyword, const char *expected)
+static void assert_note_contains(const struct import *import, const char *keyword, const char *expected)
 {
     size_t n;
     const struct import_note *notes = import_notes(import, &n);
     bool found = false;
 
     for (size_t i = 0; i < n; i++) {
-        found |= strcmp(notes[i].keyword, keyword) == 0 && strstr(notes[i].text, expected) != NULL;
+        if (streq(notes[i].keyword, keyword) && strstr(notes[i].text, expected) != NULL) {
+            found = true;
+        }
     }
     assert_true(found);
 }
 
-static void what_belongs_to_the_nodes(void **state)
+static void test_mail_relay_and_script_user_are_imported(void **state)
 {
-    static const char CONFIG[] = ALERTS OWN_USER INSTANCE;
-    struct import_access access = {NULL, read_part, match_part};
+    static const char CONFIG[] = MAIL_SETTINGS SCRIPT_RUN_AS_ROOT INSTANCE;
+    struct import_access access = {NULL, read_included_section, match_included_sections};
     struct import *import = import_new(&access, "prod");
 
     import_file(import, "a", "a.conf", CONFIG, sizeof CONFIG - 1);
     assert_true(import_finish(import));
-    assert_node_file(import, "notify: {relay: \"smtp://mail\\\\x:25\"}\n");
-    assert_note(import, "user", "has to belong to root"); /* the unit runs it as root */
+    assert_node_file_contains(import, "notify: {relay: \"smtp://mail\\\\x:25\"}\n");
+    /* The systemd unit runs the program as root, so the note must warn about the file's owner. */
+    assert_note_contains(import, "user", "has to belong to root");
     import_free(import);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_example),
-        cmocka_unit_test(editors_and_other_systems),
-        cmocka_unit_test(no_text_files),
-        cmocka_unit_test(many_addresses),
-        cmocka_unit_test(what_belongs_to_the_nodes),
+        cmocka_unit_test(test_examples_produce_expected_output),
+        cmocka_unit_test(test_other_encodings_and_line_endings_are_accepted),
+        cmocka_unit_test(test_empty_binary_and_oversized_files_are_rejected),
+        cmocka_unit_test(test_import_fails_only_above_vip_limit),
+        cmocka_unit_test(test_mail_relay_and_script_user_are_imported),
     };
 
-    return cmocka_run_group_tests(tests, start, NULL);
+    return cmocka_run_group_tests(tests, set_up_cluster_table, NULL);
 }

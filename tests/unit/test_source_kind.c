@@ -1,4 +1,4 @@
-/* A file is known by what it says, whatever it is called. */
+/* Tests that the importer detects the kind of a file from its content, whatever the file is called. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,37 +10,39 @@
 
 #include "import/import_private.h"
 
-#define UNKNOWN (-1)
+#define REJECTED (-1)
 
-static int kind_of(const char *text)
+/* Returns the enum source_kind of a file with this content, or REJECTED if it cannot be imported. */
+static int detect_source_kind(const char *text)
 {
     struct import import = {0};
-    struct source source = {.path = "file", .bytes = text, .size = strlen(text)};
-    bool known = source_kind(&import, &source);
+    struct import_source source = {.path = "file", .bytes = text, .size = strlen(text)};
+    bool is_importable = source_detect_kind(&import, &source);
 
-    assert_int_equal(import.n_notes, known ? 0 : 1);
+    assert_int_equal(import.n_notes, is_importable ? 0 : 1);
     arena_free(&import.arena);
-    return known ? (int)source.kind : UNKNOWN;
+    return is_importable ? (int)source.kind : REJECTED;
 }
 
-static void each_kind_is_known(void **state)
+static void test_supported_file_kinds_are_detected(void **state)
 {
-    assert_int_equal(kind_of("! a comment\nvrrp_instance VI_1 {\n}\n"), SOURCE_KEEPALIVED);
-    assert_int_equal(kind_of("192.168.0.1\n#192.168.0.2\n"), SOURCE_CTDB_NODES);
-    assert_int_equal(kind_of("10.0.0.50/24 eth0,eth1\n"), SOURCE_CTDB_ADDRESSES);
-    assert_int_equal(kind_of("<cib epoch=\"1\"/>\n"), SOURCE_CIB);
+    assert_int_equal(detect_source_kind("! a comment\nvrrp_instance VI_1 {\n}\n"), SOURCE_KEEPALIVED);
+    assert_int_equal(detect_source_kind("192.168.0.1\n#192.168.0.2\n"), SOURCE_CTDB_NODES);
+    assert_int_equal(detect_source_kind("10.0.0.50/24 eth0,eth1\n"), SOURCE_CTDB_ADDRESSES);
+    assert_int_equal(detect_source_kind("<cib epoch=\"1\"/>\n"), SOURCE_CIB);
 }
 
-static void others_are_refused(void **state)
+static void test_unsupported_files_are_rejected(void **state)
 {
-    assert_int_equal(kind_of(" \n"), UNKNOWN);
-    assert_int_equal(kind_of("Cluster Name: prod\n"), UNKNOWN);
-    assert_int_equal(kind_of("node 1: a\nprimitive vip IPaddr2 \\\n\tparams ip=10.0.0.50\n"), UNKNOWN);
-    assert_int_equal(kind_of("frontend web\n    bind :80\n"), UNKNOWN);
-    assert_int_equal(kind_of("vips:\n  web: {address: 10.0.0.50/24}\n"), UNKNOWN);
+    assert_int_equal(detect_source_kind(" \n"), REJECTED);
+    assert_int_equal(detect_source_kind("Cluster Name: prod\n"), REJECTED);
+    assert_int_equal(detect_source_kind("node 1: a\nprimitive vip IPaddr2 \\\n\tparams ip=10.0.0.50\n"),
+                     REJECTED);
+    assert_int_equal(detect_source_kind("frontend web\n    bind :80\n"), REJECTED);
+    assert_int_equal(detect_source_kind("vips:\n  web: {address: 10.0.0.50/24}\n"), REJECTED);
 }
 
-static void documents_are_not_imported(void **state)
+static void test_cluster_documents_are_not_taken_for_foreign_configs(void **state)
 {
     assert_true(import_reads("vrrp_instance VI_1 {\n}\n"));
     assert_true(import_reads("10.0.0.50/24 eth0\n"));
@@ -53,9 +55,9 @@ static void documents_are_not_imported(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_kind_is_known),
-        cmocka_unit_test(others_are_refused),
-        cmocka_unit_test(documents_are_not_imported),
+        cmocka_unit_test(test_supported_file_kinds_are_detected),
+        cmocka_unit_test(test_unsupported_files_are_rejected),
+        cmocka_unit_test(test_cluster_documents_are_not_taken_for_foreign_configs),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

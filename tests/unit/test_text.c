@@ -1,4 +1,4 @@
-/* Words that a shell takes as they are, whatever is in them. */
+/* Tests the importer's quoting of shell words against a real shell. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,19 +11,20 @@
 
 #include "import/text.h"
 
-static void a_shell_word_is_the_word(void **state)
+static void test_shell_reads_quoted_word_unchanged(void **state)
 {
     static const char *const WORDS[] = {"", "plain", "it's", "'''", "$HOME `id` \\ \"x\" *", "a;b|c&d", "-n"};
     struct arena arena = {0};
 
-    for (size_t i = 0; i < sizeof WORDS / sizeof WORDS[0]; i++) {
-        char heard[64] = "";
-        FILE *shell = popen(arena_print(&arena, "printf %%s %s", shell_word(&arena, WORDS[i])), "r"); /* NOLINT(cert-env33-c) */
+    for (size_t i = 0; i < LENGTH(WORDS); i++) {
+        char output[64] = "";
+        const char *command = arena_printf(&arena, "printf %%s %s", shell_quote_word(&arena, WORDS[i]));
+        FILE *shell = popen(command, "r"); /* NOLINT(cert-env33-c) */
 
         assert_non_null(shell);
-        heard[fread(heard, 1, sizeof heard - 1, shell)] = '\0';
+        output[fread(output, 1, sizeof output - 1, shell)] = '\0';
         assert_int_equal(pclose(shell), 0);
-        assert_string_equal(heard, WORDS[i]);
+        assert_string_equal(output, WORDS[i]);
     }
     arena_free(&arena);
 }
@@ -31,7 +32,7 @@ static void a_shell_word_is_the_word(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_shell_word_is_the_word),
+        cmocka_unit_test(test_shell_reads_quoted_word_unchanged),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
