@@ -151,6 +151,10 @@ int config_parse_chosen_timing(struct config_reader *reader, const struct docume
         }
     }
     if (name != NULL) {
+        err = cluster_read_scalar(reader, name, PROFILE_KEY.expects);
+        if (err != 0) {
+            return err;
+        }
         err = parse_profile(reader, name, &wanted.profile);
         if (err != 0) {
             return err;

@@ -187,6 +187,8 @@ static const struct wrong WRONG[] = {
 
     /* Timing */
     {"timing: quick\n", 1, 9, "'quick' is not a timing profile: expected one of fast, default, wan"},
+    {"timing: {profile: [fast]}\n", 1, 19, "expected fast, default, wan or auto, found a list"},
+    {"timing: {profile: {}}\n", 1, 19, "expected fast, default, wan or auto, found a map"},
     {"timing: defualt\n", 1, 9, "did you mean 'default'?"},
     {"timing: [fast]\n", 1, 9, "'timing' is a list: expected fast, default, wan, auto or a map of durations"},
     {"timing: {fastest: wan, slowest: fast}\n", 1, 9, "fastest is wan, slowest is fast"},
