@@ -68,7 +68,7 @@ static bool split_command_arguments(struct import *import, const char *command, 
     const char *word = command + strcspn(command, BLANKS);
     bool is_option_value = false;
 
-    *ret = (struct script_arguments){0};
+    *ret = (struct script_arguments){.operands = {"", "", ""}};
     word += strspn(word, BLANKS);
     while (*word != '\0') {
         size_t len = strcspn(word, BLANKS);
