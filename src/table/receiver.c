@@ -239,7 +239,7 @@ static bool append_to_list(char *list, size_t size, const char *text)
 }
 
 /* Sets the receiver's delivery method, and clears a target that belongs to another method. */
-static void select_delivery_method(struct receiver *receiver, enum receiver_method way)
+static void select_delivery_method(struct receiver *receiver, enum receiver_way way)
 {
     if (receiver->way != way) {
         receiver->way = way;

@@ -14,14 +14,14 @@
 #include "table/limits.h"
 
 /* The method by which notifications are delivered. It determines the meaning of the receiver's `target`. */
-enum receiver_method
+enum receiver_way
 {
     RECEIVER_MAIL = 0, /* The target is a comma-separated list of mail addresses. */
     RECEIVER_WEBHOOK,  /* The target is an http or https URL. */
     RECEIVER_EXEC,     /* The target is the name of a program in the node's hooks directory. */
 };
 #define RECEIVER_WAYS_N 3
-ASSERT_ENUM_COUNT(receiver_method, RECEIVER_WAYS_N);
+ASSERT_ENUM_COUNT(receiver_way, RECEIVER_WAYS_N);
 
 enum severity
 {
@@ -47,7 +47,7 @@ ASSERT_ENUM_COUNT(delivery, DELIVERIES_N);
 struct receiver
 {
     char name[NAME_SIZE]; /* An empty name marks a free slot. */
-    enum receiver_method way;
+    enum receiver_way way;
     char target[RECEIVER_TARGET_SIZE];
     enum severity severity; /* the lowest severity that the receiver is notified of */
     /* These filters limit notifications to the named VIPs, groups and nodes. Each is a comma-separated list
@@ -81,7 +81,7 @@ struct delivery_item
 };
 
 /* These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute.h). The first ones have
- * the same values as enum receiver_method. */
+ * the same values as enum receiver_way. */
 enum receiver_key
 {
     RECEIVER_KEY_MAIL = 0,

@@ -64,7 +64,7 @@ struct vip_route
 };
 
 /* The action of a policy routing rule. */
-enum vip_rule_action
+enum vip_rule_act
 {
     VIP_RULE_LOOKUP = 0,
     VIP_RULE_BLACKHOLE,
@@ -81,7 +81,7 @@ struct vip_ports
 /* A parsed policy routing rule. Rules are compared with memcmp(), so their padding must be zero. */
 struct vip_rule
 {
-    uint32_t act; /* a value of enum vip_rule_action */
+    uint32_t act; /* a value of enum vip_rule_act */
     uint32_t table;
     uint32_t priority; /* the rule's priority, or 0 for VIP_RULE_PRIORITY */
     uint32_t target;   /* the priority of the rule to jump to, for VIP_RULE_GOTO */

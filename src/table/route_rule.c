@@ -208,7 +208,7 @@ static const char *validate_rule_action(const struct vip_rule *rule)
     if (rule->l3mdev != 0 && (rule->act != VIP_RULE_LOOKUP || rule->table != 0)) {
         return "l3mdev without a table: the VRF has its own";
     }
-    switch ((enum vip_rule_action)rule->act) {
+    switch ((enum vip_rule_act)rule->act) {
     case VIP_RULE_LOOKUP:
         if (rule->table == 0 && rule->l3mdev == 0) {
             return "table NUMBER";
