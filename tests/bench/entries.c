@@ -1,11 +1,10 @@
-/*
- * When a table of the kernel has so many entries.
+/* Waits until an eBPF map has a given number of entries.
  *
- *   bench_entries MAP COUNT WITHIN_S     MAP: its id, as in /proc/PID/fdinfo of who has it open
+ *   bench_entries MAP COUNT WITHIN_S     MAP is the map's id, as shown in /proc/PID/fdinfo
  *
- * Prints the number of entries, and the nanoseconds of CLOCK_MONOTONIC when that was first COUNT or more. Failure modes: there are fewer after
- * WITHIN_S: it prints 0 for the time; the table cannot be read: it ends with 1.
- */
+ * Prints the number of entries, and the time (nanoseconds of CLOCK_MONOTONIC) at which it first reached
+ * COUNT. The time is 0 if the map has fewer entries after WITHIN_S seconds. Exits with 1 if the map cannot be
+ * read. */
 #include <bpf/bpf.h>
 #include <errno.h>
 #include <stdint.h>
@@ -14,7 +13,12 @@
 #include <string.h>
 #include <time.h>
 
-enum { BATCH = 8192, KEY_MAX = 64, VALUE_MAX = 64 };
+enum
+{
+    BATCH = 8192,
+    KEY_MAX = 64,
+    VALUE_MAX = 64
+};
 
 static char keys[BATCH * KEY_MAX], values[BATCH * VALUE_MAX];
 
@@ -25,7 +29,7 @@ static int64_t now_ns(void)
     return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
 }
 
-static long count(int fd)
+static long count_map_entries(int fd)
 {
     uint32_t cursor = 0, n;
     long all = 0;
@@ -47,14 +51,15 @@ int main(int argc, char **argv)
         return 2;
     }
     int fd = bpf_map_get_fd_by_id((uint32_t)strtoul(argv[1], NULL, 10));
-    if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &len) != 0 || info.key_size > KEY_MAX || info.value_size > VALUE_MAX) {
+    if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &len) != 0 || info.key_size > KEY_MAX ||
+        info.value_size > VALUE_MAX) {
         fprintf(stderr, "bench_entries: %s: %s\n", argv[1], strerror(errno));
         return 1;
     }
     const struct timespec pause = {.tv_nsec = 5000000};
     long wanted = strtol(argv[2], NULL, 10), found;
     int64_t end = now_ns() + (int64_t)strtol(argv[3], NULL, 10) * 1000000000, now;
-    while ((found = count(fd)) >= 0 && found < wanted && now_ns() < end) {
+    while ((found = count_map_entries(fd)) >= 0 && found < wanted && now_ns() < end) {
         nanosleep(&pause, NULL);
     }
     now = now_ns();

@@ -1,22 +1,25 @@
-/*
- * How evenly the clients of a service are spread over its backends, and who moves when one leaves.
+/* Computes how evenly a service's clients are spread over its backends, and how many move when one leaves.
  *
  *   bench_spread BACKENDS
  *
- * One line of JSON: by how many percent the fullest backend is above its share; the same if the worst one of them is away, and of as many that are
- * left of a large pool (the worst of POOLS); and how many slots of others moved when one backend after the other was taken out. Failure modes: none
- * but wrong arguments; it is arithmetic alone.
- */
+ * Prints one line of JSON with these figures:
+ *   percent       by how many percent the fullest backend exceeds its share
+ *   without_one   the worst such figure when one backend is removed
+ *   left          the worst such figure for N_RANDOM_POOLS subsets of this size from a large pool
+ *   others_moved  how many slots of other backends moved when each backend in turn was removed */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "placement/slots.h"
 
-enum { POOLS = 500 };
+enum
+{
+    N_RANDOM_POOLS = 500
+};
 
 static uint8_t slots[SLOTS_N], rest[SLOTS_N];
 
-static double above_percent(const struct slots_backend *backends, unsigned n)
+static double measure_overload_percent(const struct slots_backend *backends, unsigned n)
 {
     unsigned counts[SLOTS_BACKENDS_MAX] = {0}, most = 0;
     slots_fill(backends, n, slots);
@@ -26,15 +29,17 @@ static double above_percent(const struct slots_backend *backends, unsigned n)
     return 100.0 * most * n / SLOTS_N - 100;
 }
 
-/* Slots that were another one's, and have another backend without it. */
-static unsigned moved_without(const struct slots_backend *backends, unsigned n, unsigned gone, double *worst)
+/* Returns how many slots of other backends change their backend when backend `gone` is removed. Raises *worst
+ * to the overload of the remaining backends if that is higher. */
+static unsigned count_slots_moved_by_removal(const struct slots_backend *backends, unsigned n, unsigned gone,
+                                             double *worst)
 {
     struct slots_backend left[SLOTS_BACKENDS_MAX];
     unsigned moved = 0;
     for (unsigned i = 0; i + 1 < n; i++) {
         left[i] = backends[i + (i >= gone)];
     }
-    double above = above_percent(left, n - 1);
+    double above = measure_overload_percent(left, n - 1);
     *worst = above > *worst ? above : *worst;
     slots_fill(backends, n, slots);
     slots_fill(left, n - 1, rest);
@@ -44,21 +49,22 @@ static unsigned moved_without(const struct slots_backend *backends, unsigned n, 
     return moved;
 }
 
-static double worst_of_pools(unsigned n)
+static double find_worst_overload_of_random_pools(unsigned n)
 {
     struct slots_backend all[SLOTS_BACKENDS_MAX];
     double worst = 0;
     for (unsigned i = 0; i < SLOTS_BACKENDS_MAX; i++) {
         all[i] = (struct slots_backend){.weight = 100, .place = (uint8_t)i};
     }
-    for (unsigned pool = 0; pool < POOLS; pool++) {
+    for (unsigned pool = 0; pool < N_RANDOM_POOLS; pool++) {
         for (unsigned i = 0; i < n; i++) {
-            unsigned other = i + (unsigned)(slot_mix(pool * SLOTS_BACKENDS_MAX + i) % (SLOTS_BACKENDS_MAX - i));
+            unsigned other =
+                i + (unsigned)(slot_mix(pool * SLOTS_BACKENDS_MAX + i) % (SLOTS_BACKENDS_MAX - i));
             struct slots_backend here = all[i];
             all[i] = all[other];
             all[other] = here;
         }
-        double above = above_percent(all, n);
+        double above = measure_overload_percent(all, n);
         worst = above > worst ? above : worst;
     }
     return worst;
@@ -77,9 +83,9 @@ int main(int argc, char **argv)
         backends[i] = (struct slots_backend){.weight = 100, .place = (uint8_t)i};
     }
     for (unsigned gone = 0; gone < n; gone++) {
-        moved += moved_without(backends, n, gone, &without);
+        moved += count_slots_moved_by_removal(backends, n, gone, &without);
     }
-    printf("{\"percent\": %.2f, \"without_one\": %.2f, \"left\": %.2f, \"others_moved\": %u}\n", above_percent(backends, n), without, worst_of_pools(n),
-           moved);
+    printf("{\"percent\": %.2f, \"without_one\": %.2f, \"left\": %.2f, \"others_moved\": %u}\n",
+           measure_overload_percent(backends, n), without, find_worst_overload_of_random_pools(n), moved);
     return 0;
 }

@@ -1,18 +1,20 @@
-/*
- * Servers and clients of a service, which take little time themselves.
+/* Lightweight servers and clients for benchmarks of services. Each runs one thread with epoll.
  *
- *   bench_traffic serve PORT                        what a connection does is said by its first byte
- *   bench_traffic live ADDRESS PORT EACH SOURCE...   EACH connections of each kind; "ready" when all are open; a line on standard
- *                                                   input says that it has happened; JUDGE_MS later what became of them
- *   bench_traffic asking ADDRESS PORT EACH SOURCE... as live, but that all of them are ping-pong, and ask more often
- *   bench_traffic cost ADDRESS PORT connect|request|stream COUNT   nanoseconds: processor time of all; of each, by the clock, the 10th percentile
- *                                                   and the mean
- *   bench_traffic flows PORT COUNT ADDRESS SOURCE... datagrams to the address, each from another port and source
+ *   bench_traffic serve PORT
+ *       Runs the server. The first byte of a connection selects its kind.
+ *   bench_traffic live ADDRESS PORT EACH SOURCE...
+ *       Opens EACH connections of each kind, and prints "ready". A line on standard input marks the event (a
+ *       fault or a move). REPORT_DELAY_MS later it prints how many connections have survived.
+ *   bench_traffic asking ADDRESS PORT EACH SOURCE...
+ *       Works like "live", but all connections are ping-pong.
+ *   bench_traffic cost ADDRESS PORT connect|request|stream COUNT
+ *       Prints the total processor time, and the 10th percentile and mean of the latency, in nanoseconds.
+ *   bench_traffic flows PORT COUNT ADDRESS SOURCE...
+ *       Sends datagrams to the address, each from a different source address or port.
  *
- * The kinds: ping-pong; idle, where the client speaks some seconds after it happened; download, where the server alone speaks; upload, where
- * the bytes are counted; slow answer. Happy path: one thread, epoll, and a tick for what is due. Failure modes: a connection that ends or does
- * not go on is counted as lost; whatever else is refused ends the program.
- */
+ * The kinds are: ping-pong; idle, where the client sends only some seconds after the event; download, where
+ * only the server sends; upload, where the server counts the bytes; and slow answer. A connection that ends
+ * or stalls counts as lost. Any other error ends the program. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/ip.h>
@@ -30,43 +32,57 @@
 #include <time.h>
 #include <unistd.h>
 
-enum {
+enum
+{
     FDS_MAX = 32768,
-    BATCH = 256,
+    EVENTS_MAX = 256,
     TICK_MS = 10,
-    WORD = 8,      /* bytes of a request, and of an answer */
-    PIECE = 200,   /* bytes of an upload or a download at a time ... */
-    PIECE_MS = 500, /* ... between two of them */
+    MESSAGE_SIZE = 8,        /* bytes in a request or a reply */
+    CHUNK_SIZE = 200,        /* bytes that an upload or download sends at once */
+    CHUNK_INTERVAL_MS = 500, /* time between two chunks of an upload or download */
     PING_MS = 500,
     ASKING_MS = 1000,
     SLOW_MS = 2000,
-    SPEAK_MS = 3000, /* after it happened, the idle ones speak, and uploads ask for what has arrived */
-    JUDGE_MS = 9000,
+    IDLE_SEND_DELAY_MS =
+        3000, /* time after the event at which idle clients send and uploads request their count */
+    REPORT_DELAY_MS = 9000,
     LATE_MS = 100,
-    FRESH_MS = 2500, /* a download that had nothing for so long hangs */
-    STREAM = 65536,
+    STALL_TIMEOUT_MS = 2500, /* time without expected data after which a connection counts as stalled */
+    BUFFER_SIZE = 65536,
 };
 
-enum kind { PING = 'p', IDLE = 'i', DOWNLOAD = 'd', UPLOAD = 'u', SLOW = 's', STREAMING = 'g', ASK = 'q' };
+enum kind
+{
+    PING = 'p',
+    IDLE = 'i',
+    DOWNLOAD = 'd',
+    UPLOAD = 'u',
+    SLOW = 's',
+    STREAMING = 'g',
+    ASK = 'q'
+};
 static char kinds[] = {PING, IDLE, DOWNLOAD, UPLOAD, SLOW};
 static const char *const NAMES[] = {"ping_pong", "idle", "download", "upload", "slow_answer"};
-enum { KINDS_N = sizeof kinds };
+enum
+{
+    KINDS_N = sizeof kinds
+};
 
 struct connection
 {
-    char kind; /* 0: not open */
-    bool waits; /* for an answer */
+    char kind;  /* an enum kind, or 0 if the connection is not open */
+    bool waits; /* true while a request has no reply */
     bool survives;
-    int64_t due_ms; /* 0: nothing is */
-    int64_t sent_ms, heard_ms;
+    int64_t due_ms; /* time of the next scheduled send, or 0 if none is scheduled */
+    int64_t sent_ms, received_ms;
     uint64_t bytes;
 };
 
 static struct connection connections[FDS_MAX];
-static char buffer[STREAM];
+static char buffer[BUFFER_SIZE];
 static int fds_end, epoll_fd;
 
-static void die(const char *what)
+static void exit_with_errno(const char *what)
 {
     fprintf(stderr, "bench_traffic: %s: %s\n", what, strerror(errno));
     exit(1);
@@ -84,7 +100,7 @@ static int64_t now_ms(void)
     return now_ns(CLOCK_MONOTONIC) / 1000000;
 }
 
-static struct sockaddr_in at(const char *address, const char *port)
+static struct sockaddr_in parse_socket_address(const char *address, const char *port)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons((uint16_t)strtoul(port, NULL, 10))};
     if (inet_pton(AF_INET, address, &to.sin_addr) != 1) {
@@ -94,37 +110,38 @@ static struct sockaddr_in at(const char *address, const char *port)
     return to;
 }
 
-static void watch(int fd)
+static void add_to_epoll(int fd)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.fd = fd};
     if (fd >= FDS_MAX || epoll_ctl(epoll_fd, EPOLL_CTL_ADD, fd, &event) != 0) {
-        die("epoll");
+        exit_with_errno("epoll");
     }
     fds_end = fd >= fds_end ? fd + 1 : fds_end;
 }
 
-static void end(int fd)
+static void close_connection(int fd)
 {
     connections[fd] = (struct connection){0};
     (void)close(fd);
 }
 
-/* What there is no room for is lost: a connection that is stuck has been judged by then. */
-static void say(int fd, const void *bytes, size_t size)
+/* Drops data that does not fit into the socket buffer. Such a connection is stalled, and counts as lost
+ * anyway. */
+static void send_without_blocking(int fd, const void *bytes, size_t size)
 {
     (void)!send(fd, bytes, size, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-/* ---------------------------------------------------------------- the server */
+/* The server follows. */
 
-static void stream(int fd)
+static void stream_until_closed(int fd)
 {
     while (send(fd, buffer, sizeof buffer, MSG_NOSIGNAL) > 0) {
     }
-    end(fd);
+    close_connection(fd);
 }
 
-static void serve(int fd, const char *bytes, size_t size)
+static void handle_client_data(int fd, const char *bytes, size_t size)
 {
     struct connection *c = &connections[fd];
     if (!c->kind) {
@@ -134,126 +151,129 @@ static void serve(int fd, const char *bytes, size_t size)
     }
     c->bytes += size;
     if (c->kind == STREAMING) {
-        stream(fd);
+        stream_until_closed(fd);
     } else if (size && (c->kind == PING || c->kind == IDLE)) {
-        say(fd, bytes, size);
+        send_without_blocking(fd, bytes, size);
     } else if (size && c->kind == SLOW) {
         c->due_ms = now_ms() + SLOW_MS;
     } else if (size && c->kind == UPLOAD && bytes[size - 1] == ASK) {
-        say(fd, &c->bytes, WORD);
+        send_without_blocking(fd, &c->bytes, MESSAGE_SIZE);
     }
 }
 
-static void serve_due(int fd, int64_t now)
+static void send_scheduled_server_data(int fd, int64_t now)
 {
     struct connection *c = &connections[fd];
-    c->due_ms = c->kind == DOWNLOAD ? now + PIECE_MS : 0;
-    say(fd, buffer, c->kind == DOWNLOAD ? PIECE : WORD);
+    c->due_ms = c->kind == DOWNLOAD ? now + CHUNK_INTERVAL_MS : 0;
+    send_without_blocking(fd, buffer, c->kind == DOWNLOAD ? CHUNK_SIZE : MESSAGE_SIZE);
 }
 
 static int listen_at(const char *port)
 {
-    struct sockaddr_in any = at("0.0.0.0", port);
+    struct sockaddr_in any = parse_socket_address("0.0.0.0", port);
     int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 || bind(fd, (struct sockaddr *)&any, sizeof any) != 0 ||
-        listen(fd, 4096) != 0) {
-        die("listen");
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 ||
+        bind(fd, (struct sockaddr *)&any, sizeof any) != 0 || listen(fd, 4096) != 0) {
+        exit_with_errno("listen");
     }
-    watch(fd);
+    add_to_epoll(fd);
     return fd;
 }
 
-static void server(const char *port)
+static void run_server(const char *port)
 {
     int listener = listen_at(port);
-    struct epoll_event events[BATCH];
+    struct epoll_event events[EVENTS_MAX];
     bool ticks = false;
     for (int64_t last = 0;;) {
-        int n = epoll_wait(epoll_fd, events, BATCH, ticks ? TICK_MS : -1);
+        int n = epoll_wait(epoll_fd, events, EVENTS_MAX, ticks ? TICK_MS : -1);
         for (int i = 0; i < n; i++) {
             int fd = events[i].data.fd;
             if (fd == listener) {
                 for (int one = 1, new; (new = accept(listener, NULL, NULL)) >= 0;) {
                     (void)setsockopt(new, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-                    watch(new);
+                    add_to_epoll(new);
                 }
                 continue;
             }
             ssize_t size = recv(fd, buffer, sizeof buffer, MSG_DONTWAIT);
             if (size > 0) {
-                serve(fd, buffer, (size_t)size);
+                handle_client_data(fd, buffer, (size_t)size);
                 ticks = ticks || connections[fd].due_ms;
             } else if (size == 0 || errno != EAGAIN) {
-                end(fd);
+                close_connection(fd);
             }
         }
         int64_t now = ticks ? now_ms() : 0;
         for (int fd = 0; ticks && now >= last + TICK_MS && fd < fds_end; fd++) {
             if (connections[fd].due_ms && connections[fd].due_ms <= now) {
-                serve_due(fd, now);
+                send_scheduled_server_data(fd, now);
             }
         }
         last = ticks && now >= last + TICK_MS ? now : last;
     }
 }
 
-/* ---------------------------------------------------------------- 1,000 connections */
+/* The clients of the modes "live" and "asking" follow. */
 
-/* From a question to its answer since it happened, of those that ask all the time: the longest time, and how many had to wait. */
+/* These variables record the latency of ping-pong connections: the maximum after and before the event, and
+ * the number of replies after the event that took longer than LATE_MS. */
 static int64_t slowest_ms, slowest_before_ms;
 static int n_late, ping_ms = PING_MS;
 
 static int connect_from(const char *source, const struct sockaddr_in *to)
 {
-    struct sockaddr_in from = at(source, "0");
+    struct sockaddr_in from = parse_socket_address(source, "0");
     int one = 1, fd = socket(AF_INET, SOCK_STREAM, 0);
     (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &one, sizeof one);
-    if (fd < 0 || setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one) != 0 || bind(fd, (struct sockaddr *)&from, sizeof from) != 0 ||
+    if (fd < 0 || setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one) != 0 ||
+        bind(fd, (struct sockaddr *)&from, sizeof from) != 0 ||
         connect(fd, (const struct sockaddr *)to, sizeof *to) != 0) {
-        die("connect");
+        exit_with_errno("connect");
     }
     return fd;
 }
 
-static void ask(int fd, int64_t now)
+static void send_request(int fd, int64_t now)
 {
     struct connection *c = &connections[fd];
     c->waits = true;
     c->sent_ms = now;
-    say(fd, &now, WORD);
+    send_without_blocking(fd, &now, MESSAGE_SIZE);
 }
 
-static void begin(int fd, char kind, int number)
+static void start_client_connection(int fd, char kind, int number)
 {
     struct connection *c = &connections[fd];
     int64_t now = now_ms();
-    *c = (struct connection){.kind = kind, .heard_ms = now};
-    say(fd, &kind, 1);
+    *c = (struct connection){.kind = kind, .received_ms = now};
+    send_without_blocking(fd, &kind, 1);
     if (kind == IDLE || kind == SLOW) {
-        ask(fd, now);
+        send_request(fd, now);
     } else if (kind != DOWNLOAD) {
-        c->due_ms = now + number * 7 % ping_ms; /* not all at once */
+        c->due_ms = now + number * 7 % ping_ms; /* The offset spreads the connections over the interval. */
     }
 }
 
-static void hear(int fd, const char *bytes, size_t size, int64_t happened)
+static void handle_server_data(int fd, const char *bytes, size_t size, int64_t event_ms)
 {
     struct connection *c = &connections[fd];
     int64_t now = now_ms();
-    bool old = happened && c->sent_ms < happened;
-    c->heard_ms = now;
+    bool old = event_ms && c->sent_ms < event_ms;
+    c->received_ms = now;
     c->waits = false;
     if (c->kind == PING) {
         c->due_ms = c->sent_ms + ping_ms;
-        slowest_ms = happened && now - c->sent_ms > slowest_ms ? now - c->sent_ms : slowest_ms;
-        slowest_before_ms = !happened && now - c->sent_ms > slowest_before_ms ? now - c->sent_ms : slowest_before_ms;
-        n_late += happened && now - c->sent_ms > LATE_MS;
-        c->survives = happened && !old;
+        slowest_ms = event_ms && now - c->sent_ms > slowest_ms ? now - c->sent_ms : slowest_ms;
+        slowest_before_ms =
+            !event_ms && now - c->sent_ms > slowest_before_ms ? now - c->sent_ms : slowest_before_ms;
+        n_late += event_ms && now - c->sent_ms > LATE_MS;
+        c->survives = event_ms && !old;
     } else if (c->kind == IDLE) {
-        c->survives = happened && !old;
+        c->survives = event_ms && !old;
     } else if (c->kind == SLOW) {
-        c->survives = c->survives || (happened && now > happened + TICK_MS);
-        ask(fd, now);
+        c->survives = c->survives || (event_ms && now > event_ms + TICK_MS);
+        send_request(fd, now);
     } else if (c->kind == UPLOAD) {
         uint64_t counted;
         memcpy(&counted, bytes, size < sizeof counted ? size : sizeof counted);
@@ -261,56 +281,58 @@ static void hear(int fd, const char *bytes, size_t size, int64_t happened)
     }
 }
 
-static void speak(int fd, int64_t now, int64_t happened)
+static void send_scheduled_client_data(int fd, int64_t now, int64_t event_ms)
 {
     struct connection *c = &connections[fd];
-    bool last = happened && now >= happened + SPEAK_MS;
-    char piece[PIECE];
+    bool last = event_ms && now >= event_ms + IDLE_SEND_DELAY_MS;
+    char piece[CHUNK_SIZE];
     c->due_ms = 0;
     if (c->kind == PING || c->kind == IDLE) {
-        ask(fd, now);
+        send_request(fd, now);
         return;
     }
     memset(piece, last ? ASK : UPLOAD, sizeof piece);
-    say(fd, piece, sizeof piece);
+    send_without_blocking(fd, piece, sizeof piece);
     c->bytes += sizeof piece;
-    c->due_ms = last ? 0 : now + PIECE_MS;
+    c->due_ms = last ? 0 : now + CHUNK_INTERVAL_MS;
 }
 
-static void tick(int64_t now, int64_t happened)
+static void send_due_client_data(int64_t now, int64_t event_ms)
 {
     for (int fd = 0; fd < fds_end; fd++) {
         struct connection *c = &connections[fd];
         if (c->due_ms && c->due_ms <= now) {
-            speak(fd, now, happened);
+            send_scheduled_client_data(fd, now, event_ms);
         }
     }
 }
 
-/* Whatever comes until then. A line on standard input: it has happened. */
-static int64_t run(int64_t until, int64_t happened)
+/* Handles the connections until the time `until`, and then returns 0. A line on standard input marks the
+ * event and makes it return the current time. It returns -1 at the end of standard input. */
+static int64_t run_client_loop(int64_t until, int64_t event_ms)
 {
-    struct epoll_event events[BATCH];
+    struct epoll_event events[EVENTS_MAX];
     while (now_ms() < until) {
-        int n = epoll_wait(epoll_fd, events, BATCH, TICK_MS);
+        int n = epoll_wait(epoll_fd, events, EVENTS_MAX, TICK_MS);
         for (int i = 0; i < n; i++) {
             int fd = events[i].data.fd;
-            ssize_t size = fd ? recv(fd, buffer, sizeof buffer, MSG_DONTWAIT) : read(fd, buffer, sizeof buffer);
+            ssize_t size =
+                fd ? recv(fd, buffer, sizeof buffer, MSG_DONTWAIT) : read(fd, buffer, sizeof buffer);
             if (fd == 0) {
                 return size > 0 ? now_ms() : -1;
             }
             if (size > 0) {
-                hear(fd, buffer, (size_t)size, happened);
+                handle_server_data(fd, buffer, (size_t)size, event_ms);
             } else if (size == 0 || errno != EAGAIN) {
-                end(fd);
+                close_connection(fd);
             }
         }
-        tick(now_ms(), happened);
+        send_due_client_data(now_ms(), event_ms);
     }
     return 0;
 }
 
-static void judge(int each)
+static void print_surviving_connections(int each)
 {
     int alive[KINDS_N] = {0};
     int64_t now = now_ms();
@@ -318,113 +340,124 @@ static void judge(int each)
         const struct connection *c = &connections[fd];
         const char *kind = c->kind ? memchr(kinds, c->kind, KINDS_N) : NULL;
         if (kind) {
-            bool hangs = c->kind == DOWNLOAD ? now - c->heard_ms > FRESH_MS : c->waits && now - c->sent_ms > FRESH_MS;
+            bool hangs = c->kind == DOWNLOAD ? now - c->received_ms > STALL_TIMEOUT_MS
+                                             : c->waits && now - c->sent_ms > STALL_TIMEOUT_MS;
             alive[kind - kinds] += (c->survives || c->kind == DOWNLOAD) && !hangs;
         }
     }
-    printf("{\"each\": %d, \"slowest_ms\": %lld, \"before_ms\": %lld, \"late\": %d", each, (long long)slowest_ms, (long long)slowest_before_ms, n_late);
+    printf("{\"each\": %d, \"slowest_ms\": %lld, \"before_ms\": %lld, \"late\": %d", each,
+           (long long)slowest_ms, (long long)slowest_before_ms, n_late);
     for (int i = 0; i < KINDS_N; i++) {
         printf(", \"%s\": %d", NAMES[i], alive[i]);
     }
     printf("}\n");
 }
 
-static void live(const char *address, const char *port, int each, char **sources, int n_sources)
+static void run_survival_test(const char *address, const char *port, int each, char **sources, int n_sources)
 {
-    struct sockaddr_in to = at(address, port);
-    watch(0);
+    struct sockaddr_in to = parse_socket_address(address, port);
+    add_to_epoll(0);
     for (int i = 0; i < each * KINDS_N; i++) {
         int fd = connect_from(sources[i % n_sources], &to);
-        watch(fd);
-        begin(fd, kinds[i % KINDS_N], i);
+        add_to_epoll(fd);
+        start_client_connection(fd, kinds[i % KINDS_N], i);
     }
-    (void)run(now_ms() + PING_MS, 0);
-    slowest_before_ms = 0; /* they were opened one after the other, while others waited */
+    (void)run_client_loop(now_ms() + PING_MS, 0);
+    slowest_before_ms = 0; /* Latency while the connections were being opened does not count. */
     printf("ready\n");
     fflush(stdout);
-    int64_t happened = 0;
-    while (happened == 0) {
-        happened = run(INT64_MAX, 0);
+    int64_t event_ms = 0;
+    while (event_ms == 0) {
+        event_ms = run_client_loop(INT64_MAX, 0);
     }
-    for (int fd = 0; happened > 0 && fd < fds_end; fd++) {
-        connections[fd].due_ms = connections[fd].kind == IDLE ? happened + SPEAK_MS : connections[fd].due_ms;
+    for (int fd = 0; event_ms > 0 && fd < fds_end; fd++) {
+        connections[fd].due_ms =
+            connections[fd].kind == IDLE ? event_ms + IDLE_SEND_DELAY_MS : connections[fd].due_ms;
     }
-    if (happened > 0) {
-        (void)run(happened + JUDGE_MS, happened);
-        judge(each);
+    if (event_ms > 0) {
+        (void)run_client_loop(event_ms + REPORT_DELAY_MS, event_ms);
+        print_surviving_connections(each);
     }
 }
 
-/* ---------------------------------------------------------------- what it costs */
+/* The client of the mode "cost" follows. */
 
-static void get(int fd, size_t size)
+static void receive_exactly(int fd, size_t size)
 {
     for (ssize_t n; size; size -= (size_t)n) {
         n = recv(fd, buffer, size < sizeof buffer ? size : sizeof buffer, 0);
         if (n <= 0) {
-            die("recv");
+            exit_with_errno("recv");
         }
     }
 }
 
-static int compare(const void *a, const void *b)
+static int compare_durations(const void *a, const void *b)
 {
     int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
     return (x > y) - (x < y);
 }
 
-static void cost(const struct sockaddr_in *to, const char *what, int count)
+static void measure_operation_cost(const struct sockaddr_in *to, const char *what, int count)
 {
     int fd = -1;
     int64_t *took = calloc((size_t)count, sizeof *took);
     bool connects = strcmp(what, "connect") == 0, streams = strcmp(what, "stream") == 0;
     if (!took) {
-        die("memory");
+        exit_with_errno("memory");
     }
-    const char hello[WORD + 1] = {streams ? STREAMING : PING}; /* with a first request, as a browser sends it */
+    const char hello[MESSAGE_SIZE + 1] = {
+        streams ? STREAMING : PING}; /* A first request follows the kind at once, as with a browser. */
     if (!connects) {
         fd = connect_from("0.0.0.0", to);
-        say(fd, hello, streams ? 1 : sizeof hello);
-        get(fd, WORD);
+        send_without_blocking(fd, hello, streams ? 1 : sizeof hello);
+        receive_exactly(fd, MESSAGE_SIZE);
     }
     int64_t began = now_ns(CLOCK_PROCESS_CPUTIME_ID), first = now_ns(CLOCK_MONOTONIC);
     for (int i = 0; i < count; i++) {
         int64_t since = now_ns(CLOCK_MONOTONIC);
         if (connects) {
             fd = connect_from("0.0.0.0", to);
-            say(fd, hello, sizeof hello);
+            send_without_blocking(fd, hello, sizeof hello);
         } else if (!streams) {
-            say(fd, &since, WORD);
+            send_without_blocking(fd, &since, MESSAGE_SIZE);
         }
-        get(fd, streams ? 1000000 : WORD);
+        receive_exactly(fd, streams ? 1000000 : MESSAGE_SIZE);
         if (connects) {
             (void)close(fd);
         }
         took[i] = now_ns(CLOCK_MONOTONIC) - since;
     }
     int64_t cpu = now_ns(CLOCK_PROCESS_CPUTIME_ID) - began, all = now_ns(CLOCK_MONOTONIC) - first;
-    qsort(took, (size_t)count, sizeof *took, compare);
-    printf("{\"cpu_ns\": %lld, \"p10_ns\": %lld, \"mean_ns\": %lld}\n", (long long)cpu, (long long)took[count / 10], (long long)all / count);
+    qsort(took, (size_t)count, sizeof *took, compare_durations);
+    printf("{\"cpu_ns\": %lld, \"p10_ns\": %lld, \"mean_ns\": %lld}\n", (long long)cpu,
+           (long long)took[count / 10], (long long)all / count);
     free(took);
 }
 
-/* ---------------------------------------------------------------- many flows */
+/* Creates `count` UDP flows by sending one empty datagram for each through a raw socket. */
 
-static void flows(const char *port, int count, const char *address, char **sources, int n_sources)
+static void create_udp_flows(const char *port, int count, const char *address, char **sources, int n_sources)
 {
-    struct sockaddr_in to = at(address, port);
-    enum { FIRST_PORT = 1024 };
+    struct sockaddr_in to = parse_socket_address(address, port);
+    enum
+    {
+        FIRST_PORT = 1024
+    };
     for (int i = 0; i < n_sources; i++) {
-        struct sockaddr_in from = at(sources[i], "0");
+        struct sockaddr_in from = parse_socket_address(sources[i], "0");
         int fd = socket(AF_INET, SOCK_RAW, IPPROTO_UDP);
-        if (fd < 0 || bind(fd, (struct sockaddr *)&from, sizeof from) != 0 || connect(fd, (struct sockaddr *)&to, sizeof to) != 0) {
-            die("raw socket");
+        if (fd < 0 || bind(fd, (struct sockaddr *)&from, sizeof from) != 0 ||
+            connect(fd, (struct sockaddr *)&to, sizeof to) != 0) {
+            exit_with_errno("raw socket");
         }
         for (int k = i; k < count; k += n_sources) {
-            struct udphdr header = {.source = htons((uint16_t)(FIRST_PORT + k / n_sources)), .dest = to.sin_port, .len = htons(sizeof header)};
+            struct udphdr header = {.source = htons((uint16_t)(FIRST_PORT + k / n_sources)),
+                                    .dest = to.sin_port,
+                                    .len = htons(sizeof header)};
             while (send(fd, &header, sizeof header, 0) < 0) {
                 if (errno != ENOBUFS && errno != ECONNREFUSED) {
-                    die("send");
+                    exit_with_errno("send");
                 }
             }
         }
@@ -439,18 +472,18 @@ int main(int argc, char **argv)
     epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     const char *what = argc > 1 ? argv[1] : "";
     if (strcmp(what, "serve") == 0 && argc == 3) {
-        server(argv[2]);
+        run_server(argv[2]);
     } else if (strcmp(what, "live") == 0 && argc > 5) {
-        live(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
+        run_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
     } else if (strcmp(what, "asking") == 0 && argc > 5) {
         memset(kinds, PING, sizeof kinds);
         ping_ms = ASKING_MS;
-        live(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
+        run_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
     } else if (strcmp(what, "cost") == 0 && argc == 6) {
-        struct sockaddr_in to = at(argv[2], argv[3]);
-        cost(&to, argv[4], (int)strtol(argv[5], NULL, 10));
+        struct sockaddr_in to = parse_socket_address(argv[2], argv[3]);
+        measure_operation_cost(&to, argv[4], (int)strtol(argv[5], NULL, 10));
     } else if (strcmp(what, "flows") == 0 && argc > 5) {
-        flows(argv[2], (int)strtol(argv[3], NULL, 10), argv[4], argv + 5, argc - 5);
+        create_udp_flows(argv[2], (int)strtol(argv[3], NULL, 10), argv[4], argv + 5, argc - 5);
     } else {
         fprintf(stderr, "usage: bench_traffic serve|live|cost|flows ...\n");
         return 2;

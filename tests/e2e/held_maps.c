@@ -1,7 +1,7 @@
 /* Keeps a worker of the daemon busy, preloaded by test_reset_deadline.py.
  *
- * While the file that HELD_MAPS names exists, no thread but the first can create an eBPF map. A thread that waits
- * writes a byte to the file. */
+ * While the file that HELD_MAPS names exists, no thread but the first can create an eBPF map. A thread that
+ * waits writes a byte to the file. */
 
 #include <dlfcn.h>
 #include <fcntl.h>

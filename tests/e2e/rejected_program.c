@@ -1,7 +1,7 @@
 /* Makes the kernel's verifier reject eBPF programs of the daemon, preloaded by test_survival.py.
  *
- * In each program whose name begins with REJECTED_PROGRAM, the first instruction is replaced by one that reads a
- * register without a value. */
+ * In each program whose name begins with REJECTED_PROGRAM, the first instruction is replaced by one that
+ * reads a register without a value. */
 
 #include <dlfcn.h>
 #include <linux/bpf.h>
@@ -14,15 +14,17 @@
 
 #define SYSCALL_ARGS_N 6
 
-static void spoil_program(const union bpf_attr *attr)
+static void corrupt_matching_program(const union bpf_attr *attr)
 {
     const char *prefix = getenv("REJECTED_PROGRAM");
 
     if (prefix == NULL || strncmp(attr->prog_name, prefix, strlen(prefix)) != 0) {
         return;
     }
-    struct bpf_insn *instructions = (struct bpf_insn *)(uintptr_t)attr->insns; // NOLINT(performance-no-int-to-ptr)
-    instructions[0] = (struct bpf_insn){.code = BPF_ALU64 | BPF_MOV | BPF_X, .dst_reg = BPF_REG_0, .src_reg = BPF_REG_7};
+    struct bpf_insn *instructions =
+        (struct bpf_insn *)(uintptr_t)attr->insns; // NOLINT(performance-no-int-to-ptr)
+    instructions[0] =
+        (struct bpf_insn){.code = BPF_ALU64 | BPF_MOV | BPF_X, .dst_reg = BPF_REG_0, .src_reg = BPF_REG_7};
 }
 
 long syscall(long number, ...)
@@ -37,7 +39,7 @@ long syscall(long number, ...)
     }
     va_end(list);
     if (number == SYS_bpf && (int)args[0] == BPF_PROG_LOAD) {
-        spoil_program((const union bpf_attr *)args[1]); // NOLINT(performance-no-int-to-ptr)
+        corrupt_matching_program((const union bpf_attr *)args[1]); // NOLINT(performance-no-int-to-ptr)
     }
     return next(number, args[0], args[1], args[2], args[3], args[4], args[5]);
 }

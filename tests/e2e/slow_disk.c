@@ -1,5 +1,5 @@
-/* Preloaded by stalls.py: every other write to the disk takes up to a fifth of a second, and then some are as fast as they are.
- * A file system in memory is not slowed: a test has one where a write must be fast. */
+/* Makes about every second fdatasync() take up to 200 ms, followed by a short period of normal speed.
+ * stalls.py preloads this library. A tmpfs is not slowed, because tests use one where writes must be fast. */
 
 #include <linux/magic.h>
 #include <stdint.h>

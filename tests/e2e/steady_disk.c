@@ -1,8 +1,8 @@
 /* A disk whose syncs a test controls, preloaded by test_slow_disks.py.
  *
- * The file that STEADY_DISK names has two 32-bit numbers: how many milliseconds each sync takes, and the errno with
- * which it fails, or 0. Syncs of the database never fail, because any entry that happened to come would end the daemon.
- * Nothing is really synced, so that the speed of the machine's disk does not matter. */
+ * The file that STEADY_DISK names has two 32-bit numbers: how many milliseconds each sync takes, and the
+ * errno with which it fails, or 0. Syncs of the database never fail, because any entry that happened to come
+ * would end the daemon. Nothing is really synced, so that the speed of the machine's disk does not matter. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -49,7 +49,8 @@ static bool is_database(int fd)
 int fsync(int fd)
 {
     struct behaviour behaviour = read_behaviour();
-    struct timespec left = {.tv_sec = behaviour.sync_ms / 1000, .tv_nsec = behaviour.sync_ms % 1000 * 1000000L};
+    struct timespec left = {.tv_sec = behaviour.sync_ms / 1000,
+                            .tv_nsec = behaviour.sync_ms % 1000 * 1000000L};
 
     while (nanosleep(&left, &left) < 0 && errno == EINTR) {
     }

@@ -1,5 +1,6 @@
-/* Preloaded into a program: its wall clock is off by as many seconds as the file $WALL_CLOCK says at that moment (eight bytes, of this
- * machine's order), and so can be set while the program runs. Other clocks stay as they are. */
+/* A preloaded library that shifts a program's wall clock. The file $WALL_CLOCK holds the offset in seconds,
+ * as a 64-bit integer in host byte order, and may change while the program runs. Other clocks are unaffected.
+ */
 
 #include <fcntl.h>
 #include <stdint.h>
@@ -10,14 +11,14 @@
 #include <time.h>
 #include <unistd.h>
 
-static volatile const int64_t *off_s;
+static volatile const int64_t *offset_s;
 
-__attribute__((constructor)) static void open_clock(void)
+__attribute__((constructor)) static void map_clock_offset_file(void)
 {
     const char *path = getenv("WALL_CLOCK");
     int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 
-    if (fd < 0 || (off_s = mmap(NULL, sizeof *off_s, PROT_READ, MAP_SHARED, fd, 0)) == MAP_FAILED) {
+    if (fd < 0 || (offset_s = mmap(NULL, sizeof *offset_s, PROT_READ, MAP_SHARED, fd, 0)) == MAP_FAILED) {
         abort();
     }
     close(fd);
@@ -28,7 +29,7 @@ int clock_gettime(clockid_t id, struct timespec *ret)
     int r = (int)syscall(SYS_clock_gettime, id, ret);
 
     if (r == 0 && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
-        ret->tv_sec += *off_s;
+        ret->tv_sec += *offset_s;
     }
     return r;
 }
@@ -46,7 +47,7 @@ int gettimeofday(struct timeval *restrict ret, void *restrict zone)
 
 time_t time(time_t *ret)
 {
-    struct timespec now = { 0 };
+    struct timespec now = {0};
 
     (void)clock_gettime(CLOCK_REALTIME, &now);
     if (ret != NULL) {
