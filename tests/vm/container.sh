@@ -11,7 +11,7 @@ mount -t overlay -o "lowerdir=$root,upperdir=/mnt/upper,workdir=/mnt/work" overl
 console=$(tty)
 cd /mnt/root
 mount -t proc proc proc
-mount --bind proc/sys proc/sys # the machine's own settings are not the host's
+mount --bind proc/sys proc/sys # The test host must not change this machine's sysctls.
 mount --bind proc/sys/net proc/sys/net
 mount -o remount,bind,ro proc/sys
 [ ! -e proc/sysrq-trigger ] || mount --bind /dev/null proc/sysrq-trigger
