@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What failed in a stage of tests/run, and why, from what the stage printed: each failed test with the first lines of its reason.
+"""Summarises the log of a stage of tests/run: it prints each failed test with the first lines of its reason.
 
     failures.py LOG
 """
@@ -11,23 +11,23 @@ import sys
 
 TESTS_MAX, REASON_MAX, WIDTH = 8, 3, 300
 
-# `ctest --output-on-failure`: a line for each test that has ended, and behind that of a failed one what it printed
+# `ctest --output-on-failure` prints one line for each finished test. The output of a failed test follows its line.
 ENDED = re.compile(r"^ *\d+/\d+ Test +#\d+: (\S+) \.* *(.*)")
 BETWEEN = re.compile(r"^ +Start +\d+: |^\d+% tests passed")
-# In what one test printed: cmocka, assert(), the sanitizers, the fuzz targets, the scenarios and the simulator
+# This matches the failure messages of cmocka, assert(), the sanitizers, the fuzz targets, the scenarios and the simulator.
 REASON = re.compile(
     r"^\[  ERROR   \] --- (?!\[)|^\[   LINE   \] --- |^ERROR: |: Assertion `|^SUMMARY: |: runtime error: |: does not hold: |"
     r"^\S+\.txt:\d+: |^seed \d+, "
 )
-# pytest's summary, a target of tests/fuzz/run, tests/layers/check.py, and the last line of tests/bench/run
+# This matches failures in pytest's summary, tests/fuzz/run, tests/layers/check.py, and the last line of tests/bench/run.
 NAMED = re.compile(r"^(FAILED|ERROR) \S+|^\S+ .* FINDING$|^layers: (?!warning|\d+ )|^tests/bench/run .*FAILED: ")
 TARGET = re.compile(r" runs .* a second ")
-# Compilers, linkers, clang-tidy, shellcheck and flake8
+# This matches diagnostics of compilers, linkers, clang-tidy, shellcheck and flake8.
 COMPLAINT = re.compile(r"^[^\s:]+:\d+:(\d+:)? (?!note: )\S|^tests/lint/released names |: undefined reference to |: error: ")
 
 
-def ctest_blocks(lines):
-    """(test, how it ended, what it printed) of those that failed."""
+def parse_failed_ctest_tests(lines):
+    """Yields (name, result, output lines) for each failed test in ctest's output."""
     test = None
     for line in lines:
         ended = ENDED.match(line)
@@ -41,20 +41,20 @@ def ctest_blocks(lines):
         yield test
 
 
-def reason(printed):
-    """The first lines that say why; where none is known to, the last ones."""
+def extract_failure_reason(printed):
+    """Returns the first output lines that explain a failure. If no line is recognised, it returns the last lines."""
     found = [line for line in printed if REASON.search(line)][:REASON_MAX] or printed[-REASON_MAX:]
     return ["  " + re.sub(r"^\[[ A-Z]+\] --- ", "", line).strip() for line in found]
 
 
 def failures(text):
-    """The lines of each failure; the last lines of the text where none is recognised."""
+    """Returns a list of lines for each failure in the log. If no failure is recognised, it returns the log's last lines."""
     lines = text.splitlines()
-    found = [[f"{test}: {how}", *reason(printed)] for test, how, printed in ctest_blocks(lines)]
+    found = [[f"{test}: {how}", *extract_failure_reason(printed)] for test, how, printed in parse_failed_ctest_tests(lines)]
     for number, line in enumerate(lines):
         if NAMED.match(line):
             behind = itertools.takewhile(lambda one: not TARGET.search(one), lines[number + 1 :])
-            found.append([line, *(reason(list(behind)) if TARGET.search(line) else [])])
+            found.append([line, *(extract_failure_reason(list(behind)) if TARGET.search(line) else [])])
     if not found:
         complaints = list(dict.fromkeys(line for line in lines if COMPLAINT.search(line)))
         found = [[line] for line in [line for line in complaints if "error: " in line] or complaints]

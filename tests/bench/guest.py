@@ -1,7 +1,8 @@
-"""Debian's kernel in QEMU, with the programs of this machine, for what its own kernel lacks.
+"""Boots Debian's kernel in QEMU with this machine's programs, for features that this machine's kernel lacks.
 
-Without KVM the guest is slow, and how slow depends on what else runs here. So its clock counts instructions (-icount): each takes a
-nanosecond, and time in which its one processor has nothing to do takes none here. Its times are the same whatever this machine does."""
+Without KVM the guest is slow, and its speed depends on the host's load. So its clock counts instructions (-icount): each takes one
+nanosecond, and idle time of the guest's single processor is skipped. Times measured in the guest therefore do not depend on the host.
+"""
 
 import os
 import pathlib
@@ -13,11 +14,11 @@ import tempfile
 from programs import TOP, clusters
 
 PROGRAMS = ["busybox", "ip", "bridge", "setpriv", "ipvsadm", "/usr/bin/python3"]
-LINKS = ["sh", "mount", "modprobe", "sysctl", "poweroff", "dd", "true"]  # of busybox
+BUSYBOX_COMMANDS = ["sh", "mount", "modprobe", "sysctl", "poweroff", "dd", "true"]  # commands that are symbolic links to busybox
 MODULES = ["veth", "bridge", "cls_bpf", "sch_ingress", "ip_vs", "ip_vs_mh"]
-LIBRARY = "/usr/lib/python3.11"
-UNUSED = ["test", "idlelib", "tkinter", "ensurepip", "lib2to3", "pydoc_data", "turtledemo", "distutils"]
-HOME = "/vipd"  # where the tests and the build are there
+PYTHON_LIBRARY = "/usr/lib/python3.11"
+UNUSED_PACKAGES = ["test", "idlelib", "tkinter", "ensurepip", "lib2to3", "pydoc_data", "turtledemo", "distutils"]
+HOME = "/vipd"  # directory in the guest that holds the tests and the build
 MEMORY_MB = 1500
 LIMIT_S = 900
 
@@ -32,48 +33,49 @@ poweroff -f
 """
 
 
-def missing():
-    """What this machine lacks for it, or ""."""
-    lacking = [name for name in ["qemu-system-x86_64", "cpio", *PROGRAMS] if not find(name)]
+def describe_missing_programs():
+    """Returns a message that names the programs that this machine lacks to run a guest, or "" if it lacks none."""
+    lacking = [name for name in ["qemu-system-x86_64", "cpio", *PROGRAMS] if not find_program(name)]
     return f"{', '.join(lacking)}: tests/install vm installs that" if lacking or os.uname().machine != "x86_64" else ""
 
 
-def find(name):
+def find_program(name):
     return shutil.which(name, path=os.environ.get("PATH", "") + ":/usr/sbin:/sbin:/usr/bin:/bin")
 
 
-def libraries(path):
-    """That a program or library is linked with."""
-    done = subprocess.run(["ldd", path], capture_output=True, text=True, check=False)  # a static one has none
+def list_linked_libraries(path):
+    """Returns the paths of the shared libraries that a program or library is linked with."""
+    done = subprocess.run(["ldd", path], capture_output=True, text=True, check=False)  # ldd fails for a statically linked program.
     return re.findall(r"(/\S+) \(0x", done.stdout)
 
 
-def put(root, path, to=None):
-    """At the same place, with the libraries that it needs."""
+def copy_with_libraries(root, path, to=None):
+    """Copies a file and the libraries that it needs into the guest's root. The file keeps its path unless `to` is given."""
     there = root / str(to or path).lstrip("/")
     if not there.exists():
         there.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(path, there)
-        for library in libraries(path):
-            put(root, library)
+        for library in list_linked_libraries(path):
+            copy_with_libraries(root, library)
 
 
-def make_root(root, kernel, script):
+def build_guest_root(root, kernel, script):
     for name in PROGRAMS:
-        put(root, find(name), f"/usr/bin/{pathlib.Path(name).name}")
+        copy_with_libraries(root, find_program(name), f"/usr/bin/{pathlib.Path(name).name}")
     for folder in ("bin", "sbin", "dev", "proc", "sys", "tmp", "run", "etc"):
         (root / folder).mkdir(exist_ok=True)
-    for name in LINKS:
+    for name in BUSYBOX_COMMANDS:
         (root / "bin" / name).symlink_to("/usr/bin/busybox")
-    shutil.copytree(LIBRARY, root / LIBRARY.lstrip("/"), ignore=shutil.ignore_patterns(*UNUSED, "config-*", "libpython*"), symlinks=True)
-    for library in (root / LIBRARY.lstrip("/") / "lib-dynload").iterdir():
-        for needed in libraries(library):
-            put(root, needed)
+    shutil.copytree(PYTHON_LIBRARY, root / PYTHON_LIBRARY.lstrip("/"),
+                    ignore=shutil.ignore_patterns(*UNUSED_PACKAGES, "config-*", "libpython*"), symlinks=True)
+    for library in (root / PYTHON_LIBRARY.lstrip("/") / "lib-dynload").iterdir():
+        for needed in list_linked_libraries(library):
+            copy_with_libraries(root, needed)
     shutil.copytree("/usr/lib/python3/dist-packages/msgpack", root / "usr/lib/python3/dist-packages/msgpack")
     for folder in ("tests/bench", "tests/e2e"):
         shutil.copytree(TOP / folder, root / HOME[1:] / folder, ignore=shutil.ignore_patterns("__pycache__", "*.c"))
     for path in [clusters.VIPD, clusters.VIPCTL, *(clusters.BIN / "tests" / "bench").glob("bench_*")]:
-        put(root, path, f"{HOME}/build/{path.relative_to(clusters.BIN)}")
+        copy_with_libraries(root, path, f"{HOME}/build/{path.relative_to(clusters.BIN)}")
     release = next((kernel / "lib/modules").iterdir()).name
     shutil.copytree(kernel / "lib/modules" / release, root / "lib/modules" / release, ignore=shutil.ignore_patterns("fs"))
     subprocess.run(["depmod", "-b", root, release], check=True)
@@ -81,13 +83,13 @@ def make_root(root, kernel, script):
     (root / "init").chmod(0o755)
 
 
-def run(script):
-    """What a script of tests/bench says in such a guest."""
+def run_script_in_guest(script):
+    """Runs a script of tests/bench in a guest, and returns its standard output."""
     with tempfile.TemporaryDirectory(prefix="vipd-guest-") as folder:
         folder = pathlib.Path(folder)
         kernel, root = pathlib.Path(clusters.run(TOP / "tests" / "vm" / "kernel", timeout=LIMIT_S).stdout.strip()), folder / "root"
         root.mkdir()
-        make_root(root, kernel, script)
+        build_guest_root(root, kernel, script)
         with open(folder / "initrd", "wb") as initrd:
             files = subprocess.run(["find", ".", "-print0"], cwd=root, stdout=subprocess.PIPE, check=True).stdout
             subprocess.run(["cpio", "-o", "-0", "-H", "newc", "--quiet"], cwd=root, input=files, stdout=initrd, check=True)

@@ -1,8 +1,10 @@
-"""Services beside IPVS, on Debian's kernel in one guest (guest.py): the same clients, connections and backends.
+"""Compares vipd's services with IPVS, using the same clients, connections and backends. It runs on Debian's kernel in a guest
+(guest.py).
 
-IPVS sends packets on as they are, like a service in mode direct; with a Maglev hash and sloppy_tcp another node can go on with its
-connections. It runs on every node, and its VIP is moved by vipd, too. What it costs is measured on a host of its own, without vipd's
-programs."""
+IPVS forwards packets unchanged, like a service in mode direct. With a Maglev hash and sloppy_tcp, another node can continue its
+connections. IPVS runs on every node, and vipd moves its VIP too. Its cost is measured on a separate host that has none of vipd's eBPF
+programs.
+"""
 
 import json
 import sys
@@ -11,13 +13,13 @@ import guest
 import services
 from programs import clusters, program, run_in
 
-EACH = 40  # connections of each of five kinds
-DIRECTOR, ALONE = "10.77.0.110", "10.77.9.1"  # the host of its own, and its VIP
-OPERATIONS = {"connect": 50, "request": 500, "stream": 40}  # of a turn; a stream has so many MB
+N_PER_KIND = 40  # number of connections of each of the five kinds
+DIRECTOR, ALONE = "10.77.0.110", "10.77.9.1"  # the separate host that runs only IPVS, and its VIP
+OPERATIONS = {"connect": 50, "request": 500, "stream": 40}  # number of operations in one measurement; for a stream, megabytes
 
 
-class Bed(services.Bed):
-    WAYS = [*services.OURS, "IPVS"]
+class IpvsBench(services.ServiceBench):
+    WAYS = [*services.VIPD_WAYS, "IPVS"]
     MORE = (ALONE,)
 
     def _build(self):
@@ -25,13 +27,13 @@ class Bed(services.Bed):
         self.ways["IPVS"] = (self.films, services.NFT_PORT)
         director = self._add_host(DIRECTOR)
         clusters.ip("-n", director, "addr", "add", f"{ALONE}/16", "dev", "eth0")
-        self._balance(director, ALONE)
+        self._configure_ipvs(director, ALONE)
 
     def _add_rivals(self, node):
-        self._balance(node.netns, self.films)
+        self._configure_ipvs(node.netns, self.films)
 
     @staticmethod
-    def _balance(netns, vip):
+    def _configure_ipvs(netns, vip):
         at = f"{vip}:{services.NFT_PORT}"
         run_in(netns, "sysctl", "-qw", "net.ipv4.vs.sloppy_tcp=1")
         run_in(netns, "ipvsadm", "-A", "-t", at, "-s", "mh", "-b", "mh-port")
@@ -39,37 +41,39 @@ class Bed(services.Bed):
             run_in(netns, "ipvsadm", "-a", "-t", at, "-r", f"{host}:{services.NFT_PORT}", "-g")
 
 
-def costs(bed):
-    """The clock of the guest counts instructions, and its one processor does all that an operation takes, one thing after the other."""
+def measure_instruction_costs(bed):
+    """Measures the cost of each forwarding method in instructions. The guest's clock counts instructions and the guest has one
+    processor, so the elapsed time covers all work of an operation."""
     ways = {**bed.ways, "IPVS": (ALONE, services.NFT_PORT)}
     rows = []
     for (what, count), target in zip(OPERATIONS.items(), ("1.30", "1.15", "1.20")):
         took = {}
         for way, (address, port) in ways.items():
             found = json.loads(run_in(bed.cluster.client, program("traffic"), "cost", address, port, what, count))
-            took[way] = found["mean_ns" if what == "stream" else "p10_ns"]  # a megabyte may be there already when it is asked for
-        ratio = {way: took[way] / took[services.beside(way)] for way in [*bed.WAYS, *services.ROUTED]}
+            # A stream uses the mean, because a megabyte may already be buffered when the client reads it.
+            took[way] = found["mean_ns" if what == "stream" else "p10_ns"]
+        ratio = {way: took[way] / took[services.choose_baseline_method(way)] for way in [*bed.WAYS, *services.ROUTED]}
         title = f"instructions, {services.NAMES[what]}: times a direct connection"
-        rows.append(services.row(title, target, ratio, "one more host on the way"))
+        rows.append(services.make_result_row(title, target, ratio, "one more host on the way"))
     return rows
 
 
-def in_guest():
-    bed = Bed()
+def measure_inside_guest():
+    bed = IpvsBench()
     try:
-        return costs(bed) + services.power(bed, EACH)
+        return measure_instruction_costs(bed) + services.measure_power_loss(bed, N_PER_KIND)
     finally:
         bed.close()
 
 
 def measure():
-    lacking = guest.missing()
+    lacking = guest.describe_missing_programs()
     if lacking:
         print(f"  SKIPPED: {lacking}", flush=True)
         return []
-    said = guest.run("ipvs.py")
+    said = guest.run_script_in_guest("ipvs.py")
     return json.loads(said.strip().splitlines()[-1])
 
 
 if __name__ == "__main__":
-    json.dump(in_guest(), sys.stdout)
+    json.dump(measure_inside_guest(), sys.stdout)

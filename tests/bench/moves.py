@@ -1,4 +1,4 @@
-"""Planned moves as a client sees them that pings each millisecond, in a new cluster: how many of its pings get no answer."""
+"""Counts the pings that a client loses during planned moves in a new cluster. The client pings once per millisecond."""
 
 import time
 from statistics import median
@@ -6,26 +6,28 @@ from statistics import median
 from programs import chosen, clusters
 
 DEADLINE_S = 40
-PINGS = 20  # that a node has answered before a move, and the next one after it
+PINGS = 20  # number of pings that the old owner must answer before a move, and the new owner after it
 
 
-def answers(witness, vip, name):
+def node_answered_last_pings(witness, vip, name):
     last = witness.of(vip).pings[-PINGS:]
     return len(last) == PINGS and all(node == name for _, _, node in last)
 
 
-def watched(cluster, vips, *command):
-    """(lost pings of the VIP that loses most, for how long two nodes answered)"""
+def measure_move(cluster, vips, *command):
+    """Runs a vipctl command that moves VIPs. Returns the highest number of lost pings of any VIP, and the milliseconds during which two
+    nodes answered."""
 
-    def owners():
+    def wait_owners_answer():
         found = [node.name for node in cluster.wait_held(*vips, timeout=DEADLINE_S)]
-        clusters.wait_until(lambda: all(answers(witness, *pair) for pair in zip(vips, found)), DEADLINE_S, "the owners answer")
+        clusters.wait_until(lambda: all(node_answered_last_pings(witness, *pair) for pair in zip(vips, found)), DEADLINE_S,
+                            "the owners answer")
         return found
 
     with cluster.witness(*vips, ping_ms=1) as witness:
-        before, since = owners(), time.monotonic_ns() - PINGS * 1000000
+        before, since = wait_owners_answer(), time.monotonic_ns() - PINGS * 1000000
         cluster.any().vipctl(*command, "--wait")
-        clusters.wait_until(lambda: owners() != before, DEADLINE_S, f"{command} moves a VIP")
+        clusters.wait_until(lambda: wait_owners_answer() != before, DEADLINE_S, f"{command} moves a VIP")
         found = max(witness.of(vip).lost_pings(since) for vip in vips), witness.double_ms()
     cluster.witnesses.remove(witness)
     return found
@@ -39,14 +41,14 @@ def measure(rounds):
         vipctl("vip", "add", *vips, "--wait")
         for number in range(rounds):
             home = cluster.nodes[number % 3].name
-            found["vip move"].append(watched(cluster, [one], "vip", "move", one))
+            found["vip move"].append(measure_move(cluster, [one], "vip", "move", one))
             vipctl("vip", "set", one, "--unpin", "--prefer", home, "--failback", "auto")
             clusters.wait_until(lambda home=home: cluster.owner(one) is cluster[home], DEADLINE_S, "it is on the node that it prefers")
-            found["drain"].append(watched(cluster, [one], "drain", home))
-            found["failback"].append(watched(cluster, [one], "undrain", home))
+            found["drain"].append(measure_move(cluster, [one], "drain", home))
+            found["failback"].append(measure_move(cluster, [one], "undrain", home))
             vipctl("vip", "set", one, "--prefer", "")
             vipctl("vip", "move", other, "--to", home, "--wait")
             vipctl("vip", "set", other, "--unpin")
-            found["rebalance"].append(watched(cluster, vips, "rebalance"))
+            found["rebalance"].append(measure_move(cluster, vips, "rebalance"))
     return [{"by": way, "rounds": rounds, "lost": median(lost), "lost_worst": max(lost), "twice_ms": max(twice)}
             for way, (lost, twice) in ((way, zip(*each)) for way, each in found.items())]  # fmt: skip

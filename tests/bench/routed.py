@@ -1,10 +1,11 @@
-"""VIPs that are announced by BGP, vipd beside keepalived with BIRD, in the same fabric: two racks with a router each, a spine, and a client
-behind it.
+"""Compares failover of BGP-announced VIPs between vipd and keepalived with BIRD. Both use the same fabric: two racks with one router
+each, a spine, and a client behind the spine.
 
-The client sends a datagram each 5 ms, from 16 ports in turn, because routers that see two ways distribute the ports over both. Each node
-answers with its name. An outage lasts from the first to the last datagram that nobody answered: a node that is cut off from the others
-answers until its lease ends, and a drain begins once its command has. The VIP is held twice as long as both the old owner and the next one
-answer."""
+The client sends a datagram every 5 ms. It cycles through 16 ports, because a router with two paths distributes the ports over both. Each
+node replies with its name. An outage lasts from the first to the last unanswered datagram. It is not measured from the fault, because an
+isolated node replies until its lease ends and a drain starts only after its command. The VIP counts as held twice while both the old and
+the new owner reply.
+"""
 
 import contextlib
 import os
@@ -25,8 +26,8 @@ RACKS = {"a": (1, "10.1.1.10"), "b": (2, "10.1.2.10"), "c": (1, "10.1.1.12")}
 ROUTERS = {"tor1": "10.1.1.1", "tor2": "10.1.2.1"}
 EXAMPLE = TOP / "cluster-examples" / "bgp"
 FRR = pathlib.Path("/usr/lib/frr")
-WATCH_S = 14  # longer than the hold time: an outage that goes on has no end
-CALM_S = 1.5  # so long without a loss, and it is over
+WATCH_S = 14  # This is longer than the BGP hold time, so an outage that outlasts it counts as permanent.
+LOSS_FREE_S = 1.5  # An outage is over after this time without loss.
 DEADLINE_S = 60
 
 BIRD = """\
@@ -60,7 +61,7 @@ vrrp_instance vip {{
 
 
 class Fabric(clusters.Cluster):
-    """The nodes are in two subnets, and have the routers of the example cluster-examples/bgp between them and the client."""
+    """A cluster whose nodes are in two subnets. The routers of cluster-examples/bgp connect them to the client."""
 
     def __init__(self):
         self.programs = []
@@ -75,7 +76,7 @@ class Fabric(clusters.Cluster):
         for rack in (1, 2):
             clusters.ip_batch([f"link add rack{rack} type bridge", f"link set rack{rack} up"], self.bridge)
         for number, (name, address) in enumerate(ROUTERS.items(), 1):
-            self._plug(name, routers[name], number, address)
+            self._connect_to_rack(name, routers[name], number, address)
             clusters.ip_batch([f"link add {name} type veth peer name spine netns {routers[name]}", f"link set {name} up",
                                f"addr add 10.0.{number}.0/31 dev {name}"], routers["spine"])  # fmt: skip
             clusters.ip_batch(["link set spine up", f"addr add 10.0.{number}.1/31 dev spine"], routers[name])
@@ -85,13 +86,14 @@ class Fabric(clusters.Cluster):
         for node in self.nodes:
             rack, node.ip4 = RACKS[node.name]
             node.folder.mkdir()
-            self._plug(node.name, node.netns, rack, node.ip4)
+            self._connect_to_rack(node.name, node.netns, rack, node.ip4)
             clusters.ip_batch([f"route add default via {list(ROUTERS.values())[rack - 1]}"], node.netns)
-            self._start(node.netns, sys.executable, __file__, node.name)
+            self._start_program(node.netns, sys.executable, __file__, node.name)
         for netns in routers.values():
             clusters.kernel.sysctl(netns, ipv4__ip_forward=1, ipv4__fib_multipath_hash_policy=1)
         self.folder.chmod(0o755)
-        both = "router bgp 65000\n bgp bestpath as-path multipath-relax"  # of two ways of the same length it uses both, as fabrics do
+        # The spine uses both of two equally long paths, as real fabrics do.
+        both = "router bgp 65000\n bgp bestpath as-path multipath-relax"
         text = (EXAMPLE / "spine.conf").read_text().replace("router bgp 65000", both)
         self._start_router("spine", routers["spine"], text)
         text = (EXAMPLE / "router.conf").read_text()
@@ -99,14 +101,14 @@ class Fabric(clusters.Cluster):
             own = text.replace("ROUTER-AS", f"6500{number}").replace("SPINE", f"10.0.{number}.0").replace("RACK", f"10.1.{number}.0/24")
             self._start_router(name, routers[name], own)
         self._make_key()
-        clusters.wait_until(lambda: all(self.reaches(node.ip4) for node in self.nodes), DEADLINE_S, "ways to the racks", every=0.2)
+        clusters.wait_until(lambda: all(self.client_reaches(node.ip4) for node in self.nodes), DEADLINE_S, "ways to the racks", every=0.2)
 
-    def _plug(self, name, netns, rack, address):
+    def _connect_to_rack(self, name, netns, rack, address):
         lines = [f"link add p-{name} type veth peer name eth0 netns {netns}", f"link set p-{name} master rack{rack} up"]
         clusters.ip_batch(lines, self.bridge)
         clusters.ip_batch(["link set eth0 up", f"addr add {address}/24 dev eth0"], netns)
 
-    def _start(self, netns, *command):
+    def _start_program(self, netns, *command):
         with open(self.folder / "programs.log", "ab") as log:
             self.programs.append(start_in(netns, *command, stdout=log, stderr=log))
 
@@ -118,14 +120,15 @@ class Fabric(clusters.Cluster):
         for path in (folder, *folder.iterdir()):
             shutil.chown(path, "frr", "frr")
         for daemon in ("zebra", "bgpd"):
-            self._start(netns, FRR / daemon, "-u", "frr", "-g", "frr", "-f", folder / f"{daemon}.conf", "-i", folder / f"{daemon}.pid",
-                        "-z", folder / "zserv.api", "--vty_socket", folder)  # fmt: skip
+            self._start_program(netns, FRR / daemon, "-u", "frr", "-g", "frr", "-f", folder / f"{daemon}.conf", "-i",
+                                folder / f"{daemon}.pid",
+                                "-z", folder / "zserv.api", "--vty_socket", folder)  # fmt: skip
             clusters.wait_until((folder / f"{daemon}.vty").exists, DEADLINE_S, f"{daemon} of {name}")
 
     def start_bird(self, node, config):
-        self._start(node.netns, "bird", "-f", "-c", config, "-s", config.with_suffix(".ctl"))
+        self._start_program(node.netns, "bird", "-f", "-c", config, "-s", config.with_suffix(".ctl"))
 
-    def reaches(self, address):
+    def client_reaches(self, address):
         return clusters.run("ip", "netns", "exec", self.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
     def close(self):
@@ -137,23 +140,23 @@ class Fabric(clusters.Cluster):
 
 
 class Client:
-    """What is sent to the VIP, and who answers."""
+    """Sends numbered datagrams to the VIP from a thread, and records which node replies to each."""
 
     def __init__(self, cluster):
-        def sockets():
+        def open_client_sockets():
             return [socket.socket(socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) for _ in range(FLOWS)]
 
-        self.sockets = clusters.kernel.inside(cluster.client, sockets)
+        self.sockets = clusters.kernel.inside(cluster.client, open_client_sockets)
         self.sent, self.answers, self.ends = [], {}, False
-        self.thread = threading.Thread(target=self._run, daemon=True)
+        self.thread = threading.Thread(target=self._send_and_receive, daemon=True)
         self.thread.start()
 
-    def _run(self):
+    def _send_and_receive(self):
         due = time.monotonic()
         while not self.ends:
             number = len(self.sent)
             self.sent.append(time.monotonic())
-            with contextlib.suppress(OSError):  # no route, or a refusal: no answer
+            with contextlib.suppress(OSError):  # A missing route or an ICMP error simply counts as a datagram without a reply.
                 self.sockets[number % FLOWS].sendto(str(number).encode(), (VIP, PORT))
             for one in self.sockets:
                 with contextlib.suppress(OSError):
@@ -163,15 +166,15 @@ class Client:
             due = max(due + PERIOD_S, time.monotonic() - 1)
             time.sleep(max(0, due - time.monotonic()))
 
-    def calm(self, seconds=CALM_S, by=None):
-        """Everything that was sent in the last seconds was answered, by that node."""
+    def is_loss_free(self, seconds=LOSS_FREE_S, by=None):
+        """Returns whether every datagram of the last `seconds` got a reply. If `by` is given, all replies must come from that node."""
         now = time.monotonic()
         recent = [n for n in range(len(self.sent)) if now - seconds < self.sent[n] < now - 0.2]
         heard = {self.answers.get(n) for n in recent}
         return self.sent[0] < now - seconds and None not in heard and by in (None, *heard) and (by is None or len(heard) == 1)
 
-    def since(self, fault, owner):
-        """(outage, held twice) in ms"""
+    def measure_since(self, fault, owner):
+        """Returns the outage and the time during which the VIP was held twice, both in milliseconds, after the time `fault`."""
         after = [n for n in range(len(self.sent)) if fault < self.sent[n] < self.sent[-1] - 0.2]
         lost = [self.sent[n] for n in after if n not in self.answers]
         old = [self.sent[n] for n in after if self.answers.get(n) == owner]
@@ -198,16 +201,16 @@ class Vipd:
             config = node.data / "bgp" / "bird.conf"
             clusters.wait_until(config.exists, DEADLINE_S, "the file for BIRD")
             self.cluster.start_bird(node, config)
-        clusters.wait_until(self.all_up, DEADLINE_S, "the sessions", every=0.2)
+        clusters.wait_until(self.all_sessions_are_up, DEADLINE_S, "the sessions", every=0.2)
         any_node.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
 
-    def all_up(self):
+    def all_sessions_are_up(self):
         return [row["state"] for row in self.cluster.any().vipctl("bgp")["rows"]] == ["up"] * len(RACKS)
 
     def owner(self):
         return self.cluster.wait_held("web", timeout=DEADLINE_S)[0]
 
-    def strike(self, fault, owner):
+    def inject_fault(self, fault, owner):
         if fault == "power":
             owner.carry(False)
         elif fault == "killed":
@@ -229,14 +232,14 @@ class Vipd:
         for node in self.cluster:
             self.cluster.any().vipctl("undrain", node.name)
         self.cluster.wait_formed(timeout=DEADLINE_S)
-        clusters.wait_until(self.all_up, DEADLINE_S, "the sessions", every=0.2)
+        clusters.wait_until(self.all_sessions_are_up, DEADLINE_S, "the sessions", every=0.2)
 
     def close(self):
         self.cluster.close()
 
 
 class Keepalived:
-    """With unicast between the racks. BIRD announces the address wherever it is on an interface."""
+    """Runs keepalived with unicast VRRP between the racks. BIRD announces the VIP on whichever node has it on an interface."""
 
     name, FAULTS = "keepalived and BIRD, advert_int 0.1", ["power", "killed", "stopped", "partitioned", "drain"]
 
@@ -260,7 +263,7 @@ class Keepalived:
         clusters.wait_until(lambda: first.has(VIP), DEADLINE_S, "the first one has the address")
         return first
 
-    def strike(self, fault, _owner):
+    def inject_fault(self, fault, _owner):
         first = self.all[0]
         if fault == "power":
             first.node.carry(False)
@@ -289,17 +292,17 @@ class Keepalived:
         self.cluster.close()
 
 
-def one_round(system, fault):
+def measure_one_fault(system, fault):
     owner = system.owner()
     client = Client(system.cluster)
     try:
-        clusters.wait_until(lambda: client.calm(by=owner.name), DEADLINE_S, "the owner alone answers", every=0.05)
+        clusters.wait_until(lambda: client.is_loss_free(by=owner.name), DEADLINE_S, "the owner alone answers", every=0.05)
         struck = time.monotonic()
-        system.strike(fault, owner)
-        while time.monotonic() < struck + WATCH_S and not (time.monotonic() > struck + 2 * CALM_S and client.calm()):
+        system.inject_fault(fault, owner)
+        while time.monotonic() < struck + WATCH_S and not (time.monotonic() > struck + 2 * LOSS_FREE_S and client.is_loss_free()):
             time.sleep(0.05)
-        over = client.calm()
-        outage, twice = client.since(struck, owner.name)
+        over = client.is_loss_free()
+        outage, twice = client.measure_since(struck, owner.name)
     finally:
         client.close()
     system.heal()
@@ -307,7 +310,7 @@ def one_round(system, fault):
 
 
 def measure(rounds, seconds):
-    """One system after the other; each fault in turn, so that each has as many rounds when the time is over."""
+    """Measures vipd and then keepalived. The faults alternate, so that each has had about as many rounds when the time is over."""
     if not (FRR / "bgpd").exists() or shutil.which("bird", path=os.environ.get("PATH", "") + ":/usr/sbin") is None or rival.PROGRAM is None:
         print("  left out: FRR, BIRD or keepalived is not there (tests/install installs them)", flush=True)
         return []
@@ -319,7 +322,7 @@ def measure(rounds, seconds):
             for n in range(rounds):
                 for fault, rows_of in found.items():
                     if n == 0 or time.monotonic() < end:
-                        rows_of.append(one_round(system, fault))
+                        rows_of.append(measure_one_fault(system, fault))
                         print(f"  {system.name}: {fault}: {rows_of[-1][0]:.0f} ms, held twice {rows_of[-1][1]:.0f} ms", flush=True)
         for fault, rows_of in found.items():
             outages, twice = zip(*rows_of)
@@ -328,16 +331,16 @@ def measure(rounds, seconds):
     return rows
 
 
-def answer(name):
-    """A node's service."""
+def serve_node_name(name):
+    """Runs the UDP service of a node, which replies to each datagram with the node's name."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as at:
-        at.setsockopt(socket.IPPROTO_IP, 15, 1)  # IP_FREEBIND: the address comes and goes
+        at.setsockopt(socket.IPPROTO_IP, 15, 1)  # IP_FREEBIND allows binding to the VIP while the node does not have it.
         at.bind((VIP, PORT))
         while True:
             what, client = at.recvfrom(64)
-            with contextlib.suppress(OSError):  # the fence drops it
+            with contextlib.suppress(OSError):  # The packet fence may drop the reply.
                 at.sendto(what + b" " + name.encode(), client)
 
 
 if __name__ == "__main__":
-    answer(sys.argv[1])
+    serve_node_name(sys.argv[1])

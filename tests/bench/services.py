@@ -1,8 +1,10 @@
-"""Services beside what else distributes connections: the same clients and servers, by six ways at the same time.
+"""Compares vipd's services with other load balancers, using the same clients and servers at the same time.
 
-Three nodes hold the VIPs, two hosts beside them are backends. Each way has a port of its own: a service in each mode, nftables NAT and
-HAProxy, which run on every node, so that their VIP moves as the others do. Processor time is that of all who take part (client, servers,
-proxies, daemons), with the packets' way through the kernel in their context, so that others' load counts little."""
+Three nodes hold the VIPs, and two more hosts in their subnet are the backends. Each forwarding method (a "way") has its own port: a
+service in each mode, nftables NAT, and HAProxy. The last two run on every node, so that their VIP moves like the others. Processor time
+is the sum over the client, servers, proxies and daemons, including the kernel's packet processing in their context, so other load on the
+machine matters little.
+"""
 
 import contextlib
 import json
@@ -15,17 +17,19 @@ from statistics import median
 
 from programs import clusters, program, run_in, start_in
 
-PORT = 9000  # of the servers; those of the ways follow
-NFT_PORT = 9100  # of servers for nftables: what a service's backend sends to the VIP from its port belongs to the service
-EACH = 200  # connections of each of five kinds
+PORT = 9000  # port of the servers; the forwarding methods use the following ports
+# nftables needs servers on a separate port, because a service claims all packets that its backend sends from its port to the VIP.
+NFT_PORT = 9100
+N_PER_KIND = 200  # number of connections of each of the five kinds
 SOURCES = ["10.77.0.240", "10.77.0.241", "10.77.0.242", "10.77.0.243"]
 HOSTS = ["10.77.0.101", "10.77.0.102"]
 KINDS = ["ping_pong", "idle", "download", "upload", "slow_answer"]
-WAYS = ["nat", "direct", "nodes", "nftables", "HAProxy"]  # and "server" and "node": direct connections
-OURS = WAYS[:3]
-ROUTED = ["routed", "one way"]  # by a router that changes nothing: both ways, or only to the server
-ROUTER, BEHIND, SOURCE = "10.77.0.111", ["10.78.0.1", "10.78.0.2"], "10.78.1.1"
-OPERATIONS = {"connect": 1000, "request": 2000, "stream": 150}  # of a turn; a stream has so many MB
+# The additional methods "server" and "node" are direct connections without forwarding.
+WAYS = ["nat", "direct", "nodes", "nftables", "HAProxy"]
+VIPD_WAYS = WAYS[:3]
+ROUTED = ["routed", "one way"]  # These methods pass through a plain router, either in both directions or only towards the server.
+ROUTER, ROUTED_ADDRESSES, SOURCE = "10.77.0.111", ["10.78.0.1", "10.78.0.2"], "10.78.1.1"
+OPERATIONS = {"connect": 1000, "request": 2000, "stream": 150}  # number of operations in one measurement; for a stream, megabytes
 NAMES = {"connect": "new connection", "request": "request", "stream": "gigabyte"}
 FLOWS = 100000
 ROUNDS = 9
@@ -46,7 +50,7 @@ listen bench
     hash-type consistent
 """
 
-# Its ports are none of those that services of the VIP have.
+# The source ports of the nftables NAT do not overlap with the ports of the VIP's services.
 NFT = """\
 table ip bench {{
     chain pre {{ type nat hook prerouting priority dstnat;
@@ -59,20 +63,20 @@ table ip bench {{
 """
 
 
-def cpu_s(process):
-    """Processor time of a running process with all of its threads (CLOCK_PROCESS_CPUTIME_ID of another one)."""
+def read_process_cpu_s(process):
+    """Returns the processor time of a running process, with all its threads. The clock id is that of clock_getcpuclockid()."""
     return time.clock_gettime((~process.pid << 3) | 2)
 
 
-class Bed:
-    """A cluster whose VIPs are served in every way."""
+class ServiceBench:
+    """A cluster whose VIPs are served by every forwarding method."""
 
     WAYS = WAYS
-    MORE = ()  # further VIPs that the backends have
+    MORE = ()  # additional VIPs that the backends have on their loopback interface
 
     def __init__(self):
         self.running = []
-        self.hosts = {}  # their namespaces
+        self.hosts = {}  # maps each backend's address to its network namespace
         self.cluster = clusters.Cluster(3)
         try:
             self._build()
@@ -86,48 +90,49 @@ class Bed:
         self.web, self.films = (self.cluster.vip4(n).split("/")[0] for n in (0, 1))
         for address in HOSTS:
             self.hosts[address] = netns = self._add_host(address, self.films, *self.MORE)
-            self._serve(netns)
-            self._serve(netns, NFT_PORT)
+            self._start_server(netns)
+            self._start_server(netns, NFT_PORT)
         for node in self.cluster:
             self._add_rivals(node)
-            self._serve(node.netns)
+            self._start_server(node.netns)
         self.cluster.start().wait_formed()
         a = self.cluster["a"]
         a.vipctl("settings", "set", "hold-down.first=0s", "hold-down.max=0s")
         for vip, name in ((self.web, "web"), (self.films, "films")):
             a.vipctl("vip", "add", f"{vip}/16", "--name", name, "--group", "front", "--wait")
         self._add_router()
-        self.first = self.owner()  # the other nodes are backends
+        self.first = self.owner()  # The other nodes serve as backends.
         others = [node.ip4 for node in self.cluster if node is not self.first]
         self.ways = {"server": (HOSTS[0], PORT), "node": (others[0], PORT), "direct": (self.films, PORT)}
-        self.ways.update({way: (address, PORT) for way, address in zip(ROUTED, BEHIND)})
+        self.ways.update({way: (address, PORT) for way, address in zip(ROUTED, ROUTED_ADDRESSES)})
         self.ways.update({way: (self.web, PORT + 1 + n) for n, way in enumerate(way for way in self.WAYS if way != "direct")})
         for way, to in (("nat", HOSTS), ("direct", HOSTS), ("nodes", others)):
             direct, backends = way == "direct", ",".join(f"{address}:{PORT}" for address in to)
             a.vipctl("service", "add", way, "--vip", "films" if direct else "web", "--port", str(self.ways[way][1]), "--to", backends,
                      "--mode", "direct" if direct else "nat", "--wait")  # fmt: skip
-        clusters.wait_until(self._all_up, 20, "backends that pass their checks", every=0.2)
+        clusters.wait_until(self._all_backends_are_up, 20, "backends that pass their checks", every=0.2)
 
     def owner(self):
         return self.cluster.wait_held("web", "films")[0]
 
-    def move(self, to):
+    def move_vips(self, to):
         self.cluster.any().vipctl("vip", "move", "web", "--to", to.name, "--wait")
         self.cluster.wait_held("web", "films")
 
-    def _all_up(self):
+    def _all_backends_are_up(self):
         rows = self.cluster["a"].rows("service", "list")
-        return len(rows) == len(OURS) and all(backend["state"] == "up" for row in rows for backend in row["backends"])
+        return len(rows) == len(VIPD_WAYS) and all(backend["state"] == "up" for row in rows for backend in row["backends"])
 
-    def _run(self, netns, *command):
+    def _start_program(self, netns, *command):
         self.running.append(start_in(netns, *command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL))
         return self.running[-1]
 
-    def _serve(self, netns, port=PORT):
-        self._run(netns, program("traffic"), "serve", port)
+    def _start_server(self, netns, port=PORT):
+        self._start_program(netns, program("traffic"), "serve", port)
 
     def _add_host(self, address, *own):
-        """Beside the nodes, with further addresses on lo that it does not tell of."""
+        """Adds a host to the nodes' subnet and returns its namespace. The host has the addresses `own` on lo, and does not answer ARP
+        for them."""
         cluster, number = self.cluster, address.rsplit(".", 1)[1]
         netns = f"{cluster.prefix}-{number}"
         clusters.ip("netns", "add", netns)
@@ -140,14 +145,17 @@ class Bed:
         return netns
 
     def _add_router(self):
-        """What another host on the way takes by itself: clients reach two further addresses of the first server by it."""
+        """Adds a plain router, to measure the cost of one extra hop alone. The client reaches two more addresses of the first server
+        through it."""
         router, (server, client) = self._add_host(ROUTER), (HOSTS[0], "10.77.0.250")
         for setting in ("ip_forward=1", "conf.all.send_redirects=0", "conf.eth0.send_redirects=0"):
             run_in(router, "sysctl", "-qw", f"net.ipv4.{setting}")
-        clusters.ip_batch([*(f"route add {address} via {server}" for address in BEHIND), f"route add {SOURCE} via {client}"], router)
-        lines = [f"addr add {SOURCE}/32 dev lo", f"route add {BEHIND[0]} via {ROUTER} src {SOURCE}", f"route add {BEHIND[1]} via {ROUTER}"]
+        clusters.ip_batch([*(f"route add {address} via {server}" for address in ROUTED_ADDRESSES), f"route add {SOURCE} via {client}"],
+                          router)
+        lines = [f"addr add {SOURCE}/32 dev lo", f"route add {ROUTED_ADDRESSES[0]} via {ROUTER} src {SOURCE}",
+                 f"route add {ROUTED_ADDRESSES[1]} via {ROUTER}"]
         clusters.ip_batch(lines, self.cluster.client)
-        lines = [*(f"addr add {address}/32 dev lo" for address in BEHIND), f"route add {SOURCE} via {ROUTER}"]
+        lines = [*(f"addr add {address}/32 dev lo" for address in ROUTED_ADDRESSES), f"route add {SOURCE} via {ROUTER}"]
         clusters.ip_batch(lines, self.hosts[server])
 
     def _add_rivals(self, node):
@@ -160,15 +168,15 @@ class Bed:
         config = node.folder / "haproxy.cfg"
         servers = "".join(f"    server s{n} {address}:{PORT}\n" for n, address in enumerate(HOSTS))
         config.write_text(HAPROXY_CONFIG.format(port=port + 1) + servers)
-        self._run(node.netns, HAPROXY, "-q", "-db", "-f", config)
+        self._start_program(node.netns, HAPROXY, "-q", "-db", "-f", config)
 
-    def track(self, on):
-        """Loads nftables' rules, or removes them: with them, the kernel tracks each connection to a node."""
+    def set_nftables_rules(self, on):
+        """Loads or removes the nftables rules. While they are loaded, the kernel tracks every connection to a node."""
         for node in self.cluster:
             run_in(node.netns, "nft", *(["-f", node.folder / "nft"] if on else ["delete", "table", "ip", "bench"]))
 
-    def clients(self, what, ways, each):
-        """The clients of each way, once all of their connections are open."""
+    def start_clients(self, what, ways, each):
+        """Starts a client for each forwarding method, waits until all their connections are open, and returns the clients by method."""
         all_of_them = {}
         for way in ways:
             address, port = self.ways[way]
@@ -180,9 +188,10 @@ class Bed:
                 raise clusters.Timeout(f"no connections by {way}")
         return all_of_them
 
-    def cpu_s(self):
-        """Of all servers, proxies and daemons."""
-        return sum(cpu_s(process) for process in self.running + [node.process for node in self.cluster] if process.poll() is None)
+    def total_cpu_s(self):
+        """Returns the total processor time of all servers, proxies and daemons."""
+        return sum(read_process_cpu_s(process) for process in self.running + [node.process for node in self.cluster]
+                   if process.poll() is None)
 
     def close(self):
         for process in self.running:
@@ -191,56 +200,59 @@ class Bed:
         self.cluster.close()
 
 
-def tell(clients):
-    """That it has happened."""
+def signal_event_to_clients(clients):
+    """Signals to the clients that the fault or move takes place now."""
     for client in clients.values():
         client.stdin.write("now\n")
         client.stdin.flush()
 
 
-def results(clients):
-    """What became of their connections."""
+def collect_client_reports(clients):
+    """Waits for the clients to exit, and returns their reports on how their connections fared."""
     found = {way: json.loads(client.stdout.readline()) for way, client in clients.items()}
     for client in clients.values():
         client.wait()
     return found
 
 
-def beside(way):
-    """What its cost is compared with: a direct connection to the same host."""
+def choose_baseline_method(way):
+    """Returns the baseline for a forwarding method's cost, which is a direct connection to the same host."""
     return "node" if way == "nodes" else "server"
 
 
-def row(what, target, values, limit=""):
+def make_result_row(what, target, values, limit=""):
     return {"what": what, "target": target, "values": values, "limit": limit}
 
 
-def power(bed, each):
-    """The owner's cable is dead, in the middle of the five kinds by all ways."""
-    bed.move(bed.first)
-    clients = bed.clients("live", bed.WAYS, each)
-    time.sleep(1.5)  # as long as a copy of what changed may take
+def measure_power_loss(bed, each):
+    """Cuts the owner's link while all five kinds of connections are active over every forwarding method, and counts the survivors."""
+    bed.move_vips(bed.first)
+    clients = bed.start_clients("live", bed.WAYS, each)
+    time.sleep(1.5)  # Flow synchronisation may take this long to send a change to the other nodes.
     bed.first.carry(False)
-    tell(clients)
-    found = results(clients)
+    signal_event_to_clients(clients)
+    found = collect_client_reports(clients)
     bed.first.carry(True)
     bed.cluster.wait_formed().wait_held("web", "films")
     total = {way: sum(found[way][kind] for kind in KINDS) for way in bed.WAYS}
-    rows = [row(f"owner loses power: of {5 * each} connections go on", "99.9 %", total, "flows that began in the last 20 ms before it")]
-    return rows + [row(f"... of {each}: {kind.replace('_', ' ')}", "", {way: found[way][kind] for way in bed.WAYS}) for kind in KINDS]
+    rows = [make_result_row(f"owner loses power: of {5 * each} connections go on", "99.9 %", total,
+                            "flows that began in the last 20 ms before it")]
+    return rows + [make_result_row(f"... of {each}: {kind.replace('_', ' ')}", "", {way: found[way][kind] for way in bed.WAYS})
+                   for kind in KINDS]
 
 
-def one_move(bed, way, each):
-    """What became of connections that ask and are answered, and for how long their VIP was away, in ms."""
-    clients = bed.clients("asking", [way], each)
+def measure_one_move(bed, way, each):
+    """Moves the VIP under request-reply connections. Returns the client's report, and the milliseconds during which the VIP did not
+    answer pings."""
+    clients = bed.start_clients("asking", [way], each)
     to = next(node for node in bed.cluster if node is not bed.owner())
     with bed.cluster.witness(bed.ways[way][0], ping_ms=1) as witness:
         seen = witness.of(bed.ways[way][0])
         clusters.wait_until(lambda: len(seen.pings) > 500, 20, "the VIP answers", every=0.05)
         since = time.monotonic_ns()
-        tell(clients)
-        bed.move(to)
-        found = results(clients)[way]
+        signal_event_to_clients(clients)
+        bed.move_vips(to)
+        found = collect_client_reports(clients)[way]
         seen.unseen = ()
         gone_ms = seen.ping_outage_ms(since=since)
     bed.cluster.witnesses.remove(witness)
@@ -248,120 +260,127 @@ def one_move(bed, way, each):
     return found, gone_ms
 
 
-def planned(bed, each):
-    """The VIPs move, for one way after the other."""
-    found = {way: one_move(bed, way, each) for way in OURS}
+def measure_planned_moves(bed, each):
+    """Measures a planned move of the VIPs for each of vipd's forwarding modes."""
+    found = {way: measure_one_move(bed, way, each) for way in VIPD_WAYS}
     each_way = lambda key: {way: one[key] for way, (one, _) in found.items()}  # noqa: E731
     beyond = {way: max(0, one["slowest_ms"] - gone_ms) for way, (one, gone_ms) in found.items()}
-    return [row(f"planned move: of {5 * each} connections go on", "all", each_way("ping_pong")),
-            row("... slowest answer, ms beyond the VIP's own move", "20", beyond,
-                "pauses of the machine; after a lost packet it would be 200"),
-            row("... answers that took longer than 100 ms", "", each_way("late")),
-            row("... slowest answer in the seconds before, ms", "", each_way("before_ms"))]  # fmt: skip
+    return [make_result_row(f"planned move: of {5 * each} connections go on", "all", each_way("ping_pong")),
+            make_result_row("... slowest answer, ms beyond the VIP's own move", "20", beyond,
+                            "pauses of the machine; after a lost packet it would be 200"),
+            make_result_row("... answers that took longer than 100 ms", "", each_way("late")),
+            make_result_row("... slowest answer in the seconds before, ms", "", each_way("before_ms"))]  # fmt: skip
 
 
 def spread():
-    """Arithmetic, which is the same for all modes."""
+    """Computes how evenly clients are distributed over backends. The result is the same for all modes."""
     found = json.loads(clusters.run(program("spread"), 10).stdout)
-    every = lambda key: {way: found[key] for way in OURS}  # noqa: E731
-    return [row("fullest of 10 backends, % above its share", "7", every("percent"), "whole slots, of which there are 16,381"),
-            row("... while one of them is down, the worst case", "7", every("without_one"), "chance"),
-            row("... 10 that are left of 32, the worst of 500 cases", "7", every("left"), "chance"),
-            row("slots of others that move when one backend leaves", "0", every("others_moved"))]  # fmt: skip
+    every = lambda key: {way: found[key] for way in VIPD_WAYS}  # noqa: E731
+    return [make_result_row("fullest of 10 backends, % above its share", "7", every("percent"), "whole slots, of which there are 16,381"),
+            make_result_row("... while one of them is down, the worst case", "7", every("without_one"), "chance"),
+            make_result_row("... 10 that are left of 32, the worst of 500 cases", "7", every("left"), "chance"),
+            make_result_row("slots of others that move when one backend leaves", "0", every("others_moved"))]  # fmt: skip
 
 
-def tables_of(process):
-    """The kernel's tables that a daemon has open: what /proc/PID/fdinfo says of each."""
+def list_bpf_maps(process):
+    """Returns the properties from /proc/PID/fdinfo of each eBPF map that a daemon has open, by map id."""
     found = {}
     for path in pathlib.Path(f"/proc/{process.pid}/fdinfo").iterdir():
-        with contextlib.suppress(OSError):  # it may be closed by now
+        with contextlib.suppress(OSError):  # The descriptor may have been closed meanwhile.
             about = dict(line.split(":", 1) for line in path.read_text().splitlines() if ":" in line)
             if "map_id" in about:
                 found[int(about["map_id"])] = {key: int(about[key], 0) for key in ("memlock", "max_entries", "value_size")}
     return found
 
 
-def flows_table(node):
-    """The id of its table of flows (src/io/balance/map.h: FLOWS_MAX entries of 40 bytes, and some for each processor)."""
-    tables = tables_of(node.process).items()
+def find_flow_map_id(node):
+    """Returns the id of a node's flow map. The map is recognised by its size: at least FLOWS_MAX entries of 40 bytes
+    (src/io/balance/map.h)."""
+    tables = list_bpf_maps(node.process).items()
     return next((number for number, one in tables if one["max_entries"] >= 131072 and one["value_size"] == 40), None)
 
 
-def entries(table, wanted):
-    """How many it has, once these are so many; and when that was, by the monotonic clock, or 0."""
+def wait_map_entries(table, wanted):
+    """Waits until an eBPF map has `wanted` entries. Returns the number of entries, and the monotonic time at which it was reached, or 0
+    after a timeout."""
     return [int(word) for word in clusters.run(program("entries"), table, wanted, 30).stdout.split()]
 
 
-def returning(bed, count):
-    """The owner knows so many flows, and another node comes back without any."""
+def measure_flow_sync_after_restart(bed, count):
+    """Measures how long a restarted node takes to receive `count` flows from the owner."""
     cluster = bed.cluster
-    to = ",".join(f"{address}:{port}" for address in HOSTS for port in (PORT, NFT_PORT))  # each has 64,000 ports for the VIP
+    # Each backend provides 64,000 NAT ports for the VIP.
+    to = ",".join(f"{address}:{port}" for address in HOSTS for port in (PORT, NFT_PORT))
     cluster.any().vipctl("service", "add", "many", "--vip", "web", "--port", f"{PORT}/udp", "--to", to, "--tcp", "--wait")
     run_in(cluster.client, program("traffic"), "flows", PORT, count, bed.web, *SOURCES)
-    open_flows = min(count, entries(flows_table(bed.owner()), 0)[0])  # a few datagrams may be lost; closed connections are there, too
+    # A few datagrams may be lost, and the map also contains closed connections.
+    open_flows = min(count, wait_map_entries(find_flow_map_id(bed.owner()), 0)[0])
     node = next(node for node in cluster if node is not bed.owner())
     node.terminate()
     began = time.monotonic_ns()
     node.start()
-    table = clusters.wait_until(lambda: flows_table(node), 20, "a table of flows")
-    first = entries(table, 1)[1]
-    known, at = entries(table, open_flows * 99 // 100)
-    memory = sum(one["memlock"] for one in tables_of(node.process).values()) / 1e6
+    table = clusters.wait_until(lambda: find_flow_map_id(node), 20, "a table of flows")
+    first = wait_map_entries(table, 1)[1]
+    known, at = wait_map_entries(table, open_flows * 99 // 100)
+    memory = sum(one["memlock"] for one in list_bpf_maps(node.process).values()) / 1e6
     cluster.any().vipctl("service", "del", "many")
     since = [(when - began) / 1e6 for when in (first, at)]
     print(f"  {known} of {open_flows} flows: the first one {since[0]:.0f} ms after the start, the last one {since[1]:.0f}", flush=True)
     took, copied = ({"nat": ms if at else None} for ms in (since[1], since[1] - since[0]))
-    return [row(f"{count:,} open flows: a node has them so many ms after its daemon's start", "1,000", took, "joining the others"),
-            row("... from the first one to the last, ms", "", copied, "a pace that leaves room for heartbeats"),
-            row("... memory of the kernel's tables, MB", "", {"nat": memory}, "room for 131,072 flows, always")]  # fmt: skip
+    return [make_result_row(f"{count:,} open flows: a node has them so many ms after its daemon's start", "1,000", took,
+                            "joining the others"),
+            make_result_row("... from the first one to the last, ms", "", copied, "a pace that leaves room for heartbeats"),
+            make_result_row("... memory of the kernel's tables, MB", "", {"nat": memory}, "room for 131,072 flows, always")]  # fmt: skip
 
 
-def at_rest(bed):
-    """What the daemons use of a processor when there is nothing to forward."""
-    before, since = bed.cpu_s(), time.monotonic()
-    time.sleep(1)  # the length of a look
-    return (bed.cpu_s() - before) / (time.monotonic() - since)
+def measure_idle_cpu_share(bed):
+    """Returns the share of a processor that the daemons use while there is nothing to forward."""
+    before, since = bed.total_cpu_s(), time.monotonic()
+    time.sleep(1)  # This is the sampling period.
+    return (bed.total_cpu_s() - before) / (time.monotonic() - since)
 
 
-def turn(bed, way, what, count, rest):
-    """(processor time, 10th percentile of the time) of one operation, in µs. What the daemons do anyway, `rest`, is no part of it."""
+def measure_operation_cost(bed, way, what, count, rest):
+    """Returns the processor time and the 10th percentile of the latency of one operation, in µs. The idle load `rest` is subtracted."""
     address, port = bed.ways[way]
     if way == "nftables":
-        bed.track(True)
-    before, since = bed.cpu_s(), time.monotonic()
+        bed.set_nftables_rules(True)
+    before, since = bed.total_cpu_s(), time.monotonic()
     found = json.loads(run_in(bed.cluster.client, program("traffic"), "cost", address, port, what, count))
-    took = bed.cpu_s() - before - rest * (time.monotonic() - since)
+    took = bed.total_cpu_s() - before - rest * (time.monotonic() - since)
     if way == "nftables":
-        bed.track(False)
+        bed.set_nftables_rules(False)
     return (found["cpu_ns"] / 1000 + took * 1e6) / count, found["p10_ns"] / 1000
 
 
-def costs(bed, rounds):
-    """Ratios of what was measured one after the other, so that a neighbour's load is the same for both."""
+def measure_cpu_costs(bed, rounds):
+    """Measures each method's cost as a ratio to a direct connection. Both are measured in the same round, so other load affects them
+    equally."""
     ways = ["server", "node", *WAYS, *ROUTED]
     took = {(way, what): [] for way in ways for what in OPERATIONS}
     for n in range(rounds):
-        rest = at_rest(bed)
+        rest = measure_idle_cpu_share(bed)
         for what, count in OPERATIONS.items():
             for way in ways if n % 2 else reversed(ways):
-                took[way, what].append(turn(bed, way, what, count, rest))
+                took[way, what].append(measure_operation_cost(bed, way, what, count, rest))
     rows = []
     for what, target in (("connect", "1.30"), ("request", "1.15"), ("stream", "1.20")):
-        pairs = {way: zip(took[way, what], took[beside(way), what]) for way in ways[2:]}
+        pairs = {way: zip(took[way, what], took[choose_baseline_method(way), what]) for way in ways[2:]}
         ratio = {way: median(one[0] / direct[0] for one, direct in both) for way, both in pairs.items()}
-        rows.append(row(f"processor time, {NAMES[what]}: times a direct connection", target, ratio, "one more host on the way"))
+        rows.append(make_result_row(f"processor time, {NAMES[what]}: times a direct connection", target, ratio, "one more host on the way"))
     best = {way: min(one[1] for one in took[way, "request"]) for way in ways}
-    rows.append(row("latency that is added to a request, µs", "5", {way: best[way] - best[beside(way)] for way in ways[2:]}, "the same"))
+    rows.append(make_result_row("latency that is added to a request, µs", "5",
+                                {way: best[way] - best[choose_baseline_method(way)] for way in ways[2:]}, "the same"))
     return rows
 
 
-def measure(each=EACH, rounds=ROUNDS, flows=FLOWS):
-    bed = Bed()
+def measure(each=N_PER_KIND, rounds=ROUNDS, flows=FLOWS):
+    bed = ServiceBench()
     try:
-        rows = costs(bed, rounds)
-        bed.track(True)
-        rows += planned(bed, each)
-        rows = power(bed, each) + rows
-        return rows + spread() + returning(bed, flows)
+        rows = measure_cpu_costs(bed, rounds)
+        bed.set_nftables_rules(True)
+        rows += measure_planned_moves(bed, each)
+        rows = measure_power_loss(bed, each) + rows
+        return rows + spread() + measure_flow_sync_after_restart(bed, flows)
     finally:
         bed.close()

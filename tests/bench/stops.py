@@ -1,4 +1,5 @@
-"""When the machine itself stood still. A virtual machine cannot tell, and counts that time as work of the program that was stopped."""
+"""Detects when the machine itself was paused. A virtual machine cannot see such a pause, and charges the time to the program that was
+running."""
 
 import contextlib
 import datetime
@@ -7,8 +8,8 @@ import subprocess
 
 from programs import witnesses
 
-# Sleeps 5 ms at a time on one processor, with the highest priority, until its input ends. For each longer time: its end, in seconds since
-# 1970, and by how many it was longer.
+# This program sleeps 5 ms at a time on one processor, with real-time priority, until its input ends. For each sleep that took too long, it
+# prints the Unix time of its end and the excess in seconds.
 SLEEPER = """import os, sys, threading, time
 def sleep():
     os.sched_setaffinity(0, {int(sys.argv[1])})
@@ -21,11 +22,11 @@ def sleep():
             print(time.time(), late, flush=True)
 threading.Thread(target=sleep, daemon=True).start()
 sys.stdin.read()"""
-EDGE_S = 0.01  # between a stop and what the sleeper sees of it
+EDGE_S = 0.01  # tolerance between a real pause and the times that the sleeper reports for it
 
 
 class Stops:
-    """stops[processor]: [(begin, end)]"""
+    """The pauses of the machine. `by_processor` has a list of (begin, end) for each processor."""
 
     def __init__(self):
         self.by_processor = []
@@ -34,19 +35,19 @@ class Stops:
         return max((end - begin for stops in self.by_processor for begin, end in stops), default=0.0) * 1000
 
     def text(self, n=5):
-        """The longest ones, with the time of day as the daemons' logs have it."""
+        """Formats the `n` longest pauses, with the time of day in the format of the daemons' logs."""
         each = sorted(((end - begin, begin, cpu) for cpu, stops in enumerate(self.by_processor) for begin, end in stops), reverse=True)
         return "\n".join(f"{datetime.datetime.fromtimestamp(begin):%T.%f}: processor {cpu} stood still for {took * 1000:.0f} ms"
                          for took, begin, cpu in each[:n])  # fmt: skip
 
     def within_ms(self, begin, end):
-        """For how long a program that ran on one processor from `begin` to `end` can have been stopped."""
+        """Returns the longest time for which a program that ran on one processor from `begin` to `end` can have been paused."""
         return max(sum(max(0.0, min(end + EDGE_S, e) - max(begin - EDGE_S, b)) for b, e in stops) for stops in self.by_processor) * 1000
 
 
 @contextlib.contextmanager
 def watched():
-    """Yields Stops, which are known at the end."""
+    """Records the machine's pauses during the block. The yielded Stops is filled in when the block ends."""
     found = Stops()
     sleepers = [witnesses.spawn(["/usr/bin/python3", "-c", SLEEPER, str(cpu)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
                 for cpu in os.sched_getaffinity(0)]  # fmt: skip

@@ -1,7 +1,8 @@
-"""Troubles of a host that should cost little or nothing: slow disks, restarts, memory pressure and pauses.
+"""Measures host problems that should cause little or no outage: slow disks, restarts, memory pressure and pauses.
 
-Each trial has a new cluster with one VIP, which a client pings each millisecond. Each function of a trial returns its figures in the
-order of its measures in TRIALS."""
+Each trial uses a new cluster with one VIP, which a client pings once per millisecond. A trial's function returns its figures in the
+order of its measures in TRIALS.
+"""
 
 import contextlib
 import os
@@ -14,10 +15,10 @@ from statistics import median
 import outage
 from programs import chosen, clusters
 
-import disks  # in tests/e2e, which `programs` has put on the path
+import disks  # This module is in tests/e2e, which importing `programs` has added to the path.
 
 DEADLINE_S = 60
-LEASE_MS = 120  # of the timing `fast`
+LEASE_MS = 120  # lease duration of the timing profile `fast`
 RESTARTS_N = 10
 LEAKS_N = 3
 PAUSES_N = 4
@@ -36,27 +37,27 @@ for _ in range(1024):
 """
 
 
-def hold(seconds):
-    """Lets time pass that is a part of the trial."""
+def wait_seconds(seconds):
+    """Waits for a fixed time that is part of the trial."""
     until = time.monotonic() + seconds
     clusters.wait_until(lambda: time.monotonic() > until, seconds + 1, "the time has passed")
 
 
 class Client:
-    """What the client sees from the moment at which the owner alone answers."""
+    """Measures the client's view of a VIP, starting when only the owner answers."""
 
     def __init__(self, witness, vip, owner):
         self.witness, self.vip, self.owner = witness, vip, owner
-        self.wait_alone(owner)
+        self.wait_only_node_answers(owner)
         self.since = time.monotonic_ns()
 
-    def wait_alone(self, node):
+    def wait_only_node_answers(self, node):
         clusters.wait_until(lambda: outage.alone(self.witness, self.vip, node), DEADLINE_S, f"{node.name} alone answers", every=0.05)
 
     def wait_taken_over(self):
         clusters.wait_until(lambda: outage.taken_over(self.witness, self.vip, self.owner, self.since), DEADLINE_S, "another node answers",
                             every=0.05)  # fmt: skip
-        hold(0.3)
+        wait_seconds(0.3)
 
     def gap_ms(self):
         return self.witness.of(self.vip).ping_outage_ms(since=self.since - 50 * 1000000)
@@ -64,14 +65,14 @@ class Client:
     def lost_pings(self):
         return self.witness.of(self.vip).lost_pings(self.since)
 
-    def moves(self):
+    def count_moves(self):
         """Returns how often the node that answers has changed."""
         names = [self.owner.name] + [name for heard, _, name in self.witness.of(self.vip).pings if heard > self.since]
         return sum(before != after for before, after in zip(names, names[1:]))
 
 
 @contextlib.contextmanager
-def client_of(cluster, vip, owner):
+def observe_vip(cluster, vip, owner):
     with cluster.witness(vip, ping_ms=outage.PROBE_MS) as witness:
         yield Client(witness, vip, owner)
     cluster.witnesses.remove(witness)
@@ -85,35 +86,35 @@ def place_vip(cluster, owner):
     return vip
 
 
-def follower(cluster):
+def pick_follower(cluster):
     leader = cluster.leader()
     return next(node for node in cluster if node is not leader)
 
 
 @contextlib.contextmanager
-def vipd_client(cluster, owner):
-    """Like client_of(), and no VIP may have had two holders in the end."""
-    with client_of(cluster, place_vip(cluster, owner), owner) as client:
+def observe_vipd_vip(cluster, owner):
+    """Places a VIP on `owner` and yields its client. Afterwards it asserts that two nodes never answered at once."""
+    with observe_vip(cluster, place_vip(cluster, owner), owner) as client:
         yield client
         client.witness.assert_single()
 
 
 @contextlib.contextmanager
-def keepalived_client():
-    """Yields the client, and the first keepalived, which has the address."""
+def observe_keepalived_vip():
+    """Starts keepalived, and yields the client and the first keepalived instance, which has the address."""
     with contextlib.closing(outage.Keepalived(None)) as system:
-        with client_of(system.cluster, system.vip, system.ready(None)) as client:
+        with observe_vip(system.cluster, system.vip, system.ready(None)) as client:
             yield client, system.all[0]
 
 
-# -- slow disks --
+# Trials with slow disks.
 
 
-def owner_dies(sync_ms, leads):
+def measure_owner_failure(sync_ms, leads):
     with clusters.Cluster(3, profile="fast") as cluster:
         all_disks = disks.start_with_disks(cluster)
-        owner = cluster.leader() if leads else follower(cluster)
-        with vipd_client(cluster, owner) as client:
+        owner = cluster.leader() if leads else pick_follower(cluster)
+        with observe_vipd_vip(cluster, owner) as client:
             for disk in all_disks.values():
                 disk.set(sync_ms=sync_ms)
             owner.carry(False)
@@ -121,20 +122,20 @@ def owner_dies(sync_ms, leads):
             return [client.gap_ms()]
 
 
-def keepalived_owner_dies():
-    """It has no disk to wait for, and no leader."""
-    with keepalived_client() as (client, first):
+def measure_keepalived_failure():
+    """Measures keepalived's failover. One trial suffices, because keepalived neither writes to disk nor has a leader."""
+    with observe_keepalived_vip() as (client, first):
         first.node.carry(False)
         client.wait_taken_over()
         return [client.gap_ms()]
 
 
-def drain(sync_ms):
-    """All nodes but the owner have the slow disk."""
+def measure_drain_with_slow_disks(sync_ms):
+    """Drains the owner while all other nodes have a slow disk, and returns the number of lost pings."""
     with clusters.Cluster(3, profile="fast") as cluster:
         all_disks = disks.start_with_disks(cluster)
-        owner = follower(cluster)
-        with vipd_client(cluster, owner) as client:
+        owner = pick_follower(cluster)
+        with observe_vipd_vip(cluster, owner) as client:
             for node in cluster:
                 all_disks[node].set(sync_ms=0 if node is owner else sync_ms)
             owner.vipctl("drain", owner.name)
@@ -145,46 +146,46 @@ def drain(sync_ms):
 def change_members_and_services():
     with clusters.Cluster(3, profile="fast") as cluster:
         all_disks = disks.start_with_disks(cluster)
-        owner = follower(cluster)
-        with vipd_client(cluster, owner) as client:
+        owner = pick_follower(cluster)
+        with observe_vipd_vip(cluster, owner) as client:
             for disk in all_disks.values():
                 disk.set(sync_ms=CHANGE_SYNC_MS)
             owner.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.250")
             owner.vipctl("node", "add", "d", "10.77.0.4:7400")
-            hold(2)
-            return [client.moves(), client.lost_pings()]
+            wait_seconds(2)
+            return [client.count_moves(), client.lost_pings()]
 
 
-# -- restarts --
+# Trials with restarts.
 
 
-def restart():
+def measure_restarts():
     with clusters.Cluster(3, profile="fast") as cluster:
-        owner = follower(cluster.start().wait_formed())
-        with vipd_client(cluster, owner) as client:
+        owner = pick_follower(cluster.start().wait_formed())
+        with observe_vipd_vip(cluster, owner) as client:
             for _ in range(RESTARTS_N):
                 owner.signal(signal.SIGUSR2)
                 owner.process.wait(DEADLINE_S)
                 owner.start()
                 cluster.wait_formed()
-            return [client.moves(), client.lost_pings(), client.gap_ms()]
+            return [client.count_moves(), client.lost_pings(), client.gap_ms()]
 
 
-def keepalived_restart():
-    with keepalived_client() as (client, first):
+def measure_keepalived_restarts():
+    with observe_keepalived_vip() as (client, first):
         for _ in range(RESTARTS_N):
             first.terminate()
             first.start()
-            client.wait_alone(first.node)
-        return [client.moves(), client.lost_pings(), client.gap_ms()]
+            client.wait_only_node_answers(first.node)
+        return [client.count_moves(), client.lost_pings(), client.gap_ms()]
 
 
-# -- memory pressure --
+# Trials with memory pressure.
 
 
 @contextlib.contextmanager
-def small_host(name):
-    """Yields the file that puts a process on a host with little memory and no swap."""
+def create_low_memory_cgroup(name):
+    """Creates a cgroup that imitates a host with little memory and no swap, and yields its cgroup.procs file."""
     folder = MEMORY / name
     folder.mkdir()
     try:
@@ -199,7 +200,8 @@ def small_host(name):
 
 
 def copy_daemon(procs, folder):
-    """Returns a copy of vipd beside its libraries. Their pages count for the host that has written them, which can thus drop them."""
+    """Copies vipd and its libraries from within the cgroup, and returns the copy of vipd. Their pages are then charged to that cgroup,
+    so its memory pressure can evict them."""
     libraries = [line.split()[2] for line in clusters.run("ldd", clusters.VIPD).stdout.splitlines() if "=> /" in line]
     folder.mkdir()
     clusters.run("sh", "-c", f'echo 0 >{procs} && exec cp -L "$@"', "sh", clusters.VIPD, *libraries, folder)
@@ -207,87 +209,89 @@ def copy_daemon(procs, folder):
     return folder / "vipd"
 
 
-def leak_repeatedly(procs):
+def run_memory_leaks_until_killed(procs):
     for _ in range(LEAKS_N):
         ended = clusters.run(sys.executable, "-c", LEAK, procs, check=False)
         assert ended.returncode == -signal.SIGKILL, f"the kernel did not kill the leak: {ended}"
-        hold(1)
+        wait_seconds(1)
 
 
-def leak():
-    with clusters.Cluster(3, profile="fast") as cluster, small_host(cluster.prefix) as procs:
+def measure_memory_pressure():
+    with clusters.Cluster(3, profile="fast") as cluster, create_low_memory_cgroup(cluster.prefix) as procs:
         owner = cluster["a"]
         vipd = copy_daemon(procs, cluster.folder / "programs")
         owner.start(before=("env", f"LD_LIBRARY_PATH={vipd.parent}"), vipd=vipd)
         procs.write_text(str(owner.pid))
         cluster.start().wait_formed()
-        with vipd_client(cluster, owner) as client:
-            leak_repeatedly(procs)
-            return [client.moves(), client.lost_pings()]
+        with observe_vipd_vip(cluster, owner) as client:
+            run_memory_leaks_until_killed(procs)
+            return [client.count_moves(), client.lost_pings()]
 
 
-def keepalived_leak():
-    with keepalived_client() as (client, first), small_host(first.node.netns) as procs:
+def measure_keepalived_memory_pressure():
+    with observe_keepalived_vip() as (client, first), create_low_memory_cgroup(first.node.netns) as procs:
         for pid in clusters.run("pgrep", "-g", first.process.pid).stdout.split():
             procs.write_text(pid)
-        leak_repeatedly(procs)
-        return [client.moves(), client.lost_pings()]
+        run_memory_leaks_until_killed(procs)
+        return [client.count_moves(), client.lost_pings()]
 
 
-# -- pauses --
+# Trials with pauses of the daemon.
 
 
-def pause(stop, resume):
+def pause_and_resume(stop, resume):
     stop()
-    hold(PAUSE_S)
+    wait_seconds(PAUSE_S)
     resume()
-    hold(3)
+    wait_seconds(3)
 
 
-def pauses():
-    """The first pause teaches the cluster, and is not counted."""
+def measure_pauses():
+    """Pauses the owner repeatedly. An initial pause lets the cluster adapt its timing, and is not counted."""
     with clusters.Cluster(3, profile="auto") as cluster:
-        first = follower(chosen(cluster.start().wait_formed()))
-        pause(first.stop, first.cont)
-        owner = follower(cluster.wait_formed())
-        with vipd_client(cluster, owner) as client:
+        first = pick_follower(chosen(cluster.start().wait_formed()))
+        pause_and_resume(first.stop, first.cont)
+        owner = pick_follower(cluster.wait_formed())
+        with observe_vipd_vip(cluster, owner) as client:
             for _ in range(PAUSES_N - 1):
-                pause(owner.stop, owner.cont)
-            return [client.moves(), client.lost_pings()]
+                pause_and_resume(owner.stop, owner.cont)
+            return [client.count_moves(), client.lost_pings()]
 
 
-def keepalived_pauses():
-    with keepalived_client() as (client, first):
+def measure_keepalived_pauses():
+    with observe_keepalived_vip() as (client, first):
         for _ in range(PAUSES_N - 1):
-            pause(first.stop, first.cont)
-        return [client.moves(), client.lost_pings()]
+            pause_and_resume(first.stop, first.cont)
+        return [client.count_moves(), client.lost_pings()]
 
 
-NO_TRACE = [("moves", 0), ("lost pings", 0)]
+NO_DISRUPTION = [("moves", 0), ("lost pings", 0)]
 
-# (trouble, [(measure, target)], the trial of vipd, that of keepalived or None)
+# Each row has the trial's name, a list of (measure, target), the function for vipd, and the function for keepalived or None.
 TRIALS = [
-    ("owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 200)], lambda: owner_dies(200, leads=False), keepalived_owner_dies),
-    ("owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 1000)], lambda: owner_dies(1000, leads=False), keepalived_owner_dies),
+    ("owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 200)], lambda: measure_owner_failure(200, leads=False),
+     measure_keepalived_failure),
+    ("owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 1000)], lambda: measure_owner_failure(1000, leads=False),
+     measure_keepalived_failure),
     ("leading owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 5 * 200)],
-     lambda: owner_dies(200, leads=True), keepalived_owner_dies),
+     lambda: measure_owner_failure(200, leads=True), measure_keepalived_failure),
     ("leading owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 5 * 1000)],
-     lambda: owner_dies(1000, leads=True), keepalived_owner_dies),
-    ("drain, syncs of 400 ms", [("lost pings", 3)], lambda: drain(400), None),
-    ("drain, syncs of 2 s", [("lost pings", 3)], lambda: drain(2000), None),
-    ("service add and node add, syncs of 200 ms", NO_TRACE, change_members_and_services, None),
-    ("ten restarts", [*NO_TRACE, ("longest gap, ms", None)], restart, keepalived_restart),
-    ("three leaks", NO_TRACE, leak, keepalived_leak),
-    ("three pauses of 1.5 s after the first", NO_TRACE, pauses, keepalived_pauses),
+     lambda: measure_owner_failure(1000, leads=True), measure_keepalived_failure),
+    ("drain, syncs of 400 ms", [("lost pings", 3)], lambda: measure_drain_with_slow_disks(400), None),
+    ("drain, syncs of 2 s", [("lost pings", 3)], lambda: measure_drain_with_slow_disks(2000), None),
+    ("service add and node add, syncs of 200 ms", NO_DISRUPTION, change_members_and_services, None),
+    ("ten restarts", [*NO_DISRUPTION, ("longest gap, ms", None)], measure_restarts, measure_keepalived_restarts),
+    ("three leaks", NO_DISRUPTION, measure_memory_pressure, measure_keepalived_memory_pressure),
+    ("three pauses of 1.5 s after the first", NO_DISRUPTION, measure_pauses, measure_keepalived_pauses),
 ]
 
 
 def measure(rounds):
-    """vipd has that many rounds of each trial. keepalived has one, as its timers make it vary little."""
+    """Runs each trial `rounds` times for vipd. keepalived gets one round, because its timers make its results vary little."""
     rows = []
-    rival_figures = {None: [None] * len(NO_TRACE)}
+    rival_figures = {None: [None] * len(NO_DISRUPTION)}
     for trouble, measures, trial, rival_trial in TRIALS:
-        if trial is leak and not MEMORY.exists():
+        if trial is measure_memory_pressure and not MEMORY.exists():
             print(f"  {trouble}: left out, as there is no cgroup v1 controller at {MEMORY}", flush=True)
             continue
         figures = list(zip(*(trial() for _ in range(rounds))))

@@ -1,4 +1,4 @@
-"""Servers that keepalived's checkers can ask, in one process: backends.py CERTIFICATE-AND-KEY"""
+"""Runs an HTTP and an HTTPS server for keepalived's checkers to probe. Usage: backends.py CERTIFICATE-AND-KEY"""
 
 import contextlib
 import http.server
@@ -10,8 +10,8 @@ HTTP, HTTPS = 8080, 8443
 PAGES = {"/": (200, "all is well\n"), "/missing": (404, "nothing\n"), "/sum": (200, "hello")}
 
 
-class Pages(http.server.BaseHTTPRequestHandler):
-    """/host is there for www.example.org alone."""
+class PageHandler(http.server.BaseHTTPRequestHandler):
+    """Serves PAGES. The path /host exists only for the virtual host www.example.org."""
 
     def do_GET(self):
         status, text = PAGES.get(self.path, (404, ""))
@@ -25,7 +25,7 @@ class Pages(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Secure(http.server.ThreadingHTTPServer):
+class HttpsServer(http.server.ThreadingHTTPServer):
     def __init__(self, at, handler, certificate):
         super().__init__(at, handler)
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -37,7 +37,7 @@ class Secure(http.server.ThreadingHTTPServer):
 
 
 def main():
-    servers = [http.server.ThreadingHTTPServer(("", HTTP), Pages), Secure(("", HTTPS), Pages, sys.argv[1])]
+    servers = [http.server.ThreadingHTTPServer(("", HTTP), PageHandler), HttpsServer(("", HTTPS), PageHandler, sys.argv[1])]
     for server in servers:
         threading.Thread(target=server.serve_forever, daemon=True).start()
     print("ready", flush=True)

@@ -1,5 +1,7 @@
-"""The control socket, asked without a process for each question (docs/design/control-protocol.md): for what a test looks at again and again
-until it is so. What a user types is typed, to vipctl."""
+"""A client of the control socket (docs/design/control-protocol.md) that needs no process for each request.
+
+Tests use it for polling. Commands that a user would type still go through vipctl.
+"""
 
 import secrets
 import socket
@@ -8,12 +10,12 @@ import time
 
 import msgpack
 
-ANSWER_S = 10
-RETRY_S = 2  # as vipctl repeats what cannot be answered now
+REPLY_TIMEOUT_S = 10
+RETRY_S = 2  # A request that cannot be answered yet is retried for this long, as vipctl does.
 PAUSE_S = 0.05
 
 
-def _receive(asked, size, until):
+def _receive_exactly(asked, size, until):
     data = bytearray()
     while len(data) < size:
         asked.settimeout(max(0.001, until - time.monotonic()))
@@ -24,27 +26,27 @@ def _receive(asked, size, until):
     return bytes(data)
 
 
-def _exchange(path, request, until):
+def _send_request(path, request, until):
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as asked:
         left_s = max(0.001, until - time.monotonic())
-        # Only a connect() that blocks waits for room in the listen queue; after settimeout() it fails at once.
+        # Only a blocking connect() waits for space in the listen queue; after settimeout() it fails at once.
         asked.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, struct.pack("ll", *divmod(int(left_s * 1e6), 10**6)))
         asked.connect(str(path))
         asked.settimeout(max(0.001, until - time.monotonic()))
         body = msgpack.packb(request)
         asked.sendall(struct.pack(">I", len(body)) + body)
-        (size,) = struct.unpack(">I", _receive(asked, 4, until))
-        return msgpack.unpackb(_receive(asked, size, until))
+        (size,) = struct.unpack(">I", _receive_exactly(asked, 4, until))
+        return msgpack.unpackb(_receive_exactly(asked, size, until))
 
 
-def ask(path, op, args=None, timeout=ANSWER_S):
-    """The result of an operation that only reads; None when nobody answers in time, or not with a result."""
+def ask(path, op, args=None, timeout=REPLY_TIMEOUT_S):
+    """Sends a read-only request and returns its result. Returns None after a timeout or an error reply."""
     start = time.monotonic()
     retry_s = min(timeout, RETRY_S)
     while True:
         request = {"v": 1, "id": secrets.randbits(64), "op": op, "args": args or {}, "timeout_ms": int(retry_s * 1000)}
         try:
-            reply = _exchange(path, request, start + timeout)
+            reply = _send_request(path, request, start + timeout)
         except OSError:
             return None
         if reply["code"] == 0:
@@ -55,7 +57,7 @@ def ask(path, op, args=None, timeout=ANSWER_S):
 
 
 def listens(path):
-    """Whether there is a daemon at the socket, be it too busy to answer."""
+    """Returns whether a daemon listens on the socket, even if it is too busy to reply."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as asked:
         asked.setblocking(False)
         try:
@@ -67,8 +69,8 @@ def listens(path):
         return True
 
 
-def rows(path, op, timeout=ANSWER_S):
-    """All rows of a listing, as vipctl's -o json has them; none when nobody answers."""
+def rows(path, op, timeout=REPLY_TIMEOUT_S):
+    """Returns all rows of a listing, in the form of vipctl's JSON output. The list is empty if the daemon does not reply."""
     found, args = [], {}
     while args is not None:
         page = ask(path, op, args, timeout)

@@ -1,4 +1,5 @@
-"""A rolling maintenance as a test runs it: vipctl on its own, whose command asks the test what to do with the node whose turn it is."""
+"""Helpers for tests of rolling maintenance. vipctl runs in the background, and its maintenance command waits on each node until the test
+releases it."""
 
 import contextlib
 import json
@@ -13,7 +14,7 @@ SETTLE = ("--settle", "300ms")
 
 @contextlib.contextmanager
 def maintained(scene, say):
-    """A scene for one test, to which none before left a maintenance, and which leaves none."""
+    """Provides the shared scene to one test, and aborts any maintenance before and after that test."""
     with contextlib.suppress(Exception):
         scene.cluster.any().vipctl_raw("maintenance", "abort")
     with watched(scene, say):
@@ -22,7 +23,8 @@ def maintained(scene, say):
 
 
 class Desk:
-    """Where commands ask: `command` waits at it for the node in VIPD_NODE until it is let go on with an exit code."""
+    """Controls a maintenance command from a test. The script `command` blocks for the node in VIPD_NODE until let_go() gives it an exit
+    code."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -30,7 +32,7 @@ class Desk:
         self.command.write_text(
             "#!/bin/sh\n"
             f"cd {folder} || exit 99\n"
-            "trap '' PIPE\n"  # who reads its output may be killed
+            "trap '' PIPE\n"  # The script ignores SIGPIPE, because the test may kill the process that reads its output.
             'echo "at $VIPD_NODE, $1"\n'
             'touch "asks.$VIPD_NODE"\n'
             'while [ ! -s "go.$VIPD_NODE" ]; do sleep 0.05; done\n'
@@ -46,11 +48,11 @@ class Desk:
         return self
 
     def __exit__(self, *_):
-        for name in "abc":  # whatever waits still
+        for name in "abc":  # Release every command that is still waiting.
             (self.folder / f"go.{name}").write_text("0\n")
 
     def asks(self, timeout=60):
-        """The name of the node whose command waits."""
+        """Waits until a maintenance command is blocked, and returns the name of its node."""
         seen = wait_until(lambda: [f.name[5:] for f in self.folder.glob("asks.*")], timeout, "a command that waits")
         return seen[0]
 
@@ -66,8 +68,8 @@ class Desk:
         return path.read_text().split() if path.exists() else []
 
 
-class Vipctl:
-    """A vipctl that runs on its own, as from a script."""
+class BackgroundVipctl:
+    """A vipctl process that runs in the background without a terminal, as if a script had started it."""
 
     def __init__(self, node, *args):
         self.process = subprocess.Popen(
@@ -79,10 +81,10 @@ class Vipctl:
             start_new_session=True,
         )
         self.lines = []
-        self.reader = threading.Thread(target=self._read, daemon=True)
+        self.reader = threading.Thread(target=self._collect_output, daemon=True)
         self.reader.start()
 
-    def _read(self):
+    def _collect_output(self):
         for line in self.process.stdout:
             self.lines.append(line)
 
@@ -95,9 +97,9 @@ class Vipctl:
         self.reader.join(10)
         return code
 
-    def runner(self):
-        """The process that runs the commands: in a session of its own."""
-        def find():
+    def wait_runner_pid(self):
+        """Returns the pid of vipctl's child that runs the maintenance commands. That child has its own session."""
+        def find_runner_process():
             own = self.process.pid
             found = subprocess.run(["ps", "-eo", "pid=,ppid=,sid=,comm="], capture_output=True, text=True, check=True).stdout
             for row in found.splitlines():
@@ -106,7 +108,7 @@ class Vipctl:
                     return int(pid)
             return None
 
-        return wait_until(find, 10, "the runner")
+        return wait_until(find_runner_process, 10, "the runner")
 
     def close(self):
         if self.process.poll() is None:
@@ -116,7 +118,7 @@ class Vipctl:
 
 @contextlib.contextmanager
 def vipctl(node, *args):
-    running = Vipctl(node, *args)
+    running = BackgroundVipctl(node, *args)
     try:
         yield running
     finally:
@@ -146,6 +148,3 @@ def history(node, since):
 
 def other(scene, *names):
     return next(node for node in scene.cluster if node.name not in names and node.running)
-
-
-# ---------------------------------------------------------------------------------------------------- a whole run

@@ -1,4 +1,4 @@
-"""Nodes whose disks are as slow as a test wants them to be."""
+"""Starts nodes with disks whose speed a test controls."""
 
 import pathlib
 import struct

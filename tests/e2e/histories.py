@@ -1,32 +1,33 @@
-"""Whether what clients were told hangs together: histories of operations, checked for linearizability (Wing and Gong's search, with a
-memory of what was tried, as Lowe describes it).
+"""Checks histories of client operations for linearizability. It uses the search of Wing and Gong, with Lowe's memoisation.
 
-Each object is checked by itself, which is as good as all at once. An operation whose outcome is unknown may have taken effect at any time
-after it began, or never."""
+Each object is checked separately, which is equivalent to checking all together. An operation with an unknown outcome may have taken
+effect at any time after it began, or never.
+"""
 
 import dataclasses
 import math
 
-UNKNOWN = math.inf  # as the end of an operation
+UNKNOWN = math.inf  # end time of an operation whose outcome is unknown
 
 
 @dataclasses.dataclass
 class Operation:
     begin: float
     end: float
-    kind: str  # "read", "write"
-    value: object  # what was read or written
+    kind: str  # either "read" or "write"
+    value: object  # the value that was read or written
 
     def __str__(self):
         return f"{self.begin:.3f}..{self.end:.3f} {self.kind} {self.value}"
 
 
-def linearizable(operations, state):
-    """Whether a register that begins as `state` can have answered so."""
+def is_linearizable(operations, state):
+    """Returns whether a register with the initial value `state` could have produced these operations."""
     operations = sorted(operations, key=lambda o: o.begin)
     everything = (1 << len(operations)) - 1
     certain = sum(1 << i for i, o in enumerate(operations) if o.end != UNKNOWN)
-    tried, left = set(), [(0, 0, state)]  # what has taken effect, as a set of bits; all below `first` has
+    # A search state has the bit set of applied operations, an index below which all are applied, and the register's value.
+    tried, left = set(), [(0, 0, state)]
     while left:
         done, first, state = left.pop()
         while done >> first & 1:
@@ -52,8 +53,10 @@ def linearizable(operations, state):
     return False
 
 
-def overwritten(conditional, changes):
-    """Of the changes that were made only if the cluster was at a revision still, those that came after another one all the same:
-    pairs of (revision asked for, own revision) against the indexes of all acknowledged changes."""
+def find_lost_updates(conditional, changes):
+    """Finds conditional changes that were applied although another change came after their required revision.
+
+    `conditional` has pairs of (required revision, resulting revision), and `changes` has the indexes of all acknowledged changes.
+    """
     indexes = sorted(set(changes))
     return [(was, own) for was, own in conditional if any(was < index < own for index in indexes)]

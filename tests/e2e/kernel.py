@@ -1,5 +1,5 @@
-"""What a test asks the kernel in a network namespace, or has done there, without a process for each question: many are asked again and
-again, and a process costs 5 to 10 ms of the processor where these tests run."""
+"""Queries and configures the kernel in a network namespace without starting a process. Tests poll these functions, and a process would
+cost 5 to 10 ms of processor time for each call."""
 
 import collections
 import ctypes
@@ -16,7 +16,7 @@ NLMSG_ERROR, NLMSG_DONE = 2, 3
 IFLA_ADDRESS, IFLA_IFNAME, IFLA_OPERSTATE = 1, 3, 16
 IFA_ADDRESS, IFA_LOCAL = 1, 2
 RTM_DELADDR, RTMGRP_IPV4_IFADDR = 21, 0x10
-SO_RCVBUFFORCE, MANY_BYTES = 33, 1 << 25  # room for thousands of changes that nobody has read yet
+SO_RCVBUFFORCE, RECEIVE_BUFFER_BYTES = 33, 1 << 25  # The receive buffer holds thousands of unread notifications.
 IFF_UP, IF_OPER_UP, IFA_F_TENTATIVE = 0x1, 6, 0x40
 
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -25,19 +25,20 @@ Address = collections.namedtuple("Address", "text length link tentative")
 
 
 def inside(netns, function):
-    """What function() returns in a thread that has entered the namespace; a process that it starts is there, too."""
+    """Calls `function` in a thread that has entered the namespace, and returns its result. Processes that it starts are in the namespace
+    too."""
     told = []
 
-    def enter():
+    def call_in_namespace():
         try:
             with open(NAMESPACES / netns, "rb") as place:
                 if LIBC.setns(place.fileno(), CLONE_NEWNET) != 0:
                     raise OSError(ctypes.get_errno(), f"cannot enter {netns}")
             told.append((function(), None))
-        except BaseException as error:  # pylint: disable=broad-except  # it is the caller's
+        except BaseException as error:  # pylint: disable=broad-except  # The calling thread raises it again.
             told.append((None, error))
 
-    thread = threading.Thread(target=enter)
+    thread = threading.Thread(target=call_in_namespace)
     thread.start()
     thread.join()
     result, error = told[0]
@@ -47,16 +48,16 @@ def inside(netns, function):
 
 
 def sysctl(netns, **values):
-    """Sets what is below net; __ is a dot: ipv6__conf__eth0__accept_dad=0."""
+    """Sets sysctls below `net`. A double underscore stands for a dot, as in ipv6__conf__eth0__accept_dad=0."""
 
-    def write():
+    def write_sysctls():
         for name, value in values.items():
             pathlib.Path("/proc/sys/net", *name.split("__")).write_text(str(value))
 
-    inside(netns, write)
+    inside(netns, write_sysctls)
 
 
-def _attributes(data):
+def _parse_attributes(data):
     found = {}
     while len(data) >= 4:
         length, kind = struct.unpack_from("=HH", data)
@@ -67,8 +68,8 @@ def _attributes(data):
     return found
 
 
-def _messages(asked, kind, size):
-    """(type, flags, payload) of what the kernel answers to one question for all that there are of a kind."""
+def _request_dump(asked, kind, size):
+    """Sends one netlink dump request, and returns (type, flags, payload) of each message of the reply."""
     asked.send(struct.pack("=IHHII", 16 + size, kind, NLM_F_REQUEST_DUMP, 1, 0) + bytes(size))
     answers = []
     while not answers or answers[-1][0] not in (NLMSG_ERROR, NLMSG_DONE):
@@ -80,23 +81,23 @@ def _messages(asked, kind, size):
     return answers
 
 
-def _dump(netns, kind, new, size):
-    """(the fixed part, of that size, and the attributes) of all that there are of a kind, at one time: when something was removed
-    meanwhile, the kernel leaves out what it has not told yet, says so, and is asked again."""
+def _dump_consistently(netns, kind, new, size):
+    """Returns (header of `size` bytes, attributes) of every object in a netlink dump. A dump that a concurrent change has interrupted
+    may be incomplete, so it is repeated."""
     with inside(netns, lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)) as asked:
         while True:
-            answers = _messages(asked, kind, size)
+            answers = _request_dump(asked, kind, size)
             told, _, data = answers[-1]
             if told == NLMSG_ERROR:
                 raise OSError(-struct.unpack_from("=i", data)[0], f"netlink in {netns}")
             if not any(flags & NLM_F_DUMP_INTR for _, flags, _ in answers):
-                return [(data[:size], _attributes(data[size:])) for told, _, data in answers if told == new]
+                return [(data[:size], _parse_attributes(data[size:])) for told, _, data in answers if told == new]
 
 
 def links(netns):
-    """{name: Link} of the interfaces."""
+    """Returns a dictionary that maps each interface's name to its Link."""
     found = {}
-    for fixed, attributes in _dump(netns, RTM_GETLINK, RTM_NEWLINK, 16):
+    for fixed, attributes in _dump_consistently(netns, RTM_GETLINK, RTM_NEWLINK, 16):
         index, flags = struct.unpack_from("=4xiI", fixed)
         name = attributes[IFLA_IFNAME].rstrip(b"\0").decode()
         carrier = attributes[IFLA_OPERSTATE][0] == IF_OPER_UP
@@ -105,9 +106,9 @@ def links(netns):
 
 
 def addresses(netns):
-    """The addresses of all interfaces."""
+    """Returns the addresses of all interfaces in the namespace."""
     found = []
-    for fixed, attributes in _dump(netns, RTM_GETADDR, RTM_NEWADDR, 8):
+    for fixed, attributes in _dump_consistently(netns, RTM_GETADDR, RTM_NEWADDR, 8):
         family, length, flags, _, index = struct.unpack("=BBBBI", fixed)
         packed = attributes.get(IFA_LOCAL) or attributes[IFA_ADDRESS]
         found.append(Address(socket.inet_ntop(family, packed), length, index, bool(flags & IFA_F_TENTATIVE)))
@@ -115,11 +116,11 @@ def addresses(netns):
 
 
 class AddressEvents:
-    """The IPv4 addresses that came to a namespace's interfaces and left them since this was made."""
+    """Records the IPv4 addresses that are added to and removed from a namespace's interfaces after its creation."""
 
     def __init__(self, netns):
         self.told = inside(netns, lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE))
-        self.told.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, MANY_BYTES)
+        self.told.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BUFFER_BYTES)
         self.told.bind((0, RTMGRP_IPV4_IFADDR))
         self.came, self.left = set(), set()
 
@@ -130,12 +131,12 @@ class AddressEvents:
         self.told.close()
 
     def read(self):
-        """What has been told until now: (came, left). Should any be lost, this raises an error."""
+        """Returns the sets of added and of removed addresses so far. It raises an error if the kernel dropped a notification."""
         while True:
             try:
                 data = self.told.recv(1 << 16, socket.MSG_DONTWAIT)
             except BlockingIOError:
                 return self.came, self.left
             length, kind = struct.unpack_from("=IH", data)
-            address = socket.inet_ntop(socket.AF_INET, _attributes(data[24:length])[IFA_LOCAL])
+            address = socket.inet_ntop(socket.AF_INET, _parse_attributes(data[24:length])[IFA_LOCAL])
             (self.left if kind == RTM_DELADDR else self.came).add(address)

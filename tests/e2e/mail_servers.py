@@ -1,6 +1,5 @@
-"""Debian's own mail servers, for tests. Each runs in a network namespace that there is, with the files of its packages laid over this
-host's in a mount namespace, so that it needs no installation and changes nothing here. It takes mails for ops@mail.example.com, and
-delivers them locally."""
+"""Runs Debian's mail servers for tests. A server runs in an existing network namespace. A mount namespace overlays its packages' files
+on this host's, so it needs no installation and changes nothing. It accepts mail for ops@mail.example.com and delivers it locally."""
 
 import contextlib
 import email
@@ -30,9 +29,9 @@ user() { grep -q "^$1:" /etc/passwd || { echo "$1:x:$2:$2::/:/usr/sbin/nologin" 
 user ops 64201
 touch /etc/aliases
 """
-# Its shell stays the first process of the namespace: the kernel forgets by whose end a program with rights of its own is to be ended.
+# The shell of each script stays the namespace's first process, because the kernel clears the parent-death signal of a set-uid program.
 START = {
-    # as its package sets it up, by the answers "internet site" and this name
+    # Exim is configured as its package does for the choice "internet site".
     "exim4": """
 user Debian-exim 64202
 printf '%s\\n' "dc_eximconfig_configtype='internet'" "dc_other_hostnames='mail.example.com'" \\
@@ -43,7 +42,7 @@ update-exim4.conf
 exim4 -bdf -q1m
 exit
 """,
-    # with the restrictions that many have against spam
+    # Postfix is configured with common restrictions against spam.
     "postfix": """
 user postfix 64202
 grep -q '^postdrop:' /etc/group || echo postdrop:x:64203: >>/etc/group
@@ -63,8 +62,8 @@ exit
 
 
 @contextlib.contextmanager
-def mail_server(kind, netns, folder):
-    """A function that returns the mails that it has delivered."""
+def run_mail_server(kind, netns, folder):
+    """Runs a mail server during the block, and yields a function that returns the mails that it has delivered."""
     if not (FILES / kind).is_dir():
         pytest.skip(f"no {kind} here: tests/install mail")
     for name in ("own", "mail"):
@@ -75,19 +74,19 @@ def mail_server(kind, netns, folder):
         words = ["ip", "netns", "exec", netns, "unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "bash", "-c", script]
         server = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
 
-    def answers():
+    def server_greets():
         assert server.poll() is None, log.read_text()
         ask = "exec 3<>/dev/tcp/127.0.0.1/25; read -r line <&3; echo $line"
         greeted = run("ip", "netns", "exec", netns, "bash", "-c", ask, check=False)
         return greeted.stdout.startswith("220 ")
 
-    def mails():
+    def read_delivered_mails():
         path = folder / "mail/ops"
         return [email.message_from_bytes(bytes(mail), policy=email.policy.default) for mail in mailbox.mbox(path)] if path.exists() else []
 
     try:
-        wait_until(answers, 60, f"{kind} listens", every=0.2)
-        yield mails
+        wait_until(server_greets, 60, f"{kind} listens", every=0.2)
+        yield read_delivered_mails
     finally:
-        server.send_signal(signal.SIGKILL)  # and with it all in its namespace
+        server.send_signal(signal.SIGKILL)  # This also kills all other processes in its pid namespace.
         server.wait()

@@ -1,4 +1,4 @@
-"""Other people's programs at the tcx hook of an interface, as container networks have them (Linux 6.6)."""
+"""Attaches third-party eBPF programs to an interface's tcx attach point (Linux 6.6), as container networks do."""
 
 import ctypes
 import errno
@@ -16,7 +16,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 MARK = 0x77
 
 
-def _bpf(command, attributes):
+def _call_bpf_syscall(command, attributes):
     buffer = ctypes.create_string_buffer(attributes, len(attributes))
     result = LIBC.syscall(SYS_BPF, command, buffer, len(attributes))
     if result < 0:
@@ -24,71 +24,73 @@ def _bpf(command, attributes):
     return result, buffer.raw
 
 
-def _insn(code, target=0, source=0, offset=0, value=0):
+def _encode_instruction(code, target=0, source=0, offset=0, value=0):
     return struct.pack("=BBhi", code, source << 4 | target, offset, value)
 
 
-EXIT = _insn(0x95)
-ACCEPT = _insn(0xB7) + EXIT  # return TCX_PASS: no program behind it is asked, and no filter
+EXIT = _encode_instruction(0x95)
+ACCEPT = _encode_instruction(0xB7) + EXIT  # This program returns TCX_PASS, which skips all later programs and all tc filters.
 
 
-def _redirect(side):
-    """Sends each packet through the same side once more, and then accepts it."""
+def _build_redirect_program(side):
+    """Returns a program that redirects each packet through the same direction once more, and then accepts it."""
     return b"".join(
         [
-            _insn(0x61, 2, 1, 8),  # r2 = skb->mark
-            _insn(0x15, 2, 0, 6, MARK),
-            _insn(0xB7, 2, value=MARK),
-            _insn(0x63, 1, 2, 8),
-            _insn(0x61, 1, 1, 40),  # skb->ifindex
-            _insn(0xB7, 2, value=int(side == INGRESS)),  # BPF_F_INGRESS
-            _insn(0x85, value=23),  # bpf_redirect()
+            _encode_instruction(0x61, 2, 1, 8),  # Load skb->mark into r2.
+            _encode_instruction(0x15, 2, 0, 6, MARK),
+            _encode_instruction(0xB7, 2, value=MARK),
+            _encode_instruction(0x63, 1, 2, 8),
+            _encode_instruction(0x61, 1, 1, 40),  # Load skb->ifindex into r1.
+            _encode_instruction(0xB7, 2, value=int(side == INGRESS)),  # Set the flags in r2 to BPF_F_INGRESS or 0.
+            _encode_instruction(0x85, value=23),  # Call bpf_redirect().
             EXIT,
             ACCEPT,
         ]
     )
 
 
-def attach(node, what, dev="eth0", first=False):
-    """`what`: "accepts" or "redirects", at both sides. Behind all that are there, or before them."""
+def attach_program(node, what, dev="eth0", first=False):
+    """Attaches a program that "accepts" or "redirects" at ingress and egress. It goes after the existing programs, or before them if
+    `first` is true."""
 
-    def inside():
+    def load_and_attach():
         index = kernel.links(node.netns)[dev].index
         for side in SIDES:
-            code = ACCEPT if what == "accepts" else _redirect(side)
+            code = ACCEPT if what == "accepts" else _build_redirect_program(side)
             code, licence = ctypes.create_string_buffer(code, len(code)), ctypes.create_string_buffer(b"GPL")
             where = ctypes.addressof(code), ctypes.addressof(licence)
             load = struct.pack("=IIQQIIQIIQ", SCHED_CLS, len(code) // 8, *where, 0, 0, 0, 0, 0, 0)
-            program = _bpf(BPF_PROG_LOAD, load)[0]
+            program = _call_bpf_syscall(BPF_PROG_LOAD, load)[0]
             try:
-                _bpf(BPF_PROG_ATTACH, struct.pack("=IIIIIIQ", index, program, side, BEFORE if first else 0, 0, 0, 0))
+                _call_bpf_syscall(BPF_PROG_ATTACH, struct.pack("=IIIIIIQ", index, program, side, BEFORE if first else 0, 0, 0, 0))
             finally:
                 os.close(program)
 
-    kernel.inside(node.netns, inside)
+    kernel.inside(node.netns, load_and_attach)
 
 
-def there(node, dev="eth0", side=INGRESS):
-    """The ids of the programs, in their order."""
+def list_program_ids(node, dev="eth0", side=INGRESS):
+    """Returns the ids of the attached tcx programs, in the order in which they run."""
 
-    def inside():
+    def query_program_ids():
         ids = (ctypes.c_uint32 * IDS_MAX)()
         index = kernel.links(node.netns)[dev].index
         try:
-            told = _bpf(BPF_PROG_QUERY, struct.pack("=IIIIQIIQQQQ", index, side, 0, 0, ctypes.addressof(ids), IDS_MAX, 0, 0, 0, 0, 0))[1]
+            told = _call_bpf_syscall(BPF_PROG_QUERY,
+                                     struct.pack("=IIIIQIIQQQQ", index, side, 0, 0, ctypes.addressof(ids), IDS_MAX, 0, 0, 0, 0, 0))[1]
         except OSError as error:
             if error.errno == errno.ENOENT:
                 return []
             raise
         return list(ids[: struct.unpack_from("=I", told, 24)[0]])
 
-    return kernel.inside(node.netns, inside)
+    return kernel.inside(node.netns, query_program_ids)
 
 
-def known_to_kernel():
-    """Whether it has such a hook."""
+def kernel_supports_tcx():
+    """Returns whether the kernel supports tcx."""
     try:
-        _bpf(BPF_PROG_QUERY, struct.pack("=IIIIQIIQQQQ", 1, INGRESS, 0, 0, 0, 0, 0, 0, 0, 0, 0))
+        _call_bpf_syscall(BPF_PROG_QUERY, struct.pack("=IIIIQIIQQQQ", 1, INGRESS, 0, 0, 0, 0, 0, 0, 0, 0, 0))
     except OSError as error:
         return error.errno == errno.ENOENT
     return True

@@ -1,4 +1,4 @@
-"""The form of a VIP on its interface follows the host's own addresses, and changes without a move."""
+"""Tests that a VIP's prefix length on its interface follows the host's own addresses, and changes without a move."""
 
 import json
 import signal
@@ -11,7 +11,7 @@ import pytest
 import eternal
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
 
-SOON = 30
+WAIT_S = 30
 IFA_FLAGS, IFA_PROTO, VIPD_MARK = 8, 11, 0x76
 IFA_F_NODAD, IFA_F_NOPREFIXROUTE = 0x02, 0x200
 NLM_F_CREATE, RT_SCOPE_HOST = 0x400, 254
@@ -19,7 +19,7 @@ NLM_F_CREATE, RT_SCOPE_HOST = 0x400, 254
 
 @pytest.fixture
 def cluster():
-    """One node with its own addresses on eth0, and none on wan0."""
+    """Starts one node that has its own addresses on eth0, and none on wan0."""
     with Cluster(1, profile=CALM, separate=True) as made:
         node = made["a"]
         node.extra["interfaces"] = None
@@ -27,22 +27,22 @@ def cluster():
         ip("-n", node.netns, "link", "set", "wan0", "up")
         kernel.sysctl(node.netns, ipv4__conf__all__promote_secondaries=0, ipv4__conf__wan0__promote_secondaries=0)
         made.start().wait_formed()
-        wait_until(lambda: "wan0" in str(node.vipctl("node", "show", "a")["links"]), SOON, "the cluster knows wan0")
+        wait_until(lambda: "wan0" in str(node.vipctl("node", "show", "a")["links"]), WAIT_S, "the cluster knows wan0")
         yield made
 
 
-def listed(node, dev, family="-4"):
-    """The addresses with global scope in the kernel's order, each with its prefix length."""
+def list_addresses(node, dev, family="-4"):
+    """Returns the interface's addresses of global scope in the kernel's order, each with its prefix length."""
     links = json.loads(ip("-j", family, "-n", node.netns, "addr", "show", "dev", dev).stdout)
     entries = [entry for link in links for entry in link["addr_info"]]
     return [f"{entry['local']}/{entry['prefixlen']}" for entry in entries if entry["scope"] == "global"]
 
 
-def wait_listed(node, dev, expected, family="-4"):
-    wait_until(lambda: listed(node, dev, family) == expected, SOON, f"{dev} has {expected}")
+def wait_addresses(node, dev, expected, family="-4"):
+    wait_until(lambda: list_addresses(node, dev, family) == expected, WAIT_S, f"{dev} has {expected}")
 
 
-def source(node, destination):
+def get_source_address(node, destination):
     return json.loads(ip("-j", "-n", node.netns, "route", "get", destination).stdout)[0]["prefsrc"]
 
 
@@ -50,41 +50,41 @@ def test_the_hosts_address_is_first_also_when_it_is_added_again(cluster):
     node = cluster["a"]
     own = f"{node.ip4}/16"
     node.vipctl("vip", "add", "10.77.1.1/16", "--wait")
-    assert listed(node, "eth0") == [own, "10.77.1.1/32"]
+    assert list_addresses(node, "eth0") == [own, "10.77.1.1/32"]
 
     ip_batch([f"addr del {own} dev eth0", f"addr add {own} dev eth0"], node.netns)
-    wait_listed(node, "eth0", [own, "10.77.1.1/32"])
-    assert source(node, "10.77.0.250") == node.ip4
+    wait_addresses(node, "eth0", [own, "10.77.1.1/32"])
+    assert get_source_address(node, "10.77.0.250") == node.ip4
 
 
 def test_vips_alone_in_their_subnet_have_its_prefix_length(cluster):
     node = cluster["a"]
     vips = [f"203.0.113.{number}/24" for number in (10, 11, 12)]
     node.vipctl("vip", "add", *vips, "2001:db8:1::10/64", "--dev", "wan0", "--wait")
-    assert sorted(listed(node, "wan0")) == vips
-    assert listed(node, "wan0", "-6") == ["2001:db8:1::10/64"]
-    assert f"{source(node, '203.0.113.1')}/24" in vips
-    wait_until(lambda: source(node, "2001:db8:1::1") == "2001:db8:1::10", SOON, "IPv6 traffic on wan0 comes from the VIP")
+    assert sorted(list_addresses(node, "wan0")) == vips
+    assert list_addresses(node, "wan0", "-6") == ["2001:db8:1::10/64"]
+    assert f"{get_source_address(node, '203.0.113.1')}/24" in vips
+    wait_until(lambda: get_source_address(node, "2001:db8:1::1") == "2001:db8:1::10", WAIT_S, "IPv6 traffic on wan0 comes from the VIP")
 
     # The kernel deletes this route if its source is gone even for a moment.
-    primary, *others = listed(node, "wan0")
+    primary, *others = list_addresses(node, "wan0")
     ip("-n", node.netns, "route", "add", "192.0.2.0/24", "dev", "wan0", "src", others[-1].split("/")[0])
     node.vipctl("vip", "del", primary, "--wait")
-    assert listed(node, "wan0") == others
+    assert list_addresses(node, "wan0") == others
     assert "192.0.2.0/24" in ip("-n", node.netns, "route").stdout
 
 
-def test_the_form_follows_an_address_that_the_host_gets_and_loses(cluster):
+def test_vip_prefix_length_follows_added_and_removed_host_addresses(cluster):
     node = cluster["a"]
     node.vipctl("vip", "add", "203.0.113.10/24", "--name", "wan", "--dev", "wan0", "--wait")
     moved = cluster.vip("wan")["moved"]
 
     ip("-n", node.netns, "addr", "add", "203.0.113.2/24", "dev", "wan0")
-    wait_listed(node, "wan0", ["203.0.113.2/24", "203.0.113.10/32"])
-    assert source(node, "203.0.113.1") == "203.0.113.2"
+    wait_addresses(node, "wan0", ["203.0.113.2/24", "203.0.113.10/32"])
+    assert get_source_address(node, "203.0.113.1") == "203.0.113.2"
 
     ip("-n", node.netns, "addr", "del", "203.0.113.2/24", "dev", "wan0")
-    wait_listed(node, "wan0", ["203.0.113.10/24"])
+    wait_addresses(node, "wan0", ["203.0.113.10/24"])
     assert cluster.vip("wan")["moved"] == moved
 
 
@@ -103,12 +103,12 @@ def add_as_release_0_5_did(node, dev, text):
     for kind, value in attributes.items():
         body += struct.pack("=HH", 4 + len(value), kind) + value + bytes(-len(value) % 4)
 
-    def send():
+    def send_new_address_request():
         with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as netlink:
             netlink.send(eternal.request(eternal.RTM_NEWADDR, NLM_F_CREATE | eternal.NLM_F_ACK, body))
             assert struct.unpack_from("=i", netlink.recv(4096), 16)[0] == 0
 
-    kernel.inside(node.netns, send)
+    kernel.inside(node.netns, send_new_address_request)
 
 
 def test_a_restart_after_an_upgrade_converts_held_addresses_without_a_move(cluster):
@@ -119,7 +119,7 @@ def test_a_restart_after_an_upgrade_converts_held_addresses_without_a_move(clust
                 "--route", "2001:db8:9::/48 via 2001:db8:1::1", "--wait")  # fmt: skip
     moved = {row["name"]: row["moved"] for row in node.rows("vip", "list")}
     node.signal(signal.SIGUSR2)
-    node.process.wait(SOON)
+    node.process.wait(WAIT_S)
     for dev, address in (("eth0", "10.77.1.1"), ("wan0", "203.0.113.10"), ("wan0", "2001:db8:1::10")):
         ip("-n", node.netns, "addr", "flush", "dev", dev, "to", address)
         add_as_release_0_5_did(node, dev, address)
@@ -127,9 +127,9 @@ def test_a_restart_after_an_upgrade_converts_held_addresses_without_a_move(clust
     ip("-n", node.netns, "route", "add", "192.0.2.0/24", "dev", "eth0", "src", "10.77.1.1")
 
     node.start()
-    wait_listed(node, "eth0", [f"{node.ip4}/16", "10.77.1.1/32"])
-    wait_listed(node, "wan0", ["203.0.113.10/24"])
-    wait_listed(node, "wan0", ["2001:db8:1::10/64"], "-6")
-    wait_until(lambda: "src 2001:db8:1::10" in ip("-6", "-n", node.netns, "route").stdout, SOON, "the IPv6 route has its source")
+    wait_addresses(node, "eth0", [f"{node.ip4}/16", "10.77.1.1/32"])
+    wait_addresses(node, "wan0", ["203.0.113.10/24"])
+    wait_addresses(node, "wan0", ["2001:db8:1::10/64"], "-6")
+    wait_until(lambda: "src 2001:db8:1::10" in ip("-6", "-n", node.netns, "route").stdout, WAIT_S, "the IPv6 route has its source")
     assert "192.0.2.0/24" in ip("-n", node.netns, "route").stdout
     assert {row["name"]: row["moved"] for row in node.rows("vip", "list")} == moved

@@ -1,5 +1,5 @@
-"""Answers are true: no reading is older than what was acknowledged before it, or it says so; a change is done once; what is not
-known is called so."""
+"""Tests that replies are truthful. A read reflects every change acknowledged before it, or is marked as local. A change is applied once.
+An unknown outcome is reported as unknown."""
 
 import contextlib
 import json
@@ -16,55 +16,55 @@ import pytest
 from cluster import CALM, DONE, NO_QUORUM, TIMED_OUT, UNSAFE, VIPCTL, Cluster, wait_until
 
 
-POLL = "7 "  # as /proc/PID/syscall begins
+POLL = "7 "  # /proc/PID/syscall begins like this while the process is in poll().
 
 
-def started(cluster):
+def start_with_vip(cluster):
     cluster.start().wait_formed()
     cluster.any().vipctl("vip", "add", cluster.vip4(0), "--name", "web", "--hook", "after-take=there-is-none", "--wait")
     return cluster
 
 
 @pytest.fixture(scope="module")
-def hasty():
-    """Another node leads soon."""
+def fast_cluster():
+    """Starts a cluster with the default timing, which quickly replaces a leader that stops responding."""
     with Cluster(5) as cluster:
-        yield started(cluster)
+        yield start_with_vip(cluster)
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    """Nobody else leads unless a test has it so."""
+    """Starts a cluster with slow timing, whose leader changes only if a test causes that."""
     with Cluster(3, profile=CALM) as cluster:
-        yield started(cluster)
+        yield start_with_vip(cluster)
 
 
-def begin(node, *args):
-    """vipctl on its way."""
+def start_vipctl(node, *args):
+    """Starts vipctl in the background, and returns its process."""
     return subprocess.Popen([VIPCTL, "-s", node.control, *" ".join(args).split()],
                             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
-def is_waiting(client):
-    """It has sent its request, and sleeps until the answer comes."""
+def is_waiting_for_reply(client):
+    """Returns whether the vipctl process has sent its request and is waiting for the reply."""
     proc = pathlib.Path(f"/proc/{client.pid}")
-    with contextlib.suppress(OSError):  # what it had open a moment ago, as it starts
+    with contextlib.suppress(OSError):  # A starting process may close a descriptor while it is being read here.
         return any("socket:" in os.readlink(fd) for fd in proc.glob("fd/*")) and proc.joinpath("syscall").read_text().startswith(POLL)
     return False
 
 
 @pytest.mark.parametrize("seconds", [4, 2.5])
-def test_a_leader_that_stood_still_tells_nothing_old(hasty, seconds):
-    """For so long that the others have closed their connections: it has nothing to read that tells of its successor."""
-    old, since = hasty.leader(), time.monotonic()
-    other = next(node for node in hasty if node is not old)
+def test_paused_leader_returns_no_stale_reads(fast_cluster, seconds):
+    """The leader is stopped until the other nodes have closed their connections, so no pending message reveals its successor to it."""
+    old, since = fast_cluster.leader(), time.monotonic()
+    other = next(node for node in fast_cluster if node is not old)
     old.stop()
     try:
         wait_until(lambda: any(row["leader"] and row["name"] != old.name for row in other.rows("node", "list")), 10, "another leader")
         weight = round(seconds * 10)
         other.vipctl("vip", "set", "web", "--prefer", f"{other.name}={weight}")
-        waiting = [begin(old, "vip", words, "-o", "json", "--timeout", "60s") for words in ["list"] * 4 + ["show web"] * 8]
-        wait_until(lambda: time.monotonic() >= since + seconds and all(map(is_waiting, waiting)), 10, "clients that wait")
+        waiting = [start_vipctl(old, "vip", words, "-o", "json", "--timeout", "60s") for words in ["list"] * 4 + ["show web"] * 8]
+        wait_until(lambda: time.monotonic() >= since + seconds and all(map(is_waiting_for_reply, waiting)), 10, "clients that wait")
     finally:
         old.cont()
     for client in waiting:
@@ -73,14 +73,14 @@ def test_a_leader_that_stood_still_tells_nothing_old(hasty, seconds):
         answer = json.loads(out)
         row = answer[0] if isinstance(answer, list) else answer
         assert row.get("prefer") == {other.name: weight} or (row.get("local") and "there is no leader" in err), out
-    hasty.wait_formed()
+    fast_cluster.wait_formed()
 
 
-def test_without_a_leader_nothing_is_denied(hasty):
-    alone = next(node for node in hasty if node is not hasty.leader())
-    hasty.isolate(alone.name)
+def test_isolated_node_does_not_report_a_new_vip_as_missing(fast_cluster):
+    alone = next(node for node in fast_cluster if node is not fast_cluster.leader())
+    fast_cluster.isolate(alone.name)
     try:
-        hasty.any(but=[alone.name]).vipctl("vip", "add", hasty.vip4(1), "--name", "new")
+        fast_cluster.any(but=[alone.name]).vipctl("vip", "add", fast_cluster.vip4(1), "--name", "new")
         for words in (("vip", "show", "new"), ("explain", "vip", "new")):
             done = alone.vipctl_raw(*words)
             assert done.returncode == NO_QUORUM and "no leader to ask" in done.stderr, done
@@ -90,41 +90,43 @@ def test_without_a_leader_nothing_is_denied(hasty):
             told = alone.vipctl(*words.split())
             assert all(row["local"] for row in (told if isinstance(told, list) else [told])), (words, told)
     finally:
-        hasty.heal()
-    hasty.wait_formed()
+        fast_cluster.heal()
+    fast_cluster.wait_formed()
     assert alone.vipctl("vip", "show", "new")["name"] == "new"
 
 
-STILL_S = 0.8  # longer than a leader waits for a majority to confirm that it leads
+PAUSE_S = 0.8  # This is longer than a leader waits for a majority to confirm its leadership.
 
 
-def has_read_all(node):
-    """The daemon, of what clients have sent."""
+def has_read_all_requests(node):
+    """Returns whether the daemon has read everything that clients have sent to its control socket."""
     rows = node.exec("ss", "-Hxan", "src", node.control).stdout.splitlines()
     return rows and all(row.split()[2] == "0" for row in rows)
 
 
-def test_a_host_that_stood_still_leads_all_the_same(cluster):
-    """As a virtual machine that is moved with all nodes: nobody could answer meanwhile, which says nothing about the majority."""
+def test_leader_keeps_leading_after_all_nodes_pause_together(cluster):
+    """All nodes pause together, as when a virtual machine that hosts them is migrated. Missing replies during the pause must not count
+    as a lost majority."""
     leader = cluster.leader()
     others = [node for node in cluster if node is not leader]
 
-    def caught():
-        """A client whose question is with the others when all stand still."""
+    def stop_nodes_during_request():
+        """Stops all nodes while a client's request waits for the followers. Returns the client, or None if it has already finished."""
         for node in others:
             node.stop()
-        client = begin(leader, "vip", "list", "-o", "json")
-        wait_until(lambda: (is_waiting(client) and has_read_all(leader)) or client.poll() is not None, 10, "a client that waits")
+        client = start_vipctl(leader, "vip", "list", "-o", "json")
+        wait_until(lambda: (is_waiting_for_reply(client) and has_read_all_requests(leader)) or client.poll() is not None, 10,
+                   "a client that waits")
         leader.stop()
         if client.poll() is None:
             return client
-        for node in cluster:  # the test itself was too slow
+        for node in cluster:  # The test was too slow to stop the leader in time, so it tries again.
             node.cont()
         return None
 
     try:
-        client, since = wait_until(caught, 30, "a question on its way"), time.monotonic()
-        wait_until(lambda: time.monotonic() > since + STILL_S, 10, "it has waited for too long")
+        client, since = wait_until(stop_nodes_during_request, 30, "a question on its way"), time.monotonic()
+        wait_until(lambda: time.monotonic() > since + PAUSE_S, 10, "it has waited for too long")
     finally:
         for node in (leader, *others):
             node.cont()
@@ -132,36 +134,37 @@ def test_a_host_that_stood_still_leads_all_the_same(cluster):
     assert client.returncode == DONE and not err and not any("local" in row for row in json.loads(out)), (out, err)
 
 
-LARGE = 3000  # bytes: more than a node that does not lead sends to another one at a time
+LARGE_BYTES = 3000  # This many bytes are more than a follower normally sends to another node at once.
 
-# From the first large message on that it sends the node hears nobody.
-DEAFENED = f"""
+# These rules drop all cluster traffic to the node as soon as the node has sent its first large message.
+DROP_AFTER_LARGE_MESSAGE = f"""
 table inet deafened {{
     set by {{ type ifname; flags dynamic; }}
-    chain output {{ type filter hook output priority 0; ip length > {LARGE} tcp dport 7400 add @by {{ oifname }}
-                    ip length > {LARGE} tcp sport 7400 add @by {{ oifname }}; }}
+    chain output {{ type filter hook output priority 0; ip length > {LARGE_BYTES} tcp dport 7400 add @by {{ oifname }}
+                    ip length > {LARGE_BYTES} tcp sport 7400 add @by {{ oifname }}; }}
     chain input {{ type filter hook input priority 0; meta l4proto {{ tcp, udp }} th dport 7400 iifname @by drop
                    meta l4proto {{ tcp, udp }} th sport 7400 iifname @by drop; }}
 }}
 """
 
 
-def document(folder, cluster, **numbers):
+def write_large_document(folder, cluster, **numbers):
     path = folder / "cluster.yaml"
     rows = "".join(f"  {name}: {{address: {cluster.vip4(number)}}}\n" for name, number in numbers.items())
-    path.write_text(f"# {'x' * LARGE}\nvips:\n{rows}")
+    path.write_text(f"# {'x' * LARGE_BYTES}\nvips:\n{rows}")
     return path
 
 
-def test_a_repeated_apply_has_its_own_answer(cluster, tmp_path):
-    """A node passes it on and then hears nobody; it is done, and its answer comes only after somebody else has changed more."""
+def test_retried_apply_returns_its_original_result(cluster, tmp_path):
+    """A follower forwards the request and then receives nothing. The change is applied, but the reply arrives only after many other
+    changes."""
     other = cluster.leader()
     deaf = next(node for node in cluster if node is not other)
     revision = other.vipctl("export")["revision"]
-    path = document(tmp_path, cluster, web=0, mine=20)
-    deaf.exec("nft", "-f", "-", input=DEAFENED)
+    path = write_large_document(tmp_path, cluster, web=0, mine=20)
+    deaf.exec("nft", "-f", "-", input=DROP_AFTER_LARGE_MESSAGE)
     try:
-        client = begin(deaf, "apply", "-f", str(path), "--if-rev", str(revision), "--wait", "--timeout", "10m", "-o", "json")
+        client = start_vipctl(deaf, "apply", "-f", str(path), "--if-rev", str(revision), "--wait", "--timeout", "10m", "-o", "json")
         done = wait_until(lambda: (now := other.vipctl("export")["revision"]) != revision and now, 10, "the apply")
         for number in range(300):
             other.vipctl_raw("vip", "set", "web", "--prefer", f"{other.name}={number % 9 + 1}")
@@ -175,7 +178,7 @@ def test_a_repeated_apply_has_its_own_answer(cluster, tmp_path):
     cluster.wait_formed()
 
 
-def test_what_became_of_a_change_is_told_or_called_unknown(cluster):
+def test_outcome_of_a_change_is_reported_or_marked_unknown(cluster):
     leader = cluster.leader()
     asked = next(node for node in cluster if node is not leader)
     asked.vipctl("vip", "list")
@@ -185,10 +188,10 @@ def test_what_became_of_a_change_is_told_or_called_unknown(cluster):
     assert json.loads(done.stdout)["outcome"] in ("committed", "unknown"), done
     other = cluster.any(but=[leader.name, asked.name])
     leader.stop()
-    other.stop()  # so that nobody else leads, however slow the client is
+    other.stop()  # This prevents the election of another leader, however slow the client is.
     try:
-        client = begin(asked, "vip", "set", "web", "--prefer", f"{asked.name}=4", "-o", "json")
-        wait_until(lambda: is_waiting(client), 10, "a client that waits")
+        client = start_vipctl(asked, "vip", "set", "web", "--prefer", f"{asked.name}=4", "-o", "json")
+        wait_until(lambda: is_waiting_for_reply(client), 10, "a client that waits")
         asked.kill()
         other.cont()
         out, err = client.communicate(timeout=60)
@@ -203,25 +206,26 @@ def test_what_became_of_a_change_is_told_or_called_unknown(cluster):
     cluster.wait_formed()
 
 
-def test_a_follower_tells_why_a_change_is_not_real(cluster, tmp_path):
-    """However little time there is: by the word of the leader, and not by its own, which knows of none once it has given up."""
+def test_follower_reports_why_a_change_has_not_taken_effect(cluster, tmp_path):
+    """Even with a very short timeout, the reason must come from the leader. The follower's own view has no leader once it has stopped
+    waiting."""
     asked = cluster.any(but=[cluster.leader().name])
     asked.vipctl("vip", "add", cluster.vip4(31), "--name", "lost", "--dev", "eth9", "--force")
     path = tmp_path / "cluster.yaml"
     path.write_text(f"vips:\n  web: {{address: {cluster.vip4(0)}}}\n  lost: {{address: {cluster.vip4(31)}, dev: eth9}}\n")
     for words in (("vip", "set", "lost", "--no-probe", "--force"), ("vip", "enable", "lost"), ("apply", "-f", str(path), "--force")):
 
-        def told(words=words):
+        def reason_is_reported(words=words):
             done = asked.vipctl_raw(*words, "--wait", "--timeout", "300ms")
             assert done.returncode == TIMED_OUT and "quorum" not in done.stderr and "no leader" not in done.stderr, done
             return "lost: no node can hold it" in done.stderr
 
-        for _ in range(2):  # the same again is no more real
-            wait_until(told, 30, f"the reason, of {' '.join(words)}")
+        for _ in range(2):  # Repeating the command must give the same reason.
+            wait_until(reason_is_reported, 30, f"the reason, of {' '.join(words)}")
     asked.vipctl("vip", "del", "lost")
 
 
-ASKED = """
+READ_ONLY_COMMANDS = """
 vip add 10.77.0.240 --dry-run; vip set web --prefer b=3 --dry-run; vip move web --dry-run; vip disable web --dry-run; vip del web --dry-run
 drain b --dry-run; node add x 10.77.0.241:7400 --dry-run; node set b --role voter --dry-run; leader transfer --dry-run; rebalance --dry-run
 settings set rebalance=never --dry-run; check add up --process init --dry-run; notify add ops --exec tell --dry-run
@@ -229,33 +233,34 @@ apply -f {document} --dry-run; diff -f {document}; export; plan; status; vip lis
 """
 
 
-def test_what_is_only_judged_writes_nothing(cluster, tmp_path):
-    """Whoever may look may ask so as often as he likes."""
+def test_dry_runs_and_reads_write_no_log_entries(cluster, tmp_path):
+    """Every user with read access may repeat these commands without limit, so they must not grow the Raft log."""
     document = tmp_path / "cluster.yaml"
     document.write_text("settings: {rebalance: never}\n")
     leader = cluster.leader()
-    words = [line.split() for line in ASKED.format(document=document).replace("\n", ";").split(";") if line]
+    words = [line.split() for line in READ_ONLY_COMMANDS.format(document=document).replace("\n", ";").split(";") if line]
     before = leader.vipctl("status")["index"]
     for node in (leader, cluster.any(but=[leader.name])):
         for asked in words:
             done = node.vipctl_raw(*asked)
             assert done.returncode in (DONE, UNSAFE), (asked, done.stderr)
-    assert cluster.leader().vipctl("status")["index"] < before + len(words) // 2  # a machine that stands still has its own entries
+    # A pause of the machine may add a few unrelated log entries.
+    assert cluster.leader().vipctl("status")["index"] < before + len(words) // 2
 
 
-def resident_mb(node):
+def read_resident_mb(node):
     return int(pathlib.Path(f"/proc/{node.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGESIZE") >> 20
 
 
-def test_large_questions_take_little_memory(cluster):
-    """Each of them would take seventy times its size, once it is read; all wait for a leader that stands still."""
+def test_large_pending_requests_take_little_memory(cluster):
+    """A parsed request would take seventy times its size in memory. All requests wait for a leader that is stopped."""
     leader = cluster.leader()
     node = next(node for node in cluster if node is not leader)
     text = lambda word: bytes([0xA0 | len(word)]) + word.encode()  # noqa: E731
     junk = 113 << 10
     question = (b"\x83" + text("v") + b"\x01" + text("op") + text("vip.list") + text("args") + b"\x81" + text("junk") + b"\xdd"
                 + junk.to_bytes(4, "big") + bytes(junk))
-    before, clients = resident_mb(node), []
+    before, clients = read_resident_mb(node), []
     leader.stop()
     try:
         for _ in range(60):
@@ -263,26 +268,26 @@ def test_large_questions_take_little_memory(cluster):
             clients[-1].settimeout(30)
             clients[-1].connect(str(node.control))
             clients[-1].sendall(len(question).to_bytes(4, "big") + question)
-        assert node.vipctl_raw("version").returncode == DONE  # answered by the node itself, after those
-        during = resident_mb(node)
+        assert node.vipctl_raw("version").returncode == DONE  # The node replies to this itself, after it has read the large requests.
+        during = read_resident_mb(node)
     finally:
         leader.cont()
     for client in clients:
         with client:
-            assert client.recv(4)  # an answer begins
+            assert client.recv(4)  # Each client receives at least the start of a reply.
     assert during - before < 100, f"{before} MB before, {during} MB with 60 questions"
     cluster.wait_formed()
 
 
-def test_a_new_vip_has_its_owner_with_its_entry():
-    """The cluster is new: in one whose nodes other tests have stopped, VIPs may move again when a node's hold-down ends."""
+def test_new_vip_gets_its_owner_in_the_same_log_entry():
+    """This needs a new cluster. In one whose nodes other tests have stopped, VIPs may move again when a node's hold-down ends."""
     with Cluster(3, profile=CALM) as cluster:
-        node = started(cluster).any()
+        node = start_with_vip(cluster).any()
 
-        def all_are_known_to_be_able():
+        def all_nodes_confirmed_their_subnet():
             return not any("has answered" in row["because"] for row in node.vipctl("explain", "vip", "web")["nodes"])
 
-        wait_until(all_are_known_to_be_able, 30, "every node has reported that its subnet answers it")
+        wait_until(all_nodes_confirmed_their_subnet, 30, "every node has reported that its subnet answers it")
         added = node.vipctl("vip", "add", cluster.vip4(7), cluster.vip4(8), "--wait")
         names = [row["name"] for row in added["vips"]]
         for name in names:
@@ -291,13 +296,14 @@ def test_a_new_vip_has_its_owner_with_its_entry():
         assert len({cluster.owner(name) for name in names}) == 2
 
 
-def test_a_wait_ends_without_the_next_heartbeat():
-    """It takes a round trip more than the change alone, not an interval. A new cluster has more to wake up for: hence so many."""
+def test_wait_option_returns_before_the_next_heartbeat():
+    """--wait should add one round trip to a change, not a heartbeat interval. There are many repetitions because a new cluster wakes up
+    more often."""
 
-    def median_s(*words):
+    def measure_median_command_s(*words):
         return statistics.median(timeit.repeat(lambda: node.vipctl("vip", "enable", "web", *words), number=1, repeat=41))
 
     with Cluster(3, profile="wan") as slow:
-        node = started(slow).leader()
+        node = start_with_vip(slow).leader()
         interval_s = node.vipctl("settings")["timing"]["interval_ms"] / 1000
-        assert median_s("--wait") < median_s() + interval_s / 5
+        assert measure_median_command_s("--wait") < measure_median_command_s() + interval_s / 5

@@ -1,4 +1,4 @@
-"""Clients that come at the same time: the same command on two nodes, and long lists while the leader changes."""
+"""Tests concurrent clients: the same command sent to several nodes, and long listings while the leader changes."""
 
 import json
 import subprocess
@@ -10,9 +10,10 @@ from cluster import CALM, DONE, FAILED, NOT_FOUND, UNSAFE, VIPCTL, Cluster, wait
 
 VIPS = 16384
 
-# Each is asked for at every node at once. One of them does it; the others find it done (which also is an exit code of 0), or that it
-# cannot be done once more (of a node, that it is being removed, or is gone). Behind the line: how the history calls it.
-TWICE = """
+# Each command is sent to all nodes at once, and exactly one client makes the change. The columns are the command, the exit codes allowed
+# for the other clients, and the event in the history. The other clients find the change already made (exit code 0), or impossible to
+# repeat.
+COMMANDS = """
 vip add 10.77.1.1/16 --name web             | 7 | vip-add web
 vip set web --prefer a=3                    | 0 | vip-set web
 vip disable web --wait                      | 0 | vip-set web
@@ -42,8 +43,8 @@ def cluster():
         yield running.start().wait_formed()
 
 
-def at_once(nodes, words):
-    """What each client is told: (exit code, whether it changed something)."""
+def run_concurrently(nodes, words):
+    """Runs the same command on all nodes concurrently. Returns (exit code, whether it changed something) for each client."""
     clients = [subprocess.Popen([VIPCTL, "-s", node.control, *words, "-o", "json"], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
                for node in nodes]  # fmt: skip
     told = []
@@ -56,25 +57,27 @@ def at_once(nodes, words):
 def test_the_same_command_on_every_node_is_done_once(cluster, tmp_path):
     document = tmp_path / "cluster.yaml"
     document.write_text("vips:\n  web: {address: 10.77.1.1/16}\n  more: {address: 10.77.1.2/16}\n")
-    for line in TWICE.strip().splitlines():
+    for line in COMMANDS.strip().splitlines():
         command, code, event = (part.strip() for part in line.split("|"))
         before = cluster["a"].vipctl("history", "--limit", "1")[0]["number"]
-        told = at_once(list(cluster) * 2, command.format(document=document).split())
+        told = run_concurrently(list(cluster) * 2, command.format(document=document).split())
         others = {(int(one), False) for one in code.split()}
         assert told.count((DONE, True)) == 1 and set(told) <= others | {(DONE, True)}, (command, told)
         events = [f"{row['kind']} {row['subject']}" for row in cluster["a"].vipctl("history") if row["number"] > before]
         assert events.count(event) == 1, (command, events)
 
 
-def test_several_things_of_which_one_is_refused(cluster):
-    """An exit code that says that nothing was changed is true of all of them: else it is 1, and what was done is named."""
+def test_partly_rejected_command_lists_what_was_done(cluster):
+    """An exit code that means "nothing was changed" must hold for all VIPs of the command. Otherwise the code is 1, and the changed VIPs
+    are listed."""
     a = cluster["a"]
     a.vipctl("vip", "add", "10.77.9.1/16", "--name", "bound", "--nodes", "a,b")
     a.vipctl("vip", "add", "10.77.9.2/16", "--name", "free", "--wait")
     told = a.vipctl("vip", "move", "free", "bound", "--to", "c", code=FAILED)
     assert told["done"] == ["free"] and "bound may not be on node c" in told["error"]
-    assert "done" not in a.vipctl("vip", "move", "free", "bound", "--to", "c", code=UNSAFE)  # the first was so already
-    many = [f"10.77.{10 + i // 250}.{1 + i % 250}" for i in range(1100)]  # more than one request takes
+    # The first VIP is already on c, so nothing changes.
+    assert "done" not in a.vipctl("vip", "move", "free", "bound", "--to", "c", code=UNSAFE)
+    many = [f"10.77.{10 + i // 250}.{1 + i % 250}" for i in range(1100)]  # These are more VIPs than fit into one request.
     a.vipctl("vip", "add", many[-1], "--disabled")
     told = a.vipctl("vip", "add", *many, "--disabled", code=FAILED)
     assert told["done"] == many[: len(told["done"])] and len(a.rows("vip", "list")) >= len(told["done"]) > 1000
@@ -82,8 +85,8 @@ def test_several_things_of_which_one_is_refused(cluster):
     assert done.returncode == FAILED and f"{many[2]} and {len(told['done']) - 3} more" in done.stderr
 
 
-def test_what_several_changes_wait_for_is_waited_for_once(cluster):
-    """Each VIP that is enabled is probed for 210 ms."""
+def test_enabling_many_vips_waits_for_them_in_parallel(cluster):
+    """Each VIP that is enabled is probed for 210 ms, and these probes must overlap."""
     a = cluster["a"]
     names = [f"10.77.8.{number}" for number in range(1, 41)]
     a.vipctl("vip", "add", "10.77.8.100/16", *(f"{name}/16" for name in names), "--disabled")
@@ -100,8 +103,8 @@ def test_what_several_changes_wait_for_is_waited_for_once(cluster):
     assert a.vipctl("vip", "disable", *names, "--wait")["changed"] is False
 
 
-def test_many_are_one_change(cluster):
-    """Each has a result of its own all the same."""
+def test_command_for_many_vips_is_one_log_entry(cluster):
+    """The VIPs share one log entry, but each still gets its own result."""
     a = cluster["a"]
     names = [f"10.77.{60 + number // 250}.{1 + number % 250}" for number in range(1100)]
     a.vipctl("vip", "add", *names, "--disabled")
@@ -121,8 +124,8 @@ def test_many_are_one_change(cluster):
     a.vipctl("vip", "del", *names)
 
 
-def test_many_are_moved_by_one_change(cluster):
-    """Up to the first that is refused, and that says why: as if each went by itself."""
+def test_moving_many_vips_is_one_log_entry(cluster):
+    """The command moves the VIPs up to the first one that is rejected, and reports its reason, as if each were moved separately."""
     a = cluster["a"]
     names = [f"10.77.70.{number}" for number in range(1, 81)]
     a.vipctl("vip", "add", *names, "--nodes", "a,b", "--wait")
@@ -141,8 +144,8 @@ def test_many_are_moved_by_one_change(cluster):
     a.vipctl("vip", "del", *names)
 
 
-def test_a_long_list_is_whole_while_the_leader_changes(tmp_path):
-    """Its pages come from several leaders, or from a node that hears none and says so."""
+def test_long_listing_is_complete_while_the_leader_changes(tmp_path):
+    """The pages of a listing come from several leaders, or from a node without a leader, which marks them as local."""
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
         names = sorted(f"v{number}" for number in range(VIPS))
@@ -152,12 +155,12 @@ def test_a_long_list_is_whole_while_the_leader_changes(tmp_path):
         cluster.any().vipctl("apply", "-f", str(document))
         lists, over = [], threading.Event()
 
-        def keep_listing(node):
+        def list_vips_until_stopped(node):
             while not over.is_set():
                 lists.append(node.vipctl_raw("vip", "list", "-o", "json"))
 
-        kept = cluster.any(but=[cluster.leader().name])  # its daemon lives on: a client of one that dies is told so
-        clients = [threading.Thread(target=keep_listing, args=(kept,)) for _ in range(2)]
+        kept = cluster.any(but=[cluster.leader().name])  # This node is never killed, because a client whose own daemon dies gets an error.
+        clients = [threading.Thread(target=list_vips_until_stopped, args=(kept,)) for _ in range(2)]
         for client in clients:
             client.start()
         for _ in range(3):

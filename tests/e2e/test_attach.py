@@ -1,5 +1,5 @@
-"""Provider addresses: a program tells the provider where a VIP is. The provider is an HTTP server in the namespace of the nodes' gateway,
-which sends the VIP to the node that it was told."""
+"""Tests provider addresses, for which a program notifies the cloud provider where a VIP is. The fake provider is an HTTP server in the
+namespace of the nodes' gateway, and routes the VIP to the node that was named to it."""
 
 import http.server
 import json
@@ -13,15 +13,15 @@ from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 
 PROGRAMS = pathlib.Path(__file__).parents[2] / "src" / "packages" / "attach"
 VIP, PORT = "203.0.113.5", 8080
-SOON = 60
+WAIT_S = 60
 XML = "text/xml"
-PICKY = '#!/bin/sh\necho "$VIPD_EVENT" >>%s/picky\n[ $VIPD_NODE = c ] || { echo no such luck; exit 3; }\n'
+SUCCEEDS_ONLY_ON_C = '#!/bin/sh\necho "$VIPD_EVENT" >>%s/picky\n[ $VIPD_NODE = c ] || { echo no such luck; exit 3; }\n'
 
 
 class Provider(http.server.BaseHTTPRequestHandler):
-    """Both APIs, as far as the programs use them."""
+    """Implements the parts of the Hetzner Cloud and AWS APIs that the attach programs use."""
 
-    def answer(self, code, text, kind="application/json"):
+    def send_http_response(self, code, text, kind="application/json"):
         self.send_response(code)
         self.send_header("Content-Type", kind)
         self.send_header("Content-Length", str(len(text)))
@@ -31,25 +31,25 @@ class Provider(http.server.BaseHTTPRequestHandler):
     def do_GET(self):  # noqa: N802
         cloud = self.server.cloud
         if self.headers["Authorization"] != "Bearer secret":
-            self.answer(401, '{"error": {"code": "unauthorized"}}')
+            self.send_http_response(401, '{"error": {"code": "unauthorized"}}')
         elif self.path.startswith("/v1/servers?name="):
             name = self.path.rpartition("=")[2]
-            self.answer(200, json.dumps({"servers": [{"id": 100 + cloud.names.index(name), "name": name}]}))
+            self.send_http_response(200, json.dumps({"servers": [{"id": 100 + cloud.names.index(name), "name": name}]}))
         elif self.path.startswith("/v1/floating_ips?"):
             server = 100 + cloud.names.index(cloud.at[VIP]) if cloud.at.get(VIP) else None
             page = int(self.path.rpartition("=")[2])
             ips = [{"id": 7, "ip": VIP, "server": server}] if page == 2 else [{"id": 6, "ip": "2001:db8::/64", "server": None}]
-            self.answer(200, json.dumps({"floating_ips": ips, "meta": {"pagination": {"next_page": 2 if page == 1 else None}}}))
+            self.send_http_response(200, json.dumps({"floating_ips": ips, "meta": {"pagination": {"next_page": 2 if page == 1 else None}}}))
         elif self.path == "/v1/floating_ips/actions/9":
-            self.answer(200, '{"action": {"id": 9, "status": "success"}}')
+            self.send_http_response(200, '{"action": {"id": 9, "status": "success"}}')
         else:
-            self.answer(404, "{}")
+            self.send_http_response(404, "{}")
 
     def do_POST(self):  # noqa: N802
         cloud, body = self.server.cloud, self.rfile.read(int(self.headers["Content-Length"]))
         if self.path == "/v1/floating_ips/7/actions/assign":
-            cloud.send(VIP, cloud.names[json.loads(body)["server"] - 100])
-            self.answer(201, '{"action": {"id": 9, "status": "running"}}')
+            cloud.route_to_node(VIP, cloud.names[json.loads(body)["server"] - 100])
+            self.send_http_response(201, '{"action": {"id": 9, "status": "running"}}')
             return
         asked = {key: values[0] for key, values in urllib.parse.parse_qs(body.decode()).items()}
         assert self.path == "/" and self.headers["Authorization"].startswith("AWS4-HMAC-SHA256 Credential=KEY/")
@@ -57,12 +57,14 @@ class Provider(http.server.BaseHTTPRequestHandler):
         if asked["Action"] == "DescribeRouteTables":
             route = "<item><destinationCidrBlock>%s/32</destinationCidrBlock><instanceId>i-%s</instanceId></item>"
             routes = "".join(route % item for item in cloud.at.items())
-            self.answer(200, f'<r xmlns="http://x/"><routeTableSet><item><routeSet>{routes}</routeSet></item></routeTableSet></r>', XML)
+            self.send_http_response(
+                200, f'<r xmlns="http://x/"><routeTableSet><item><routeSet>{routes}</routeSet></item></routeTableSet></r>', XML
+            )
         elif (asked["Action"] == "CreateRoute") == (to in cloud.at):
-            self.answer(400, "<Response><Errors><Error><Code>InvalidRoute.NotFound</Code></Error></Errors></Response>", XML)
+            self.send_http_response(400, "<Response><Errors><Error><Code>InvalidRoute.NotFound</Code></Error></Errors></Response>", XML)
         else:
-            cloud.send(to, asked["InstanceId"].removeprefix("i-"))
-            self.answer(200, "<r><return>true</return></r>", XML)
+            cloud.route_to_node(to, asked["InstanceId"].removeprefix("i-"))
+            self.send_http_response(200, "<r><return>true</return></r>", XML)
 
     def log_message(self, *_):
         pass
@@ -83,25 +85,26 @@ class Cloud(Cluster):
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
         for node in self.nodes:
             api = f"api=http://10.77.0.250:{PORT}"
-            self.script(node, "hcloud", (PROGRAMS / "hcloud").read_text(), f"# a comment\n{api}/v1\ntoken=secret\n")
-            self.script(node, "aws-route", (PROGRAMS / "aws-route").read_text(),
-                        f"{api}\nregion=x\ntable=rtb-1\ninstance=i-{node.name}\nkey=KEY\nsecret=SECRET\n")  # fmt: skip
+            self.install_program(node, "hcloud", (PROGRAMS / "hcloud").read_text(), f"# a comment\n{api}/v1\ntoken=secret\n")
+            self.install_program(node, "aws-route", (PROGRAMS / "aws-route").read_text(),
+                                 f"{api}\nregion=x\ntable=rtb-1\ninstance=i-{node.name}\nkey=KEY\nsecret=SECRET\n")  # fmt: skip
 
     @staticmethod
-    def script(node, name, text, settings=""):
+    def install_program(node, name, text, settings=""):
         path = node.folder / "hooks.d" / name
         path.write_text(text)
         path.chmod(0o755)
         path.with_name(f"{name}.conf").write_text(settings)
 
-    def send(self, address, name):
-        """Which other daemon had the address then is remembered: none may. One that was killed left it behind the fence."""
+    def route_to_node(self, address, name):
+        """Routes the address to the node, and records any other running daemon that still has the address, which would be a fault. A
+        killed daemon does not count, because the packet fence blocks its leftover address."""
         self.had += [node.name for node in self.nodes if node.name != name and node.running and node.has(address)]
         self.sent.append((address, name))
         self.at[address] = name
         ip("-n", self.client, "route", "replace", f"{address}/32", "via", self[name].ip4)
 
-    def answered(self, address=VIP):
+    def answers_ping(self, address=VIP):
         return run("ip", "netns", "exec", self.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
     def close(self):
@@ -119,7 +122,7 @@ def cloud():
 
 
 @pytest.fixture
-def clean(cloud):
+def empty_cloud(cloud):
     names = [row["name"] for row in cloud.any().rows("vip", "list")]
     if names:
         cloud.any().vipctl("vip", "del", *names, "--wait")
@@ -130,95 +133,97 @@ def clean(cloud):
 
 
 @pytest.mark.parametrize("program", ["hcloud", "aws-route"])
-def test_the_provider_sends_it_to_its_node(clean, program):
-    """Each time after the node before has let go of it."""
-    any_node = clean.any()
+def test_provider_routes_the_vip_to_its_owner(empty_cloud, program):
+    """The provider must switch the route only after the previous owner has released the VIP."""
+    any_node = empty_cloud.any()
     any_node.vipctl("vip", "add", VIP, "--name", "web", "--attach", program, "--wait")
-    first = clean.wait_held("web")[0].name
-    assert clean.at[VIP] == first and clean.answered()
-    row = clean.vip("web")
+    first = empty_cloud.wait_held("web")[0].name
+    assert empty_cloud.at[VIP] == first and empty_cloud.answers_ping()
+    row = empty_cloud.vip("web")
     assert row["attach"] == program and row["address"] == f"{VIP}/32" and row["dev"] == "eth0"
-    other = next(node.name for node in clean if node.name != first)
+    other = next(node.name for node in empty_cloud if node.name != first)
     any_node.vipctl("vip", "move", "web", "--to", other, "--wait")
-    assert clean.at[VIP] == other and clean.answered()
-    clean[other].kill()
-    third = clean.wait_held("web", but=[other], timeout=SOON)[0].name
-    assert clean.at[VIP] == third and clean.answered()
-    clean[other].start()
-    clean.wait_formed()
-    assert not clean.had
+    assert empty_cloud.at[VIP] == other and empty_cloud.answers_ping()
+    empty_cloud[other].kill()
+    third = empty_cloud.wait_held("web", but=[other], timeout=WAIT_S)[0].name
+    assert empty_cloud.at[VIP] == third and empty_cloud.answers_ping()
+    empty_cloud[other].start()
+    empty_cloud.wait_formed()
+    assert not empty_cloud.had
 
 
-def test_a_late_call_is_repaired(clean):
-    clean.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "hcloud", "--wait")
-    owner = clean.wait_held("web")[0].name
-    clean.at[VIP] = next(node.name for node in clean if node.name != owner)
-    wait_until(lambda: clean.at[VIP] == owner, SOON, "the provider was told again")
-    assert clean.wait_held("web")[0].name == owner
+def test_wrong_attachment_at_the_provider_is_repaired(empty_cloud):
+    empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "hcloud", "--wait")
+    owner = empty_cloud.wait_held("web")[0].name
+    empty_cloud.at[VIP] = next(node.name for node in empty_cloud if node.name != owner)
+    wait_until(lambda: empty_cloud.at[VIP] == owner, WAIT_S, "the provider was told again")
+    assert empty_cloud.wait_held("web")[0].name == owner
 
 
-def test_another_node_takes_it_after_three_failures(clean):
-    for node in clean:
-        clean.script(node, "picky", PICKY % node.folder)
-    clean.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "picky", "--prefer", "a=100,b=50")
-    wait_until(lambda: clean.vip("web")["state"] == "attaching", SOON, "it is attaching")
-    assert "picky" in clean.vip("web")["why"] and not clean["a"].has(VIP)
-    assert clean.wait_held("web", timeout=SOON)[0].name == "c"
-    assert [(clean["a"].folder / "picky").read_text(), (clean["b"].folder / "picky").read_text()] == ["attach\n" * 3] * 2
-    assert "program picky, which has the provider send VIP web to a, fails" in said(clean["a"], "events")
-    assert "the program of --attach failed there" in said(clean["a"], "explain", "vip", "web")
-    assert "exit 3: no such luck" in said(clean["a"], "doctor")
+def test_vip_moves_on_after_three_failed_attachments(empty_cloud):
+    for node in empty_cloud:
+        empty_cloud.install_program(node, "picky", SUCCEEDS_ONLY_ON_C % node.folder)
+    empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "picky", "--prefer", "a=100,b=50")
+    wait_until(lambda: empty_cloud.vip("web")["state"] == "attaching", WAIT_S, "it is attaching")
+    assert "picky" in empty_cloud.vip("web")["why"] and not empty_cloud["a"].has(VIP)
+    assert empty_cloud.wait_held("web", timeout=WAIT_S)[0].name == "c"
+    assert [(empty_cloud["a"].folder / "picky").read_text(), (empty_cloud["b"].folder / "picky").read_text()] == ["attach\n" * 3] * 2
+    assert "program picky, which has the provider send VIP web to a, fails" in run_vipctl_unwrapped(empty_cloud["a"], "events")
+    assert "the program of --attach failed there" in run_vipctl_unwrapped(empty_cloud["a"], "explain", "vip", "web")
+    assert "exit 3: no such luck" in run_vipctl_unwrapped(empty_cloud["a"], "doctor")
 
 
-def said(node, *command):
-    """As one line: lines are folded."""
+def run_vipctl_unwrapped(node, *command):
+    """Returns the output of a vipctl command as a single line, because vipctl wraps long lines."""
     return " ".join(node.vipctl_raw(*command).stdout.split())
 
 
-def untrusted(node):
+def install_world_writable_program(node):
     path = node.folder / "hooks.d" / "bad"
     path.write_text("#!/bin/sh\n")
     path.chmod(0o777)
 
 
-def failing(node):
-    Cloud.script(node, "bad", "#!/bin/sh\necho no such luck\nexit 3\n")
+def install_failing_program(node):
+    Cloud.install_program(node, "bad", "#!/bin/sh\necho no such luck\nexit 3\n")
 
 
-@pytest.mark.parametrize("make,why", [(None, "it cannot be run"), (untrusted, "it cannot be run"), (failing, "exit 3")])
-def test_a_program_that_does_not_work_is_named(clean, make, why):
-    for node in clean:
+@pytest.mark.parametrize("make,why", [(None, "it cannot be run"), (install_world_writable_program, "it cannot be run"),
+                                      (install_failing_program, "exit 3")])
+def test_broken_attach_program_is_reported(empty_cloud, make, why):
+    for node in empty_cloud:
         (node.folder / "hooks.d" / "bad").unlink(missing_ok=True)
         if make is not None:
             make(node)
-    clean.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "bad")
-    wait_until(lambda: why in clean.vip("web").get("why", "") and "a, b, c" in clean.vip("web")["why"], 2 * SOON, "all have tried")
-    owner = clean[clean.vip("web")["owner"]]
-    assert clean.vip("web")["state"] == "unheld" and not any(node.has(VIP) for node in clean)
+    empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "bad")
+    wait_until(lambda: why in empty_cloud.vip("web").get("why", "") and "a, b, c" in empty_cloud.vip("web")["why"], 2 * WAIT_S,
+               "all have tried")
+    owner = empty_cloud[empty_cloud.vip("web")["owner"]]
+    assert empty_cloud.vip("web")["state"] == "unheld" and not any(node.has(VIP) for node in empty_cloud)
     for command in (["status"], ["explain", "vip", "web"], ["doctor"]):
-        shown = said(owner, *command)
+        shown = run_vipctl_unwrapped(owner, *command)
         assert "program bad" in shown and why in shown, shown
 
 
-def test_it_ends_with_the_lease(clean):
-    """What the node would tell the provider later is not true."""
-    for node in clean:
-        Cloud.script(node, "slow", f"#!/bin/sh\necho $$ >{node.folder}/slow\n[ $VIPD_NODE = a ] && exec sleep 1000\nexit 0\n")
-    clean.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "slow", "--prefer", "a=100")
-    note = clean["a"].folder / "slow"
-    wait_until(lambda: note.exists() and note.read_text().strip(), SOON, "it runs")
+def test_attach_program_is_killed_when_the_lease_ends(empty_cloud):
+    """An attach program that outlived its node's lease would give the provider outdated information."""
+    for node in empty_cloud:
+        Cloud.install_program(node, "slow", f"#!/bin/sh\necho $$ >{node.folder}/slow\n[ $VIPD_NODE = a ] && exec sleep 1000\nexit 0\n")
+    empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "slow", "--prefer", "a=100")
+    note = empty_cloud["a"].folder / "slow"
+    wait_until(lambda: note.exists() and note.read_text().strip(), WAIT_S, "it runs")
     process = pathlib.Path("/proc") / note.read_text().strip()
-    clean.isolate("a")
+    empty_cloud.isolate("a")
     try:
-        wait_until(lambda: not process.exists(), SOON, "it was killed")
-        clean.wait_held("web", but=["a"], timeout=SOON)
+        wait_until(lambda: not process.exists(), WAIT_S, "it was killed")
+        empty_cloud.wait_held("web", but=["a"], timeout=WAIT_S)
     finally:
-        clean.heal()
-    clean.wait_formed()
+        empty_cloud.heal()
+    empty_cloud.wait_formed()
 
 
-def test_what_cannot_be_is_refused(clean):
-    done = clean["a"].vipctl_raw("vip", "add", VIP, "--attach", "../evil")
+def test_invalid_or_missing_attach_option_is_rejected(empty_cloud):
+    done = empty_cloud["a"].vipctl_raw("vip", "add", VIP, "--attach", "../evil")
     assert done.returncode != 0 and "not a program's name" in done.stderr
-    done = clean["a"].vipctl_raw("vip", "add", VIP)
+    done = empty_cloud["a"].vipctl_raw("vip", "add", VIP)
     assert done.returncode == UNSAFE and "--attach" in done.stderr

@@ -1,4 +1,4 @@
-"""What services are for: connections through a VIP reach its backends, and outlive the node that forwards them."""
+"""Tests the purpose of services: connections through a VIP reach its backends, and survive the loss of the forwarding node."""
 
 import contextlib
 import subprocess
@@ -11,7 +11,7 @@ from witness import spawn
 CONNECTIONS = 40
 SERVERS = ["10.77.0.201", "10.77.0.202", "10.77.0.203"]
 
-# Answers each line with who it is and whom it sees; after "listen" it goes on speaking by itself.
+# This server replies to each line with its own address and the client's. After the line "listen" it keeps sending without requests.
 SERVER = """
 import asyncio, sys
 async def serve(reader, writer):
@@ -30,8 +30,8 @@ async def main():
 asyncio.run(main())
 """
 
-# Half of its connections ask again and again, the others listen.
-# A line a round: when it began, how many had an answer, from how many servers, whom these see.
+# Half of this client's connections send requests repeatedly, and the others only receive. For each round it prints the start time, the
+# number of working connections, the number of servers, and the client addresses that the servers see.
 CLIENT = """
 import socket, sys, time
 address, port, n = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
@@ -69,8 +69,8 @@ for number in range(10**6):
     time.sleep(0.05)
 """
 
-# So many connections, one after the other: from whom the answers are, and whom these see.
-ASK = """
+# This client opens connections one after another. For each it prints the server's address and the client address that the server sees.
+SEQUENTIAL_CLIENT = """
 import socket, sys
 for _ in range(int(sys.argv[3])):
     with socket.create_connection((sys.argv[1], int(sys.argv[2])), 5) as one:
@@ -78,11 +78,11 @@ for _ in range(int(sys.argv[3])):
         print(*one.recv(100).decode().split()[:2])
 """
 
-ONCE = "import socket; s = socket.create_connection(('10.77.1.1', 80), 5); s.sendall(b'hello\\n'); print(s.recv(100).decode())"
+SINGLE_REQUEST = "import socket; s = socket.create_connection(('10.77.1.1', 80), 5); s.sendall(b'hello\\n'); print(s.recv(100).decode())"
 
 
 @contextlib.contextmanager
-def program(netns, text, *args):
+def start_script(netns, text, *args):
     command = ["ip", "netns", "exec", netns, sys.executable, "-u", "-c", text, *map(str, args)]
     process = spawn(command, stdout=subprocess.PIPE, text=True)
     try:
@@ -92,8 +92,8 @@ def program(netns, text, *args):
         process.wait()
 
 
-def look(client):
-    """(answered, servers, what these see) in a round that begins after this call; what was printed before is passed over."""
+def read_next_round(client):
+    """Returns (working connections, servers, client addresses seen) for the client's first round that starts after this call."""
     called, begun = time.monotonic(), 0
     while begun < called:
         begun, good, servers, *clients = client.stdout.readline().split()
@@ -101,25 +101,25 @@ def look(client):
     return int(good), int(servers), "".join(clients)
 
 
-def wait_whole(client, whole):
-    """Until every connection works: one that was cut never does again, and one that was held up says so once its kernel tries again."""
+def wait_all_connections_work(client, whole):
+    """Waits until all connections work. A broken connection never recovers, but a stalled one does after its next retransmission."""
     looks = []
     try:
-        wait_until(lambda: looks.append(look(client)) or looks[-1] == whole, 60, f"all of them: {whole}")
+        wait_until(lambda: looks.append(read_next_round(client)) or looks[-1] == whole, 60, f"all of them: {whole}")
     except Timeout as late:
         raise Timeout(f"{late}; the first look had {looks[0]}, the last {looks[-1]}") from None
 
 
-def output(netns, text, *args):
+def run_script(netns, text, *args):
     return subprocess.run(["ip", "netns", "exec", netns, sys.executable, "-c", text, *args], capture_output=True, text=True).stdout
 
 
-def test_connections_outlive_their_node(say):
+def test_connections_survive_the_loss_of_the_forwarding_node(say):
     whole = (CONNECTIONS, 3, "10.77.1.1")
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         for server in SERVERS:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
-            stack.enter_context(program(cluster.client, SERVER, server, 8080))
+            stack.enter_context(start_script(cluster.client, SERVER, server, 8080))
         hooks = cluster.folder / "hooks"
         hooks.mkdir(mode=0o755)
         (hooks / "nothing").write_text("#!/bin/sh\n")
@@ -128,86 +128,86 @@ def test_connections_outlive_their_node(say):
             node.extra["hooks-dir"] = hooks
         a = cluster.start()["a"]
         cluster.wait_formed()
-        # its hooks run beside the copying of flows, and neither is in the other's way
+        # User hooks run concurrently with flow synchronisation, and neither may disturb the other.
         points = ("before-take", "after-take", "before-release", "after-release")
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--hook", ",".join(f"{point}=nothing" for point in points), "--wait")
         pool = ",".join(f"{server}:8080" for server in SERVERS)
         a.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", pool, "--wait")
-        # every node's own processes, the owner's among them
+        # Local processes of every node, including the owner, can use the service.
         for node in cluster:
-            wait_until(lambda node=node: "hello" in output(node.netns, ONCE), 10, f"{node.name} is a client")
+            wait_until(lambda node=node: "hello" in run_script(node.netns, SINGLE_REQUEST), 10, f"{node.name} is a client")
 
-        # backends on the nodes see the client itself, wherever the VIP is
+        # Backends on the nodes see the client's real address, wherever the VIP is.
         nodes = [node.ip4 for node in cluster]
         for node in cluster:
-            stack.enter_context(program(node.netns, SERVER, node.ip4, 9000))
+            stack.enter_context(start_script(node.netns, SERVER, node.ip4, 9000))
         pool = ",".join(f"{node}:9000" for node in nodes)
         a.vipctl("service", "add", "app", "--vip", "web", "--port", "81", "--to", pool, "--wait")
         own = "10.77.0.250"
 
-        def seen():
-            return {tuple(line.split()) for line in output(cluster.client, ASK, "10.77.1.1", "81", "20").splitlines()}
+        def collect_server_client_pairs():
+            return {tuple(line.split()) for line in run_script(cluster.client, SEQUENTIAL_CLIENT, "10.77.1.1", "81", "20").splitlines()}
 
-        wait_until(lambda: seen() == {(node, own) for node in nodes}, 10, "each node serves, and sees the client")
+        wait_until(lambda: collect_server_client_pairs() == {(node, own) for node in nodes}, 10, "each node serves, and sees the client")
 
-        client = stack.enter_context(program(cluster.client, CLIENT, "10.77.1.1", 80, CONNECTIONS))
-        wait_whole(client, whole)
+        client = stack.enter_context(start_script(cluster.client, CLIENT, "10.77.1.1", 80, CONNECTIONS))
+        wait_all_connections_work(client, whole)
 
         owner = cluster.owner("web")
-        owner.restart()  # another run takes the VIP and its connections over, or gives them away
+        owner.restart()  # The new daemon either takes over the VIP and its connections, or hands them to another node.
         cluster.wait_held("web")
-        wait_whole(client, whole)
+        wait_all_connections_work(client, whole)
 
-        # none of this can be computed any more: the pool is another one now; one that is taken out of it keeps its connections
+        # After the pool changes, hashing can no longer find the backends of open connections. A removed backend keeps its connections.
         a.vipctl("service", "drain", "shop", f"{SERVERS[0]}:8080")
         a.vipctl("service", "set", "shop", "--to", ",".join(f"{server}:8080" for server in SERVERS[1:]))
         wait_until(lambda: "leaving" in a.vipctl("service", "show", "shop"), 10, "its connections are shown")
-        wait_whole(client, whole)
-        # ... and the node that it moves to has just come back: it is told all connections first
+        wait_all_connections_work(client, whole)
+        # The VIP moves to a node that has just restarted, which must receive all flows first.
         owner = cluster.owner("web")
         other = next(node for node in cluster if node is not owner)
         other.restart()
         cluster.wait_formed()
         owner.vipctl("vip", "move", "web", "--to", other.name, "--wait")
         assert cluster.owner("web") is other
-        wait_whole(client, whole)
+        wait_all_connections_work(client, whole)
 
         owner = cluster.owner("web")
         owner.link("down")
         owner.kill()
         cluster.wait_held("web", but=(owner.name,))
-        wait_whole(client, whole)
+        wait_all_connections_work(client, whole)
 
 
-def test_what_others_do_to_the_host(say):
-    """Services need neither forwarding nor the packet filter, and their programs come back. Clients may be anywhere."""
+def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
+    """Services need neither IP forwarding nor the packet filter, and their eBPF programs are reinstalled. Clients may be anywhere."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         for server in SERVERS:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
-            stack.enter_context(program(cluster.client, SERVER, server, 8080))
+            stack.enter_context(start_script(cluster.client, SERVER, server, 8080))
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         a.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", ",".join(f"{one}:8080" for one in SERVERS), "--wait")
         owner = cluster.owner("web")
 
-        def answers(netns=cluster.watcher):
-            return len(output(netns, ASK, "10.77.1.1", "80", "8").splitlines()) == 8
+        def service_answers(netns=cluster.watcher):
+            return len(run_script(netns, SEQUENTIAL_CLIENT, "10.77.1.1", "80", "8").splitlines()) == 8
 
-        wait_until(answers, 10, "it is served")
+        wait_until(service_answers, 10, "it is served")
         owner.exec("sysctl", "-qw", "net.ipv4.ip_forward=0")
         owner.exec("nft", "add table ip docker; add chain ip docker FORWARD { type filter hook forward priority 0; policy drop; }")
-        assert answers()
+        assert service_answers()
         owner.exec("nft", "flush", "ruleset")
-        assert answers()
+        assert service_answers()
 
-        # others' programs that take every packet, so that none behind them sees it: behind ours, and before them
+        # Add third-party tc filters that consume every packet, first after vipd's program and then before it.
         for priority in ("100", "1"):
             everything = ["bpf", "bytecode", "1,6 0 0 4294967295", "flowid", "1:1"]
             owner.exec("tc", "filter", "add", "dev", "eth0", "ingress", "prio", priority, *everything)
-            wait_until(answers, 10, f"it is served beside another program with priority {priority}")
+            wait_until(service_answers, 10, f"it is served beside another program with priority {priority}")
 
-        # a container on the owner, which is its gateway
+        # Add a container on the owner that uses the owner as its gateway.
         container = f"{cluster.prefix}-box"
         cluster.netns.append(container)
         ip("netns", "add", container)
@@ -215,10 +215,10 @@ def test_what_others_do_to_the_host(say):
         ip_batch(["addr add 172.17.0.1/16 dev docker0", "link set docker0 up"], owner.netns)
         ip_batch(["link set eth0 up", "addr add 172.17.0.2/16 dev eth0", "route add default via 172.17.0.1"], container)
         for netns in (container, owner.netns, cluster.client):
-            wait_until(lambda netns=netns: answers(netns), 10, f"{netns} is a client")
+            wait_until(lambda netns=netns: service_answers(netns), 10, f"{netns} is a client")
 
-        # connections that are closed are not counted for ever: a drain waits for none of them
+        # Closed connections are not counted forever, so a drain does not wait for them.
         a.vipctl("service", "drain", "shop", f"{SERVERS[0]}:8080", "--wait")
-        owner.exec("tc", "qdisc", "del", "dev", "eth0", "clsact")  # with all programs of the interface
-        wait_until(answers, 10, "they are back")
+        owner.exec("tc", "qdisc", "del", "dev", "eth0", "clsact")  # This removes all tc programs of the interface.
+        wait_until(service_answers, 10, "they are back")
         assert cluster.owner("web") is owner

@@ -1,4 +1,4 @@
-"""Routed VIPs: in no subnet of the nodes, announced by BGP. A router with BIRD is between the nodes and a client."""
+"""Tests routed VIPs, which are in no subnet of the nodes and are announced by BGP. A BIRD router is between the nodes and a client."""
 
 import contextlib
 import json
@@ -26,7 +26,7 @@ protocol bgp nodes6 { local fd77::c as 65001; neighbor range fd77::/64 as 65100;
 
 
 class Fabric(Cluster):
-    """The cluster's client is the nodes' gateway, and `far` is behind it."""
+    """A cluster whose client host is the nodes' BGP router. The real client is in the namespace `far`, on the router's other side."""
 
     router = ROUTER
 
@@ -51,24 +51,24 @@ class Fabric(Cluster):
             self.birds[netns] = spawn(["ip", "netns", "exec", netns, "bird", "-f", "-c", config, "-s", ctl], stdout=log, stderr=log)
 
     def start_birds(self):
-        """As vipd-bgp.service does once vipd has written the file."""
+        """Starts BIRD on each node once vipd has written its configuration, as vipd-bgp.service does."""
         for node in [node for node in self.nodes if node.netns not in self.birds]:
             bgp = node.folder / "data" / "bgp"
             wait_until((bgp / "bird.conf").exists, 30, f"{node.name} has written BIRD's file")
             self.start_bird(node.netns, bgp / "bird.conf", bgp / "bird.ctl")
 
-    def end_bird(self, netns):
+    def kill_bird(self, netns):
         bird = self.birds.pop(netns)
         bird.kill()
         bird.wait()
 
-    def answered(self, address):
+    def answers_ping(self, address):
         return run("ip", "netns", "exec", self.far, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
     def close(self):
         for netns in list(self.birds):
             with contextlib.suppress(Exception):
-                self.end_bird(netns)
+                self.kill_bird(netns)
         super().close()
 
 
@@ -86,15 +86,15 @@ def fabric():
         yield made
 
 
-def test_clients_behind_the_router_reach_it(fabric):
+def test_clients_behind_the_router_reach_a_bgp_vip(fabric):
     fabric["a"].vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
-    wait_until(lambda: fabric.answered(VIP), 30, "the client gets answers")
+    wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
 
 
 def test_a_node_can_have_routers_of_its_own(fabric):
-    """And an AS number, a password and a table; it is as good as the others."""
+    """Node c also has its own AS number, password and routing table, and must work like the other nodes."""
     fabric["a"].vipctl("vip", "move", "web", "--to", "c", "--wait")
-    wait_until(lambda: fabric.answered(VIP), 30, "the client gets answers")
+    wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
     assert VIP in fabric["c"].exec("ip", "route", "show", "table", "118").stdout
     assert VIP not in fabric["c"].exec("ip", "route").stdout
     assert {row["as"] for row in fabric["a"].vipctl("bgp")["rows"] if row["node"] == "c"} == {65101}
@@ -102,99 +102,99 @@ def test_a_node_can_have_routers_of_its_own(fabric):
     assert "neighbor 10.77.0.3 remote-as 65101" in lines and "neighbor 10.77.0.1 remote-as 65100" in lines and "10.77.0.1 bfd" in lines
 
 
-def test_what_arrives_late_is_not_sent_back(fabric):
-    """A node that forwards drops it, for two seconds after it has lost the VIP."""
+def test_late_packets_are_not_routed_back_after_a_move(fabric):
+    """A node that forwards IP packets drops those for a VIP until two seconds after it has lost the VIP."""
 
-    def drops(name):
+    def has_blackhole_rule(name):
         return f"to {VIP} iif eth0 blackhole" in fabric[name].exec("ip", "rule").stdout
 
     before = fabric.vip("web")["owner"]
-    assert drops(before)
+    assert has_blackhole_rule(before)
     to = next(node.name for node in fabric if node.name != before)
     fabric["a"].vipctl("vip", "move", "web", "--to", to, "--wait")
-    assert drops(to)
-    wait_until(lambda: not drops(before), 30, "it is gone")
+    assert has_blackhole_rule(to)
+    wait_until(lambda: not has_blackhole_rule(before), 30, "it is gone")
 
 
-def test_a_document_has_them(fabric):
+def test_bgp_settings_and_vips_survive_export_and_apply(fabric):
     text = fabric["a"].vipctl_raw("export").stdout
     assert "bgp: {as: 65100, hold: 6s, bfd: on}" in text.replace("\n", " ") and "bgp: true" in text
     fabric["a"].vipctl("vip", "del", "web", "--wait")
     (fabric.folder / "cluster.yaml").write_text(text)
     fabric["a"].vipctl("apply", "-f", str(fabric.folder / "cluster.yaml"), "--wait")
-    wait_until(lambda: fabric.answered(VIP), 30, "the client gets answers")
+    wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
 
 
-def told(fabric, *command):
+def run_vipctl_unwrapped(fabric, *command):
     return " ".join(fabric["a"].vipctl_raw(*command).stdout.split())
 
 
-def gap_ms(fabric, address, change):
-    """The longest time between two answers while `change` happens, and 100 more answers have come."""
+def measure_ping_gap_ms(fabric, address, change):
+    """Pings the address during `change` and for 100 replies afterwards. Returns the longest gap between two replies."""
     log = fabric.folder / "ping"
     with open(log, "w", encoding="utf-8") as out:
         ping = spawn(["ip", "netns", "exec", fabric.far, "ping", "-n", "-D", "-i", "0.01", address], stdout=out)
     try:
-        wait_until(lambda: len(times(log)) > 50, 30, "the client gets answers")
+        wait_until(lambda: len(parse_ping_times(log)) > 50, 30, "the client gets answers")
         change()
-        seen = len(times(log))
-        wait_until(lambda: len(times(log)) > seen + 100, 30, "the client gets answers again")
+        seen = len(parse_ping_times(log))
+        wait_until(lambda: len(parse_ping_times(log)) > seen + 100, 30, "the client gets answers again")
     finally:
         ping.kill()
         ping.wait()
-    at = times(log)
+    at = parse_ping_times(log)
     return 1000 * max(later - earlier for earlier, later in zip(at, at[1:], strict=False))
 
 
-def times(log):
+def parse_ping_times(log):
     return [float(at) for at in re.findall(r"^\[(\d+\.\d+)\] \d+ bytes", log.read_text(), re.MULTILINE)]
 
 
-def owner_after(fabric, name, before):
-    """The node that has the VIP instead of `before`."""
+def wait_new_owner(fabric, name, before):
+    """Waits until the VIP has another owner than `before`, and returns that node's name."""
 
-    def owner():
+    def get_new_owner():
         now = (fabric.vip(name) or {}).get("owner")
         return now if now != before else None
 
-    return wait_until(owner, 30, f"{name} has moved")
+    return wait_until(get_new_owner, 30, f"{name} has moved")
 
 
 @pytest.mark.parametrize("address,name", [(VIP, "web"), (VIP6, "six")])
-def test_it_follows_its_node(fabric, address, name, say):
+def test_route_follows_the_vip_after_drain_and_bird_failure(fabric, address, name, say):
     any_node = fabric.any()
     if fabric.vip(name) is None:
         any_node.vipctl("vip", "add", address, "--name", name, "--bgp", "--wait")
     owner = fabric.vip(name)["owner"]
-    said = [f"drain {gap_ms(fabric, address, lambda: any_node.vipctl('drain', owner, '--wait')):.0f} ms"]
+    said = [f"drain {measure_ping_gap_ms(fabric, address, lambda: any_node.vipctl('drain', owner, '--wait')):.0f} ms"]
     any_node.vipctl("undrain", owner, "--wait")
     owner = fabric.vip(name)["owner"]
-    gap = gap_ms(fabric, address, lambda: (fabric.end_bird(fabric[owner].netns), owner_after(fabric, name, owner)))
+    gap = measure_ping_gap_ms(fabric, address, lambda: (fabric.kill_bird(fabric[owner].netns), wait_new_owner(fabric, name, owner)))
     said.append(f"BIRD ends {gap:.0f} ms")
-    assert f"the BGP session of {owner} failed" in told(fabric, "explain", "vip", name)
+    assert f"the BGP session of {owner} failed" in run_vipctl_unwrapped(fabric, "explain", "vip", name)
     fabric.start_birds()
     say("; ".join(said))
 
 
-def metrics(fabric, address):
-    """Of each route to it that its owner has, whether the path is the usual long one."""
+def routes_have_long_path(fabric, address):
+    """Returns, for each of the owner's routes to the address, whether its metric selects the normal, long AS path."""
     shown = fabric[fabric.vip("web")["owner"]].exec("ip", "-j", "route", "show", "table", "all", "proto", "120", address).stdout
     return [route["metric"] >= 1 << 22 for route in json.loads(shown)]
 
 
-def test_a_daemon_that_hangs_answers_no_more(fabric, say):
-    """Its BIRD goes on announcing the old route. The new owner's is preferred, so clients are answered at once."""
+def test_new_owner_attracts_traffic_while_the_old_daemon_hangs(fabric, say):
+    """The hung node's BIRD keeps announcing the old route. The new owner's route is preferred, so clients get replies at once."""
     owner = fabric.vip("web")["owner"]
     try:
-        gap = gap_ms(fabric, VIP, lambda: (fabric[owner].stop(), owner_after(fabric, "web", owner)))
+        gap = measure_ping_gap_ms(fabric, VIP, lambda: (fabric[owner].stop(), wait_new_owner(fabric, "web", owner)))
     finally:
         fabric[owner].cont()
     say(f"{gap:.0f} ms")
     fabric.wait_formed()
-    wait_until(lambda: metrics(fabric, VIP) == [True], 30, "the path is long again: the next failure needs a shorter one")
+    wait_until(lambda: routes_have_long_path(fabric, VIP) == [True], 30, "the path is long again: the next failure needs a shorter one")
 
 
-def test_a_restart_moves_nothing(fabric):
+def test_daemon_restart_does_not_move_a_bgp_vip(fabric):
     before = fabric.vip("web")
     node = fabric[before["owner"]]
     node.signal(signal.SIGUSR2)
@@ -205,7 +205,7 @@ def test_a_restart_moves_nothing(fabric):
     assert fabric.vip("web")["moved"] == before["moved"]
 
 
-def test_what_cannot_be_announced_is_refused(fabric):
+def test_bgp_vip_in_a_node_subnet_or_foreign_vip_without_bgp_is_rejected(fabric):
     done = fabric["a"].vipctl_raw("vip", "add", "10.77.3.9", "--bgp")
     assert done.returncode == UNSAFE and "is in the subnet of node" in done.stderr
     done = fabric["a"].vipctl_raw("vip", "add", "10.9.0.99")
@@ -213,20 +213,20 @@ def test_what_cannot_be_announced_is_refused(fabric):
 
 
 @contextlib.contextmanager
-def router_with(fabric, config):
-    def load(text):
+def reconfigure_router(fabric, config):
+    def load_router_config(text):
         (fabric.folder / "router.conf").write_text(text)
         assert "Reconfigur" in run("birdc", "-s", fabric.folder / "router.ctl", "configure").stdout
 
-    load(config)
+    load_router_config(config)
     try:
         yield
     finally:
-        load(ROUTER)
+        load_router_config(ROUTER)
         wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
 
 
-def put_on(fabric, name, node):
+def place_vip_unpinned(fabric, name, node):
     wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
     fabric["a"].vipctl("vip", "move", name, "--to", node, "--wait")
     fabric["a"].vipctl("vip", "set", name, "--unpin")
@@ -235,35 +235,35 @@ def put_on(fabric, name, node):
 
 @pytest.mark.parametrize("address,name,node", [(VIP, "web", "10.77.0.2"), (VIP6, "six", "fd77::2")])
 def test_a_vip_leaves_a_node_whose_route_is_refused(fabric, address, name, node):
-    """The session is up, and BGP tells nobody of a filter."""
-    put_on(fabric, name, "b")
-    with router_with(fabric, ROUTER.replace("import all", f"import where from != {node}")):
+    """The BGP session stays up, and BGP does not report that a filter has rejected a route."""
+    place_vip_unpinned(fabric, name, "b")
+    with reconfigure_router(fabric, ROUTER.replace("import all", f"import where from != {node}")):
         wait_until(lambda: fabric.vip(name)["reached"] is False, 30, "the VIP is not reached")
-        owner_after(fabric, name, "b")
-        wait_until(lambda: fabric.answered(address), 30, "the client gets answers")
+        wait_new_owner(fabric, name, "b")
+        wait_until(lambda: fabric.answers_ping(address), 30, "the client gets answers")
         for command in ("status", "doctor"):
-            assert f"node b: its router refused the route to VIP {name}" in told(fabric, command)
-        assert "its router refused the route" in told(fabric, "explain", "vip", name)
-    fabric.end_bird(fabric["b"].netns)
-    wait_until(lambda: "node b has no BGP session" in told(fabric, "doctor"), 30, "the session has ended")
+            assert f"node b: its router refused the route to VIP {name}" in run_vipctl_unwrapped(fabric, command)
+        assert "its router refused the route" in run_vipctl_unwrapped(fabric, "explain", "vip", name)
+    fabric.kill_bird(fabric["b"].netns)
+    wait_until(lambda: "node b has no BGP session" in run_vipctl_unwrapped(fabric, "doctor"), 30, "the session has ended")
     fabric.start_birds()
     wait_until(lambda: fabric["a"].vipctl_raw("doctor").returncode == 0, 30, "a new session ends it")
 
 
-def test_a_route_that_no_router_takes_is_named(fabric):
-    put_on(fabric, "web", "a")
+def test_route_that_the_router_rejects_is_reported(fabric):
+    place_vip_unpinned(fabric, "web", "a")
     fabric["a"].vipctl("vip", "set", "web", "--nodes", "a")
-    with router_with(fabric, ROUTER.replace("import all", f"import where net != {VIP}/32")):
+    with reconfigure_router(fabric, ROUTER.replace("import all", f"import where net != {VIP}/32")):
         wait_until(lambda: fabric.vip("web")["reached"] is False, 30, "the VIP is not reached")
         for command in (("status",), ("doctor",), ("explain", "vip", "web")):
-            assert "the router of a refuses its route" in told(fabric, *command)
+            assert "the router of a refuses its route" in run_vipctl_unwrapped(fabric, *command)
         assert fabric.vip("six")["reached"]
     wait_until(lambda: fabric.vip("web")["reached"], 30, "the VIP is reached again")
     fabric["a"].vipctl("vip", "set", "web", "--nodes", "")
 
 
-def test_a_router_that_answers_no_echoes_proves_nothing(fabric):
-    put_on(fabric, "web", "a")
+def test_router_that_ignores_pings_leaves_reachability_unknown(fabric):
+    place_vip_unpinned(fabric, "web", "a")
     run("ip", "netns", "exec", fabric.client, "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=1")
     try:
         wait_until(lambda: fabric.vip("web")["reached"] is None, 30, "it is not known whether the VIP is reached")
@@ -272,29 +272,30 @@ def test_a_router_that_answers_no_echoes_proves_nothing(fabric):
         run("ip", "netns", "exec", fabric.client, "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=0")
 
 
-def test_a_wrong_as_is_named(fabric):
-    put_on(fabric, "web", "c")
-    with router_with(fabric, ROUTER.replace("10.77.0.3 as 65101", "10.77.0.3 as 65102")):
-        owner_after(fabric, "web", "c")
-        wait_until(lambda: fabric.answered(VIP), 30, "the client gets answers")
+def test_wrong_as_number_is_reported(fabric):
+    place_vip_unpinned(fabric, "web", "c")
+    with reconfigure_router(fabric, ROUTER.replace("10.77.0.3 as 65101", "10.77.0.3 as 65102")):
+        wait_new_owner(fabric, "web", "c")
+        wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
         for command in (("status",), ("doctor",), ("explain", "node", "c"), ("explain", "vip", "web")):
-            wait_until(lambda typed=command: re.search(r"router 10.77.0.250: .*Bad peer AS", told(fabric, *typed)), 30, str(command))
+            wait_until(lambda typed=command: re.search(r"router 10.77.0.250: .*Bad peer AS", run_vipctl_unwrapped(fabric, *typed)), 30,
+                       str(command))
 
 
-def test_a_bird_that_does_not_run_is_named(fabric):
-    put_on(fabric, "web", "b")
-    fabric.end_bird(fabric["b"].netns)
+def test_stopped_bird_is_reported(fabric):
+    place_vip_unpinned(fabric, "web", "b")
+    fabric.kill_bird(fabric["b"].netns)
     try:
-        owner_after(fabric, "web", "b")
+        wait_new_owner(fabric, "web", "b")
         for command in (("status",), ("doctor",), ("explain", "node", "b"), ("explain", "vip", "web")):
-            assert "BIRD does not run" in told(fabric, *command), command
+            assert "BIRD does not run" in run_vipctl_unwrapped(fabric, *command), command
     finally:
         fabric.start_birds()
 
 
-def test_a_bird_that_answers_late_moves_nothing(fabric):
-    put_on(fabric, "web", "b")
-    bird, until = fabric.birds[fabric["b"].netns], time.monotonic() + 1.2  # two questions
+def test_briefly_unresponsive_bird_does_not_move_the_vip(fabric):
+    place_vip_unpinned(fabric, "web", "b")
+    bird, until = fabric.birds[fabric["b"].netns], time.monotonic() + 1.2  # This pause covers two of vipd's queries to BIRD.
     bird.send_signal(signal.SIGSTOP)
     try:
         wait_until(lambda: time.monotonic() > until, 30, "the time is over")
@@ -303,35 +304,38 @@ def test_a_bird_that_answers_late_moves_nothing(fabric):
     assert fabric.vip("web")["owner"] == "b"
 
 
-def test_one_in_the_subnet_of_another_node_is_named(fabric):
-    """`vip add` refuses it; here the subnet comes later."""
-    put_on(fabric, "web", "a")
+def test_bgp_vip_in_the_subnet_of_another_node_is_reported(fabric):
+    """`vip add` would reject such a VIP, so the test adds the subnet afterwards."""
+    place_vip_unpinned(fabric, "web", "a")
     fabric["b"].exec("ip", "addr", "add", "10.9.0.2/24", "dev", "eth0")
     try:
         for command in (("status",), ("doctor",), ("explain", "vip", "web")):
-            wait_until(lambda typed=command: "VIP web is in the subnet of node b" in told(fabric, *typed), 30, f"{command} names it")
+            wait_until(lambda typed=command: "VIP web is in the subnet of node b" in run_vipctl_unwrapped(fabric, *typed), 30,
+                       f"{command} names it")
     finally:
         fabric["b"].exec("ip", "addr", "del", "10.9.0.2/24", "dev", "eth0")
 
 
-def test_no_router_no_vip(fabric):
-    """Each node's router is gone: the VIP is held by nobody, and that is said."""
-    fabric.end_bird(fabric.client)
+def test_vip_is_unheld_while_no_router_has_a_session(fabric):
+    """When the router of all nodes is gone, no node holds the VIP, and the reason is reported."""
+    fabric.kill_bird(fabric.client)
 
-    def all_have_told():
-        """The nodes lose their sessions one after the other, and the VIP follows those that have one."""
+    def get_status_if_all_sessions_down():
+        """The nodes lose their sessions one after another, and the VIP moves to those that still have one. This returns the final BGP
+        status, or False."""
         web, shown = fabric.vip("web"), fabric["a"].vipctl("bgp")
         return web["state"] == "unheld" and "no router" in web["why"] and {row["state"] for row in shown["rows"]} == {"down"} and shown
 
-    def is_said(command):
+    def command_reports_lost_session(command):
         said = " ".join(fabric["a"].vipctl_raw(command).stdout.split())
         return "node b has no BGP session with router 10.77.0.250" in said and "vipctl bgp" in said
 
-    shown = wait_until(all_have_told, 30, "nobody holds it, for no router takes its route")
+    shown = wait_until(get_status_if_all_sessions_down, 30, "nobody holds it, for no router takes its route")
     assert shown["as"] == AS and all(row["why"] for row in shown["rows"])
-    wait_until(lambda: is_said("status") and is_said("doctor"), 10, "status and doctor name the session")
+    wait_until(lambda: command_reports_lost_session("status") and command_reports_lost_session("doctor"), 10,
+               "status and doctor name the session")
     fabric.start_bird(fabric.client, fabric.folder / "router.conf", fabric.folder / "router.ctl")
-    wait_until(lambda: fabric.answered(VIP), 60, "the client gets answers")
+    wait_until(lambda: fabric.answers_ping(VIP), 60, "the client gets answers")
 
 
 def test_each_gateway_of_the_default_route_is_a_router():

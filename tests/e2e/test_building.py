@@ -1,4 +1,4 @@
-"""What building does on hosts that are not as expected. No compiler is run, and no daemon."""
+"""Tests the build scripts on hosts with unusual setups. These tests run neither a compiler nor a daemon."""
 
 import pathlib
 import subprocess
@@ -6,8 +6,8 @@ import subprocess
 TOP = pathlib.Path(__file__).resolve().parents[2]
 
 
-def test_a_copied_checkout_builds_anew(tmp_path):
-    """The folder of a build names the place that it was made in, and cmake refuses it elsewhere."""
+def test_copied_checkout_discards_its_old_build_directory(tmp_path):
+    """A build directory records the path at which it was created, and cmake refuses to use it anywhere else."""
     (tmp_path / "build/release").mkdir(parents=True)
     (tmp_path / "build/release/CMakeCache.txt").write_text("CMAKE_HOME_DIRECTORY:INTERNAL=/elsewhere\n")
     functions = "/^is_of_here()/p; /^build_programs() {/,/^}/p"
@@ -18,11 +18,12 @@ def test_a_copied_checkout_builds_anew(tmp_path):
     """
     done = subprocess.run(["bash", "-c", script, "tour", tmp_path, TOP / "cluster-examples/tour.sh"], capture_output=True, text=True)
     said = done.stdout.splitlines()
-    assert said[0] == "cmake --preset release" and said[2:] == ["take build/release"], done  # and the old folder is gone
+    # The output of `ls` is empty, so the old build directory is gone.
+    assert said[0] == "cmake --preset release" and said[2:] == ["take build/release"], done
 
 
-def test_which_libraft_is_taken(tmp_path):
-    """One that is not known to be good is refused by its number, with what to do; and taken by who asks for it."""
+def test_untested_libraft_version_needs_an_explicit_option(tmp_path):
+    """The error for an untested version of libraft names the version and the option that accepts it anyway."""
     project = tmp_path / "CMakeLists.txt"
     project.write_text(
         "cmake_minimum_required(VERSION 3.20)\nproject(t NONE)\nfind_package(PkgConfig REQUIRED)\n"

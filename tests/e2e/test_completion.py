@@ -1,4 +1,4 @@
-"""Completion of vipctl, typed into zsh and fish themselves; bash's is in test_vipctl.py."""
+"""Tests the completion of vipctl in real zsh and fish shells. test_vipctl.py tests bash."""
 
 import os
 import pty
@@ -6,7 +6,7 @@ import shutil
 
 from cluster import TOP, VIPCTL, run, wait_until
 
-# What is typed, and what it becomes with the only thing that it can mean; the last ones are files.
+# Each typed line maps to its only possible completion. The last two complete file names.
 LINES = {
     "vipctl hist": "vipctl history",
     "vipctl vip mo": "vipctl vip move",
@@ -17,14 +17,14 @@ LINES = {
 }
 
 
-def surroundings(folder):
+def prepare_shell_environment(folder):
     (folder / "document.yaml").touch()
     return {**os.environ, "PATH": f"{VIPCTL.parent}:{os.environ['PATH']}", "VIPD_SOCKET": "/nonexistent/socket", "HOME": str(folder),
             "ZDOTDIR": str(folder), "TERM": "dumb"}  # fmt: skip
 
 
-def test_fish(tmp_path):
-    env = surroundings(tmp_path)
+def test_fish_completes_commands_options_and_files(tmp_path):
+    env = prepare_shell_environment(tmp_path)
     for typed, line in LINES.items():
         said = run("fish", "-c", f"source {TOP}/src/cli/vipctl.fish; cd {tmp_path}; complete -C '{typed}'", env=env).stdout
         assert [offer.split("\t")[0] for offer in said.splitlines()] == [line.split()[-1]], typed
@@ -32,8 +32,8 @@ def test_fish(tmp_path):
     assert "add\tAdd VIPs" in said and "document.yaml" not in said
 
 
-def test_zsh(tmp_path):
-    """Control-X has the shell tell what its line is."""
+def test_zsh_completes_commands_options_and_files(tmp_path):
+    """The test binds Control-X to a function that writes the shell's command line to a file."""
     told = tmp_path / "told"
     shutil.copy(TOP / "src/cli/vipctl.zsh", tmp_path / "_vipctl")
     (tmp_path / ".zshrc").write_text(
@@ -44,7 +44,7 @@ def test_zsh(tmp_path):
     )
     pid, terminal = pty.fork()
     if pid == 0:
-        os.execvpe("zsh", ["zsh", "-d", "-i"], surroundings(tmp_path))
+        os.execvpe("zsh", ["zsh", "-d", "-i"], prepare_shell_environment(tmp_path))
     try:
         for typed, line in LINES.items():
             os.write(terminal, f"{typed}\t\x18".encode())
@@ -52,5 +52,5 @@ def test_zsh(tmp_path):
             assert told.read_text().strip() == line
             told.unlink()
     finally:
-        os.close(terminal)  # which ends the shell
+        os.close(terminal)  # Closing the terminal ends the shell.
         os.waitpid(pid, 0)

@@ -1,4 +1,4 @@
-"""The example with containers: by podman, by what stands in for it where it is missing, and where none can run."""
+"""Tests the container example with real podman, with a substitute for podman, and without any working container engine."""
 
 import os
 import pathlib
@@ -15,7 +15,8 @@ STEPS = ("Another container has web; the client missed it for", "Three container
 
 @pytest.fixture(scope="module")
 def image(tmp_path_factory):
-    """A folder with `root`, the files of an image, and `image`, the image: of the real one what the example runs."""
+    """Builds a minimal image with only the files that the example runs. Returns a folder with its files in `root` and its archive in
+    `image`."""
     folder = tmp_path_factory.mktemp("image")
     root = folder / "root"
     for place in ("dev", "proc", "sys", "tmp", "etc/vipd", "var/lib/vipd", "run/vipd"):
@@ -30,8 +31,8 @@ def image(tmp_path_factory):
     return folder
 
 
-def programs(folder, podman):
-    """A PATH with podman, and a docker that has no daemon."""
+def make_path_with_engines(folder, podman):
+    """Returns a PATH that has the given podman, and a docker that cannot reach its daemon."""
     folder.mkdir()
     (folder / "podman").symlink_to(podman)
     (folder / "docker").write_text("#!/bin/sh\necho 'Cannot connect to the Docker daemon'\nexit 1\n")
@@ -41,8 +42,8 @@ def programs(folder, podman):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("podman", ["works", "refuses"])
-def test_a_cluster_in_containers(podman, image, tmp_path, say):
-    path = programs(tmp_path / "bin", TOP / "tests/e2e/podman" if podman == "works" else "/bin/false")
+def test_container_example_runs_with_and_without_an_engine(podman, image, tmp_path, say):
+    path = make_path_with_engines(tmp_path / "bin", TOP / "tests/e2e/podman" if podman == "works" else "/bin/false")
     with Tour("container", PATH=path, VIPD_IMAGE=image / "image", PODMAN_ROOT=image / "root") as tour:
         assert tour.end() == 0, tour.text
     text = " ".join(tour.text.split())
@@ -63,15 +64,15 @@ cgroups = "disabled"
 cgroup_manager = "cgroupfs"
 events_logger = "file"
 """
-# crun takes cgroups of both versions beside each other for the first one, and refuses: here it sees the second one alone.
+# crun mistakes a hybrid cgroup hierarchy for version 1 and refuses to run. This command prefix shows it only version 2.
 ONE_CGROUP = ["unshare", "--mount", "--propagation", "private", "sh", "-euc",
               'umount --lazy /sys/fs/cgroup; mount -t cgroup2 cgroup2 /sys/fs/cgroup; exec "$0" "$@"']  # fmt: skip
 
 
 @pytest.mark.slow
-@pytest.mark.limit(1800)  # in a virtual machine without KVM each call of podman takes ten seconds
-def test_podman_itself(image, tmp_path, say):
-    """tests/vm/e2e runs it where this machine's kernel lets podman run nothing."""
+@pytest.mark.limit(1800)  # In a virtual machine without KVM, each call of podman takes ten seconds.
+def test_container_example_runs_with_real_podman(image, tmp_path, say):
+    """If this machine's kernel cannot run podman's containers, run this test with tests/vm/e2e."""
     if not shutil.which("podman"):
         pytest.skip("podman is not installed: tests/install container")
     (tmp_path / "containers.conf").write_text(CONTAINERS)
@@ -89,8 +90,8 @@ def test_podman_itself(image, tmp_path, say):
     say("; ".join(f"{ms} ms" for ms in tour.figures(r"(?:missed it for|answers was) (\d+) ms")))
 
 
-def test_what_is_no_image_is_told(tmp_path):
+def test_invalid_image_file_is_reported(tmp_path):
     (tmp_path / "image").write_text("nothing\n")
-    with Tour("container", PATH=programs(tmp_path / "bin", "/bin/false"), VIPD_IMAGE=tmp_path / "image") as tour:
+    with Tour("container", PATH=make_path_with_engines(tmp_path / "bin", "/bin/false"), VIPD_IMAGE=tmp_path / "image") as tour:
         assert tour.end() == 1
     assert f"{tmp_path}/image is no image" in tour.text, tour.text

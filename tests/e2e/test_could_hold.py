@@ -1,6 +1,8 @@
-"""Which node could hold a VIP, and since when: a VIP that is well goes only where it will be reached, and to no node that fails again
-and again.
-Nodes have a network of their own, so they hear each other whatever becomes of the network of the VIPs."""
+"""Tests which nodes are eligible for a VIP. A healthy VIP moves only to a node where it will be reachable, and not to one that keeps
+failing.
+
+The nodes have a separate cluster network, so they stay connected whatever happens to the network of the VIPs.
+"""
 
 import time
 
@@ -9,7 +11,7 @@ import pytest
 import kernel
 from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 
-SOON = 30
+WAIT_S = 30
 FAILBACK_S = 6
 WEB, ADDRESS = "web", "10.77.1.1/16"
 
@@ -18,7 +20,7 @@ WEB, ADDRESS = "web", "10.77.1.1/16"
 def cluster():
     with Cluster(3, CALM, separate=True) as made:
         made.start().wait_formed()
-        wait_until(lambda: made.any().vipctl("version").get("format", 0) >= 3, SOON, "the newest format")
+        wait_until(lambda: made.any().vipctl("version").get("format", 0) >= 3, WAIT_S, "the newest format")
         for node in made:
             ip_batch(["link add up0 type veth peer name up1", "link set up1 up", "link set up0 up"], node.netns)
         made.any().vipctl("vip", "add", ADDRESS, "--name", WEB, "--prefer", "a=100", "--wait")
@@ -26,33 +28,33 @@ def cluster():
 
 
 @pytest.fixture(autouse=True)
-def at_home(cluster):
-    """Each test begins with the VIP on the node that it prefers, and with a leader that has seen nothing of what was before."""
+def reset_vip_to_preferred_node(cluster):
+    """Starts each test with the VIP on its preferred node, and with a new leader that has observed no earlier failures."""
     now = cluster.leader()
     heir = next(node for node in cluster if node is not now and node.name != "a")
     cluster.any().vipctl("leader", "transfer", heir.name, "--wait")
     cluster.any().vipctl("settings", "set", "failback=auto")
-    wait_until(lambda: cluster.owner(WEB) is cluster["a"], SOON, "it is at home")
+    wait_until(lambda: cluster.owner(WEB) is cluster["a"], WAIT_S, "it is at home")
     return cluster["a"]
 
 
-def moves(cluster):
+def list_vip_moves(cluster):
     return [row for row in cluster["b"].rows("history", "--vip", WEB) if row["kind"] == "move"]
 
 
-def stays_away(cluster, seconds):
-    """The VIP is held by another node all the time."""
+def vip_stays_off_node_a(cluster, seconds):
+    """Returns whether the VIP stays away from node a for the given time."""
     until = time.monotonic() + seconds
-    wait_until(lambda: cluster.owner(WEB, cluster["b"]) is cluster["a"] or time.monotonic() > until, seconds + SOON, "the time is over")
+    wait_until(lambda: cluster.owner(WEB, cluster["b"]) is cluster["a"] or time.monotonic() > until, seconds + WAIT_S, "the time is over")
     return cluster.owner(WEB, cluster["b"]) is not cluster["a"]
 
 
-def why_not_a(cluster):
+def explain_node_a(cluster):
     return next(row["because"] for row in cluster["b"].vipctl("explain", "vip", WEB)["nodes"] if row["node"] == "a")
 
 
 @pytest.mark.parametrize("dev", ["eth0", "up0"])
-def test_failback_counts_from_when_the_interface_is_well(cluster, dev):
+def test_failback_delay_starts_when_the_interface_is_up_again(cluster, dev):
     node = cluster["a"]
     cluster.any().vipctl("settings", "set", f"failback={FAILBACK_S}s")
     cluster.any().vipctl("vip", "set", WEB, "--track", "up0", "--wait")
@@ -60,33 +62,33 @@ def test_failback_counts_from_when_the_interface_is_well(cluster, dev):
     cluster.wait_held(WEB, but="a")
     start = time.monotonic()
     node.link("up", dev)
-    wait_until(lambda: cluster.owner(WEB) is node, SOON, "it is back")
+    wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
     assert time.monotonic() - start >= FAILBACK_S
     cluster.any().vipctl("vip", "set", WEB, "--track", "", "--wait")
 
 
-def test_a_switch_that_forwards_later(cluster):
-    """As with spanning tree: the interface is up, and nobody is heard there."""
+def test_vip_returns_only_after_the_switch_port_forwards(cluster):
+    """The interface is up but receives nothing, as on a switch port that waits for spanning tree."""
     node = cluster["a"]
     node.kill()
     cluster.wait_held(WEB, but="a")
     node.link("down")
-    wait_until(lambda: not node.forwards(), SOON, "the bridge has seen that, which may take a second")
+    wait_until(lambda: not node.forwards(), WAIT_S, "the bridge has seen that, which may take a second")
     node.link("up")
-    wait_until(node.forwards, SOON, "the bridge has seen its carrier, after which it would let the port forward again")
+    wait_until(node.forwards, WAIT_S, "the bridge has seen its carrier, after which it would let the port forward again")
     node.carry(False)
     node.start()
     cluster.wait_formed()
-    assert stays_away(cluster, 5)
-    wait_until(lambda: why_not_a(cluster) == "nobody in its subnet answers that node", SOON, "it is known that nobody answers it")
+    assert vip_stays_off_node_a(cluster, 5)
+    wait_until(lambda: explain_node_a(cluster) == "nobody in its subnet answers that node", WAIT_S, "it is known that nobody answers it")
     refused = cluster["b"].vipctl_raw("vip", "move", WEB, "--to", "a")
     assert refused.returncode == UNSAFE, refused
     assert cluster.owner(WEB, cluster["b"]) is not node
     node.carry(True)
-    wait_until(lambda: cluster.owner(WEB) is node, SOON, "it is back")
+    wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
 
 
-DEAD = """table bridge dead
+DROP_ALL_OF_NODE_A = """table bridge dead
 delete table bridge dead
 table bridge dead {
     chain passing {
@@ -98,15 +100,15 @@ table bridge dead {
 """
 
 
-def test_nothing_moves_to_where_nobody_has_answered_yet(cluster):
-    """The interface has just come up, and the switch's port does not forward: while another node can have it, a VIP goes there."""
+def test_no_vip_moves_to_a_node_whose_subnet_has_not_answered(cluster):
+    """The interface has just come up, but its switch port does not forward. VIPs must go to other nodes while there are any."""
     node, b = cluster["a"], cluster["b"]
     node.link("down")
     cluster.wait_held(WEB, but="a")
-    kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=DEAD))
+    kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=DROP_ALL_OF_NODE_A))
     try:
         node.link("up")
-        wait_until(lambda: cluster.can_hold("a"), SOON, "the interface is known to be up")
+        wait_until(lambda: cluster.can_hold("a"), WAIT_S, "the interface is known to be up")
         b.vipctl("vip", "add", "10.77.1.5/16", "--name", "new", "--prefer", "a=100", "--wait")
         first = cluster.owner(WEB, b)
         b.vipctl("vip", "move", WEB, "--wait")
@@ -125,67 +127,67 @@ def test_nothing_moves_to_where_nobody_has_answered_yet(cluster):
 
 
 @pytest.mark.parametrize("tried", [False, True])
-def test_a_rebalance_waits_for_the_first_answer(tried):
+def test_rebalance_waits_until_the_subnet_answers_the_node(tried):
     with Cluster(3, CALM, separate=True) as own:
         own.start().wait_formed()
         node, b = own["a"], own["b"]
         node.link("down")
-        wait_until(lambda: not own.can_hold("a"), SOON, "the node is known to be away")
+        wait_until(lambda: not own.can_hold("a"), WAIT_S, "the node is known to be away")
         vips = [own.vip4(number) for number in range(3)]
         b.vipctl("vip", "add", *vips, "--wait")
-        wait_until(lambda: all(row["reached"] for row in b.rows("vip", "list")), SOON, "the others are answered")
+        wait_until(lambda: all(row["reached"] for row in b.rows("vip", "list")), WAIT_S, "the others are answered")
         node.link("up")
-        wait_until(lambda: own.can_hold("a"), SOON, "the interface is known to be up")
+        wait_until(lambda: own.can_hold("a"), WAIT_S, "the interface is known to be up")
         if tried:
             assert [row["to"] for row in b.vipctl("rebalance", "--dry-run")["moves"]] == ["a"]
         b.vipctl("rebalance", "--wait")
         assert len({row["owner"] for row in b.rows("vip", "list")}) == 3
 
 
-def test_a_move_by_hand_waits_for_the_first_answer(cluster):
+def test_manual_move_waits_until_the_subnet_answers_the_node(cluster):
     node, b = cluster["a"], cluster["b"]
     b.vipctl("settings", "set", "failback=never")
     node.link("down")
     cluster.wait_held(WEB, but="a")
     node.link("up")
-    wait_until(lambda: cluster.can_hold("a"), SOON, "the interface is known to be up")
+    wait_until(lambda: cluster.can_hold("a"), WAIT_S, "the interface is known to be up")
     b.vipctl("vip", "move", WEB, "--to", "a", "--wait")
     assert cluster.owner(WEB, b) is node
 
 
-def test_a_link_that_comes_and_goes(cluster):
-    """It is left alone after some times, and gets its VIP back when it has been well for a while."""
-    node, before = cluster["a"], len(moves(cluster))
+def test_node_with_a_flapping_link_is_held_down(cluster):
+    """After a few flaps the node is held down. It gets its VIP back once its link has been stable for a while."""
+    node, before = cluster["a"], len(list_vip_moves(cluster))
     for _ in range(9):
         node.link("down")
-        wait_until(lambda: not cluster.can_hold("a"), SOON, "the interface is known to be down")
+        wait_until(lambda: not cluster.can_hold("a"), WAIT_S, "the interface is known to be down")
         cluster.wait_held(WEB, but="a")
         node.link("up")
         until = time.monotonic() + 1.5
-        wait_until(lambda end=until: cluster.owner(WEB) is node or time.monotonic() > end, SOON, "it is back, or left alone")
-    assert 6 <= len(moves(cluster)) - before <= 13
+        wait_until(lambda end=until: cluster.owner(WEB) is node or time.monotonic() > end, WAIT_S, "it is back, or left alone")
+    assert 6 <= len(list_vip_moves(cluster)) - before <= 13
     assert cluster.owner(WEB) is not node
-    assert warned(cluster, f"VIP {WEB} has moved ")()
-    wait_until(lambda: cluster.owner(WEB) is node, SOON, "it is back")
+    assert make_warning_check(cluster, f"VIP {WEB} has moved ")()
+    wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
 
 
-def test_a_dead_network_is_no_redundancy(cluster):
+def test_node_with_a_dead_vip_network_does_not_count_as_redundancy(cluster):
     node = cluster["a"]
     cluster.any().vipctl("vip", "set", WEB, "--nodes", "a,b", "--wait")
-    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, SOON, "either of two may fail")
+    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, WAIT_S, "either of two may fail")
     node.carry(False)
-    wait_until(lambda: cluster.owner(WEB) is cluster["b"], SOON, "it goes where it is reached")
-    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is False, SOON, "only b is left")
-    wait_until(lambda: "a is not reached on eth0 since" in str(cluster["b"].vipctl("status")["warnings"]), SOON, "status names it")
+    wait_until(lambda: cluster.owner(WEB) is cluster["b"], WAIT_S, "it goes where it is reached")
+    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is False, WAIT_S, "only b is left")
+    wait_until(lambda: "a is not reached on eth0 since" in str(cluster["b"].vipctl("status")["warnings"]), WAIT_S, "status names it")
     cluster["b"].vipctl("vip", "add", "10.77.1.2/16", "--name", "new", "--prefer", "a=100", "--wait")
     assert cluster.owner("new") is not node
     node.carry(True)
-    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, SOON, "either may fail again")
+    wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, WAIT_S, "either may fail again")
     cluster.any().vipctl("vip", "del", "new", "--wait")
     cluster.any().vipctl("vip", "set", WEB, "--nodes", "", "--wait")
 
 
-# The port of a switch, or a cloud, that passes what is for and from a node's own address alone.
+# These rules imitate a switch port or a cloud that passes traffic for the node's own address, but not for the VIP.
 PORT = """table bridge port
 delete table bridge port
 table bridge port {{
@@ -198,47 +200,47 @@ table bridge port {{
 }}
 """
 
-# A host's firewall that knows the host's own addresses.
+# This rule imitates a host firewall that allows only the host's own addresses.
 FIREWALL = "table inet late {{ chain late {{ type filter hook input priority 0; ip daddr {vip} drop; }}; }}"
 
 
-def pings(cluster, address):
+def client_can_ping(cluster, address):
     return run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
 
-def warned(cluster, text):
+def make_warning_check(cluster, text):
     return lambda: text in str(cluster["b"].vipctl("status")["warnings"])
 
 
-def test_a_port_that_passes_a_nodes_own_address_alone(cluster):
+def test_vip_leaves_a_switch_port_that_filters_it(cluster):
     node, vip = cluster["a"], "10.77.1.3"
     kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=PORT.format(node="a", vip=vip)))
     try:
         node.vipctl("vip", "add", f"{vip}/16", "--name", "barred", "--prefer", "a=100", "--wait")
         assert cluster.owner("barred") is node
-        wait_until(warned(cluster, "passes the own address of a on eth0, and not the VIP"), SOON, "status names the cause")
-        wait_until(lambda: cluster.owner("barred") is not node and pings(cluster, vip), SOON, "it is reached on another node")
-        assert not warned(cluster, "a is not reached")()
+        wait_until(make_warning_check(cluster, "passes the own address of a on eth0, and not the VIP"), WAIT_S, "status names the cause")
+        wait_until(lambda: cluster.owner("barred") is not node and client_can_ping(cluster, vip), WAIT_S, "it is reached on another node")
+        assert not make_warning_check(cluster, "a is not reached")()
     finally:
         kernel.inside(cluster.bridge, lambda: run("nft", "delete table bridge port"))
         node.vipctl("vip", "del", "barred", "--wait")
 
 
-def test_a_firewall_that_knows_a_nodes_own_address_alone(cluster):
-    """The VIP was reached on the other node: it goes back there when it can."""
+def test_vip_blocked_by_a_host_firewall_returns_to_its_previous_node(cluster):
+    """The VIP was reachable on the other node, so it returns there as soon as it can."""
     node, other, vip = cluster["a"], cluster["b"], "10.77.1.4"
     node.exec("nft", "-f", "-", input=FIREWALL.format(vip=vip))
     try:
         node.vipctl("vip", "add", f"{vip}/16", "--name", "closed", "--nodes", "a,b", "--prefer", "b=100", "--wait")
-        wait_until(lambda: cluster.vip("closed", at=node)["reached"], SOON, "it is reached")
+        wait_until(lambda: cluster.vip("closed", at=node)["reached"], WAIT_S, "it is reached")
         other.kill()
         cluster.wait_held("closed", but="b")
         told = "it answered on another node, and on a only that node's own address does"
-        wait_until(lambda: told in str(node.vipctl("status")["warnings"]), SOON, "status names the cause")
+        wait_until(lambda: told in str(node.vipctl("status")["warnings"]), WAIT_S, "status names the cause")
         assert cluster.owner("closed", node) is node
         other.start()
         cluster.wait_formed()
-        wait_until(lambda: cluster.owner("closed", node) is other and pings(cluster, vip), SOON, "it is reached again")
+        wait_until(lambda: cluster.owner("closed", node) is other and client_can_ping(cluster, vip), WAIT_S, "it is reached again")
     finally:
         node.exec("nft", "delete", "table", "inet", "late")
         node.vipctl("vip", "del", "closed", "--wait")

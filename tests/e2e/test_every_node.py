@@ -1,4 +1,5 @@
-"""A VIP that every node announces: the router spreads clients over all nodes, and may send a connection by another one at any time."""
+"""Tests a VIP that every node announces. The router spreads clients over all nodes, and may switch a connection to another node at any
+time."""
 
 import errno
 import re
@@ -23,8 +24,8 @@ Server(("", 7), Echo).serve_forever()
 CLIENTS = 60
 
 
-class Spread(Fabric):
-    """The router uses all ways to a VIP, and chooses by addresses and ports."""
+class MultipathFabric(Fabric):
+    """A fabric whose router uses all paths to a VIP, and chooses among them by addresses and ports."""
 
     router = re.sub(r"protocol bgp third.*\n", "", ROUTER.replace("protocol kernel {", "protocol kernel { merge paths yes;"))
 
@@ -32,12 +33,12 @@ class Spread(Fabric):
         super().__init__(n, **kwargs)
         run("ip", "netns", "exec", self.client, "sysctl", "-qw", "net.ipv4.fib_multipath_hash_policy=1")
         self.hosts = [Host(self, number, VIP) for number in (201, 202)]
-        self.servers = [host.serve("/usr/bin/python3", "-c", ECHO) for host in self.hosts]
+        self.servers = [host.start_server("/usr/bin/python3", "-c", ECHO) for host in self.hosts]
         for host in self.hosts:
             host.run("ip", "route", "add", "default", "via", "10.77.0.250")
 
-    def ways(self):
-        """The nodes to which the router sends the VIP's clients."""
+    def list_next_hops(self):
+        """Returns the names of the nodes that are the router's next hops for the VIP."""
         shown = run("ip", "netns", "exec", self.client, "ip", "route", "show", VIP).stdout
         return {node.name for node in self if re.search(rf"via {re.escape(node.ip4)}\b", shown)}
 
@@ -49,17 +50,17 @@ class Spread(Fabric):
 
 
 class Clients:
-    """Connections from behind the router, each of which is used all the time."""
+    """A set of long-lived connections from beyond the router to the VIP."""
 
     def __init__(self, cluster):
-        self.sockets = kernel.inside(cluster.far, lambda: [self._connect() for _ in range(CLIENTS)])
+        self.sockets = kernel.inside(cluster.far, lambda: [self._connect_to_vip() for _ in range(CLIENTS)])
 
     @staticmethod
-    def _connect():
+    def _connect_to_vip():
         return socket.create_connection((VIP, 7), timeout=20)
 
-    def speak(self):
-        """Each is answered."""
+    def assert_all_echo(self):
+        """Sends a message on every connection, and asserts that each is echoed."""
         for number, one in enumerate(self.sockets):
             one.sendall(b"%04d" % number)
         for number, one in enumerate(self.sockets):
@@ -72,7 +73,7 @@ class Clients:
 
 @pytest.fixture(scope="module")
 def fabric():
-    with Spread(3, profile=CALM) as made:
+    with MultipathFabric(3, profile=CALM) as made:
         made.start().wait_formed()
         a = made.any()
         a.vipctl("settings", "set", f"bgp.as={AS}")
@@ -80,78 +81,79 @@ def fabric():
         wait_until(lambda: {row["state"] for row in a.vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
         a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--every-node", "--wait")
         a.vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201,10.77.0.202", "--mode", "direct", "--wait")
-        wait_until(lambda: made.ways() == {"a", "b", "c"}, 30, "the router has three ways")
+        wait_until(lambda: made.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways")
         yield made
 
 
 @pytest.fixture
 def clients(fabric):
-    wait_until(lambda: fabric.ways() == {"a", "b", "c"}, 60, "the router has three ways")
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 60, "the router has three ways")
     made = Clients(fabric)
-    made.speak()
+    made.assert_all_echo()
     yield made
     made.close()
 
 
-def owner_and_another(fabric):
+def pick_owner_and_other_node(fabric):
     owner = fabric.vip("web")["owner"]
     return owner, next(node.name for node in fabric if node.name != owner)
 
 
 def test_no_connection_breaks_when_a_node_is_drained(fabric, clients):
-    for name in owner_and_another(fabric):
+    for name in pick_owner_and_other_node(fabric):
         fabric.any(but=[name]).vipctl("drain", name, "--wait")
-        wait_until(lambda gone=name: fabric.ways() == {"a", "b", "c"} - {gone}, 30, "the router has two ways")
-        clients.speak()
+        wait_until(lambda gone=name: fabric.list_next_hops() == {"a", "b", "c"} - {gone}, 30, "the router has two ways")
+        clients.assert_all_echo()
         fabric.any().vipctl("undrain", name, "--wait")
-        wait_until(lambda: fabric.ways() == {"a", "b", "c"}, 30, "the router has three ways again")
-        clients.speak()
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways again")
+        clients.assert_all_echo()
 
 
 @pytest.mark.parametrize("which", [0, 1], ids=["its owner", "another node"])
-def test_none_breaks_when_a_daemon_hangs(fabric, clients, which):
-    """BIRD goes on announcing its route. The others' is preferred as soon as it is fenced."""
-    name = owner_and_another(fabric)[which]
+def test_no_connection_breaks_when_a_daemon_hangs(fabric, clients, which):
+    """The hung node's BIRD keeps announcing its route. The other nodes' routes are preferred as soon as the cluster has fenced that
+    node."""
+    name = pick_owner_and_other_node(fabric)[which]
     fabric[name].stop()
     try:
-        wait_until(lambda: fabric.ways() == {"a", "b", "c"} - {name}, 30, "the router has two ways")
-        clients.speak()
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {name}, 30, "the router has two ways")
+        clients.assert_all_echo()
     finally:
         fabric[name].cont()
     fabric.wait_formed()
-    wait_until(lambda: fabric.ways() == {"a", "b", "c"}, 30, "the router has three ways again")
-    clients.speak()
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways again")
+    clients.assert_all_echo()
 
 
 @pytest.mark.parametrize("_round", range(5))
 def test_connections_keep_their_backend_when_the_pool_changes(fabric, clients, _round):
-    """Each node knows of the others' connections, which none could calculate any more: also of those of the last milliseconds. In rounds,
-    because a node's timer for telling them may happen to run out in time."""
+    """After the pool changes, hashing cannot find the backends, so each node must know the others' flows, even the newest. The test is
+    repeated because a node's timer for flow synchronisation may fire in time by chance."""
     a = fabric.any()
-    other = owner_and_another(fabric)[1]
+    other = pick_owner_and_other_node(fabric)[1]
     a.vipctl("service", "drain", "echo", "10.77.0.201")
     try:
         a.vipctl("drain", other, "--wait")
-        wait_until(lambda: fabric.ways() == {"a", "b", "c"} - {other}, 30, "the router has two ways")
-        clients.speak()
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {other}, 30, "the router has two ways")
+        clients.assert_all_echo()
     finally:
         a.vipctl("undrain", other, "--wait")
         a.vipctl("service", "undrain", "echo", "10.77.0.201", "--wait")
 
 
-def test_what_is_for_no_service_is_answered_by_the_owner(fabric):
-    """Whichever node the router chooses: the client is refused, and does not wait."""
+def test_owner_answers_traffic_that_matches_no_service(fabric):
+    """Whichever node the router chooses, a connection to a port without a service is refused instead of timing out."""
 
-    def attempt():
+    def connect_to_closed_port():
         with socket.socket() as one:
             one.settimeout(3)
             return one.connect_ex((VIP, 9))
 
-    assert {kernel.inside(fabric.far, attempt) for _ in range(30)} == {errno.ECONNREFUSED}
-    assert fabric.answered(VIP)
+    assert {kernel.inside(fabric.far, connect_to_closed_port) for _ in range(30)} == {errno.ECONNREFUSED}
+    assert fabric.answers_ping(VIP)
 
 
-def test_it_is_told_who_announces_it(fabric):
+def test_status_lists_the_nodes_that_announce_the_vip(fabric):
     a = fabric.any()
     owner = fabric.vip("web")["owner"]
     assert {row["vips"] for row in a.vipctl("bgp")["rows"] if ":" not in row["neighbor"]} == {1}
@@ -161,15 +163,15 @@ def test_it_is_told_who_announces_it(fabric):
     assert f"the rest is for {owner} alone" in said
 
 
-def test_it_goes_with_bgp_alone(fabric):
+def test_every_node_option_requires_bgp(fabric):
     for command in (("add", "10.77.3.9", "--every-node"), ("set", "web", "--bgp", "no")):
         done = fabric.any().vipctl_raw("vip", *command)
         assert done.returncode == UNSAFE and "--every-node" in done.stderr, done
 
 
 @pytest.mark.parametrize("_round", range(3))
-def test_clients_of_a_vip_that_is_disabled_are_told(fabric, clients, _round):
-    """By the owner, also those that another node has forwarded for some milliseconds only."""
+def test_disabling_the_vip_resets_connections_on_all_nodes(fabric, clients, _round):
+    """The owner resets the connections, including those that another node began to forward only milliseconds ago."""
     a = fabric.any()
     a.vipctl("vip", "disable", "web", "--wait")
     try:

@@ -1,4 +1,4 @@
-"""A member under somebody's control sends valid messages that are not true (tests/faulty): the others keep what they have."""
+"""Tests that a compromised member, which sends well-formed but false messages (tests/faulty), does not harm the other members."""
 
 import subprocess
 
@@ -12,20 +12,20 @@ MEMORY_KIB = 32 << 10
 
 
 @pytest.fixture(scope="module")
-def faulty():
-    """Built where a test needs it."""
+def faulty_vipd():
+    """Builds vipd-faulty, which the normal build omits, and returns its path."""
     done = subprocess.run(["cmake", "--build", BIN, "--target", "vipd-faulty"], capture_output=True, text=True, timeout=BUILD_S)
     assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
     return BIN / "tests" / "faulty" / "vipd-faulty"
 
 
-def test_a_faulty_member_costs_the_others_nothing(faulty, say, monkeypatch):
+def test_a_faulty_member_costs_the_others_nothing(faulty_vipd, say, monkeypatch):
     with Cluster(3, profile=CALM) as cluster:
         a, b, c = cluster
         lies = c.folder / "lies"
         monkeypatch.setenv("VIPD_FAULTY", str(lies))
         cluster.start("a", "b")
-        c.start(vipd=faulty)
+        c.start(vipd=faulty_vipd)
         cluster.wait_formed()
         vips = [cluster.vip4(number) for number in range(4)]
         for vip in vips:

@@ -1,4 +1,4 @@
-"""Nodes that meet elect a leader at once. Raft's random timeout, which is a minute here at least, is only the fall-back."""
+"""Tests that nodes elect a leader as soon as they connect. Raft's random timeout, at least a minute here, is only the fallback."""
 
 import contextlib
 import signal
@@ -10,21 +10,22 @@ from cluster import PATIENCE_S, Cluster, wait_until
 
 DISK_KIB = 24 * 1024
 ELECTION_S = 60
-PATIENT = f"{{interval: 100ms, suspect: 2500ms, promise: 3s, margin: 20ms, election: {ELECTION_S}s}}"
+LONG_ELECTION_TIMING = f"{{interval: 100ms, suspect: 2500ms, promise: 3s, margin: 20ms, election: {ELECTION_S}s}}"
 
 
 @contextlib.contextmanager
-def founders(n):
-    """With their data in memory: where writes take longer than a heartbeat, two may ask for votes at a time, and neither gets enough."""
-    with Cluster(n, profile=PATIENT) as cluster:
+def create_in_memory_cluster(n):
+    """Yields a cluster whose data is in memory. If writes took longer than a heartbeat, two nodes could request votes at once and split
+    them."""
+    with Cluster(n, profile=LONG_ELECTION_TIMING) as cluster:
         for node in cluster:
             cluster.small_disk(node, DISK_KIB)
         yield cluster
 
 
 @pytest.mark.parametrize("n", [1, 2, 3, 5])
-def test_nobody_waits_for_the_first_leader(n, say):
-    with founders(n) as cluster:
+def test_first_leader_is_elected_without_the_election_timeout(n, say):
+    with create_in_memory_cluster(n) as cluster:
         vip = cluster.vip4(0)
         begun = time.monotonic()
         cluster.start().wait_formed()
@@ -40,9 +41,9 @@ def test_nobody_waits_for_the_first_leader(n, say):
         assert max(founded, again) < ELECTION_S
 
 
-def test_who_was_stopped_in_order_keeps_its_vips():
-    """All nodes leave, and the table says so until they have reported themselves again."""
-    with founders(3) as cluster:
+def test_nodes_keep_their_vips_after_a_clean_shutdown_of_all():
+    """After a clean shutdown, the table marks all nodes as leaving until each has reported in again."""
+    with create_in_memory_cluster(3) as cluster:
         vips = [cluster.vip4(i) for i in range(6)]
         cluster.start().wait_formed()
         cluster.any().vipctl("vip", "add", *vips, "--wait")

@@ -1,5 +1,7 @@
-"""Clients on every node read and change while nodes stand still, are cut off, killed and take over from each other; what they were
-told has to hang together. HISTORY_SECONDS and HISTORY_SEED let it run for longer, and again."""
+"""Clients on every node read and write while nodes are paused, isolated and killed. The replies that they get must be linearizable.
+
+The environment variables HISTORY_SECONDS and HISTORY_SEED set the duration and the random seed.
+"""
 
 import json
 import os
@@ -8,27 +10,28 @@ import threading
 import time
 
 from cluster import DONE, NOT_FOUND, Cluster, wait_until
-from histories import UNKNOWN, Operation, linearizable, overwritten
+from histories import UNKNOWN, Operation, is_linearizable, find_lost_updates
 
 SECONDS = float(os.environ.get("HISTORY_SECONDS", "16"))
 SEED = int(os.environ.get("HISTORY_SEED", "1"))
 CLIENTS = 5
-REGISTERS = 3  # VIPs whose preference is written and read
-ELEMENTS = 2  # VIPs that are added and deleted
+REGISTERS = 3  # number of VIPs whose preference is written and read
+ELEMENTS = 2  # number of VIPs that are added and deleted
 NOTHING_DONE = (2, 3, 4, 6, 7)
 
 
-def test_the_checker_sees_what_is_wrong():
-    def history(*operations):
+def test_linearizability_checker_detects_violations():
+    def make_history(*operations):
         return [Operation(*operation) for operation in operations]
 
-    good = history((0, 1, "write", 1), (0.5, 3, "read", 0), (2, 3, "read", 1), (4, UNKNOWN, "write", 2),
-                   (5, 6, "read", 1), (7, 8, "read", 2))
-    assert linearizable(good, 0)
-    assert not linearizable(good + history((9, 10, "read", 1)), 0)  # back to an old value
-    assert not linearizable(history((0, 1, "write", 1), (2, 3, "read", 0)), 0)  # older than what was acknowledged
-    assert not linearizable(history((0, 1, "write", 1), (2, 3, "write", 2), (4, 5, "read", 1)), 0)  # done a second time
-    assert overwritten([(3, 9)], [3, 5, 9]) == [(3, 9)] and not overwritten([(3, 9)], [3, 9, 12])
+    good = make_history((0, 1, "write", 1), (0.5, 3, "read", 0), (2, 3, "read", 1), (4, UNKNOWN, "write", 2),
+                        (5, 6, "read", 1), (7, 8, "read", 2))
+    assert is_linearizable(good, 0)
+    assert not is_linearizable(good + make_history((9, 10, "read", 1)), 0)  # The register returns to an old value.
+    assert not is_linearizable(make_history((0, 1, "write", 1), (2, 3, "read", 0)), 0)  # A read misses an acknowledged write.
+    # The first write appears to have been applied a second time.
+    assert not is_linearizable(make_history((0, 1, "write", 1), (2, 3, "write", 2), (4, 5, "read", 1)), 0)
+    assert find_lost_updates([(3, 9)], [3, 5, 9]) == [(3, 9)] and not find_lost_updates([(3, 9)], [3, 9, 12])
 
 
 class Clients:
@@ -38,8 +41,8 @@ class Clients:
         self.conditional, self.changes, self.bad = [], [], []
         self.until = 0
 
-    def ask(self, node, *words):
-        """(begin, end, exit code, answer)"""
+    def run_timed_command(self, node, *words):
+        """Runs a vipctl command, and returns its start time, end time, exit code and JSON reply."""
         begin = time.monotonic()
         done = node.vipctl_raw(*words, "--timeout", "2s", "-o", "json")
         try:
@@ -49,29 +52,29 @@ class Clients:
         return begin, time.monotonic(), done.returncode, answer
 
     def read(self, node, name):
-        begin, end, code, answer = self.ask(node, "vip", "show", name)
+        begin, end, code, answer = self.run_timed_command(node, "vip", "show", name)
         if code == DONE and not answer.get("local"):
             value = answer.get("prefer", {}).get("a", 0) if name[0] == "r" else True
             self.operations[name].append(Operation(begin, end, "read", value))
         elif code == NOT_FOUND:
             self.operations[name].append(Operation(begin, end, "read", False))
 
-    def change(self, node, name, value, *words):
-        begin, end, code, answer = self.ask(node, *words)
+    def record_write(self, node, name, value, *words):
+        begin, end, code, answer = self.run_timed_command(node, *words)
         if code == DONE and answer["changed"]:
             self.changes.append(answer["index"])
         if code not in NOTHING_DONE:
             self.operations[name].append(Operation(begin, end if code == DONE else UNKNOWN, "write", value))
 
-    def apply(self, node, number):
-        """Another setting, if nobody has changed anything since it looked."""
-        _, _, code, answer = self.ask(node, "export")
+    def apply_conditionally(self, node, number):
+        """Exports the document, and applies a changed setting on condition that the revision is still the same."""
+        _, _, code, answer = self.run_timed_command(node, "export")
         if code != DONE or answer.get("local"):
             return
         text, revision = "".join(answer["text"]), answer["revision"]
         path = self.folder / f"{number}.yaml"
         path.write_text(text.replace("count: 7", "count: 6") if "count: 7" in text else text.replace("count: 6", "count: 7"))
-        _, _, code, answer = self.ask(node, "apply", "-f", str(path), "--if-rev", str(revision))
+        _, _, code, answer = self.run_timed_command(node, "apply", "-f", str(path), "--if-rev", str(revision))
         if code == DONE and answer["changed"]:
             if not answer.get("changes") or answer["revision"] != answer["index"]:
                 self.bad.append(answer)
@@ -86,19 +89,19 @@ class Clients:
             if what < 0.5:
                 self.read(node, name)
             elif what < 0.6:
-                self.apply(node, number)
+                self.apply_conditionally(node, number)
             elif name[0] == "r":
                 written += 1
                 value = written * CLIENTS + number
-                self.change(node, name, value, "vip", "set", name, "--prefer", f"a={value}")
+                self.record_write(node, name, value, "vip", "set", name, "--prefer", f"a={value}")
             elif luck.random() < 0.5:
-                self.change(node, name, True, "vip", "add", self.cluster.vip4(100 + int(name[1:])), "--name", name, "--disabled")
+                self.record_write(node, name, True, "vip", "add", self.cluster.vip4(100 + int(name[1:])), "--name", name, "--disabled")
             else:
-                self.change(node, name, False, "vip", "del", name)
+                self.record_write(node, name, False, "vip", "del", name)
 
 
-def disturb(cluster, luck):
-    """One fault, and its end."""
+def inject_random_fault(cluster, luck):
+    """Injects one random fault, waits, and repairs it."""
     node = cluster.leader() if luck.random() < 0.7 else luck.choice(cluster.nodes)
     fault, lasts = luck.choice(["stop", "stop", "cut", "deaf", "kill"]), luck.choice([0.3, 1.5, 2.6, 4.1])
     end = time.monotonic() + lasts
@@ -118,7 +121,7 @@ def disturb(cluster, luck):
         cluster.heal()
 
 
-def test_what_clients_are_told_hangs_together(tmp_path, say):
+def test_client_histories_are_linearizable_under_faults(tmp_path, say):
     with Cluster(5) as cluster:
         cluster.start().wait_formed()
         for i in range(REGISTERS):
@@ -130,14 +133,14 @@ def test_what_clients_are_told_hangs_together(tmp_path, say):
         for thread in threads:
             thread.start()
         while time.monotonic() < clients.until:
-            disturb(cluster, luck)
+            inject_random_fault(cluster, luck)
         for thread in threads:
             thread.join()
     assert not clients.bad, f"an apply was told something else than its own: {clients.bad}"
-    assert not overwritten(clients.conditional, clients.changes), (clients.conditional, clients.changes)
+    assert not find_lost_updates(clients.conditional, clients.changes), (clients.conditional, clients.changes)
     for name, operations in clients.operations.items():
         told = "\n".join(map(str, sorted(operations, key=lambda o: o.begin)))
-        assert linearizable(operations, 0 if name[0] == "r" else False), f"{name}, seed {SEED}:\n{told}"
+        assert is_linearizable(operations, 0 if name[0] == "r" else False), f"{name}, seed {SEED}:\n{told}"
     n = sum(map(len, clients.operations.values()))
     say(f"seed {SEED}: {n} operations, {len(clients.changes)} changes, {len(clients.conditional)} of them conditional")
     assert n > 50 and clients.changes

@@ -16,10 +16,10 @@ import kernel
 from cluster import CALM, PATIENCE_S, Cluster, ip_batch, run, wait_until
 from witness import spawn
 
-SHARED_VIP = "10.77.1.1"  # on eth0, in the subnet of the node's own address
-LONE_VIP, LONE_VIP6 = "203.0.113.10", "2001:db8:1::10"  # on eth1, which has no other address
-NEIGHBOUR, NEIGHBOUR6 = "203.0.113.1", "2001:db8:1::1"  # at the other end of eth1
-SERVER, SERVER6 = "198.51.100.80", "2001:db8:80::80"  # behind the neighbour
+SHARED_VIP = "10.77.1.1"  # a VIP on eth0, in the subnet of the node's own address
+LONE_VIP, LONE_VIP6 = "203.0.113.10", "2001:db8:1::10"  # VIPs on eth1, which has no other address
+NEIGHBOUR, NEIGHBOUR6 = "203.0.113.1", "2001:db8:1::1"  # addresses of the host at the other end of eth1
+SERVER, SERVER6 = "198.51.100.80", "2001:db8:80::80"  # addresses of a server that is reached through the neighbour
 N_CONNECTIONS = 20
 DNS_NOERROR = 0
 DNS_RCODE_MASK = 0xF
@@ -34,11 +34,11 @@ table inet nat {
 """
 
 
-def needs(program, hint):
+def skip_without_program(program, hint):
     return pytest.mark.skipif(not shutil.which(program), reason=f"{program} is not on the PATH: {hint}")
 
 
-needs_dnsmasq = needs("dnsmasq", "tests/install routers")
+needs_dnsmasq = skip_without_program("dnsmasq", "tests/install routers")
 
 
 @pytest.fixture
@@ -62,7 +62,7 @@ def cluster():
 
 
 @contextlib.contextmanager
-def running(node, command, ready):
+def run_server(node, command, ready):
     """Runs a server on the node during the block, which begins when the server has logged `ready`."""
     log = node.folder / f"{command[0]}.log"
     with open(log, "w") as output:
@@ -77,11 +77,11 @@ def running(node, command, ready):
         print(log.read_text())
 
 
-def dnsmasq(node, *options):
+def run_dnsmasq(node, *options):
     # With --no-daemon, dnsmasq keeps its user, and so the kernel still kills it when the test's process dies.
     command = ["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--no-ping",
                f"--dhcp-leasefile={node.folder}/leases", *options]  # fmt: skip
-    return running(node, command, "started, version")
+    return run_server(node, command, "started, version")
 
 
 def request_lease(netns, folder):
@@ -108,7 +108,7 @@ def query_dns(netns, server):
     return None
 
 
-def source_seen_by(listener, netns):
+def get_observed_source(listener, netns):
     """Connects from the namespace to the listener, and returns the source address that the listener sees."""
     with kernel.inside(netns, lambda: socket.create_connection(listener.getsockname()[:2], timeout=30)):
         accepted, peer = listener.accept()
@@ -124,12 +124,12 @@ def test_hostname_lists_the_hosts_address_first(cluster):
 @needs_dnsmasq
 def test_dnsmasq_identifies_itself_by_the_hosts_address(cluster):
     node = cluster.add_vip(f"{SHARED_VIP}/16")
-    with dnsmasq(node, "--interface=eth0", "--dhcp-range=10.77.2.1,10.77.2.99"):
+    with run_dnsmasq(node, "--interface=eth0", "--dhcp-range=10.77.2.1,10.77.2.99"):
         lease = request_lease(cluster.client, cluster.folder)
     assert lease == {"netmask": "255.255.0.0", "server": node.ip4, "router": node.ip4, "dns": node.ip4}
 
 
-@needs("kubeadm", "Debian does not package it")
+@skip_without_program("kubeadm", "Debian does not package it")
 def test_kubeadm_certifies_the_hosts_address_for_etcd(cluster):
     node = cluster.add_vip(f"{SHARED_VIP}/16")
     # kubeadm chooses an address of the interface that has the default route.
@@ -158,14 +158,14 @@ def test_masquerade_uses_a_vip_that_is_the_only_address(cluster, family):
     wait_until(lambda: node.exec("ip", "route", "get", server, check=False).returncode == 0, PATIENCE_S, "the node has the VIP's route")
 
     with kernel.inside(cluster.neighbour, lambda: socket.create_server((server, 80), family=family)) as listener:
-        assert [source_seen_by(listener, cluster.client) for _ in range(N_CONNECTIONS)] == [vip] * N_CONNECTIONS
-        assert source_seen_by(listener, node.netns) == vip
+        assert [get_observed_source(listener, cluster.client) for _ in range(N_CONNECTIONS)] == [vip] * N_CONNECTIONS
+        assert get_observed_source(listener, node.netns) == vip
 
 
 @needs_dnsmasq
 def test_dnsmasq_learns_the_netmask_of_its_range_from_a_vip(cluster):
     node = cluster.add_vip(f"{LONE_VIP}/24", "--dev", "eth1")
-    with dnsmasq(node, "--interface=eth1", "--dhcp-range=203.0.113.100,203.0.113.199"):
+    with run_dnsmasq(node, "--interface=eth1", "--dhcp-range=203.0.113.100,203.0.113.199"):
         lease = request_lease(cluster.neighbour, cluster.folder)
     assert lease == {"netmask": "255.255.255.0", "server": LONE_VIP, "router": LONE_VIP, "dns": LONE_VIP}
 
@@ -173,11 +173,11 @@ def test_dnsmasq_learns_the_netmask_of_its_range_from_a_vip(cluster):
 @needs_dnsmasq
 def test_dnsmasq_counts_the_subnet_of_a_vip_as_local(cluster):
     node = cluster.add_vip(f"{LONE_VIP}/24", "--dev", "eth1")
-    with dnsmasq(node, "--local-service", f"--host-record=www.test,{SERVER}"):
+    with run_dnsmasq(node, "--local-service", f"--host-record=www.test,{SERVER}"):
         assert query_dns(cluster.neighbour, LONE_VIP) == DNS_NOERROR
 
 
-@needs("named", "tests/install")
+@skip_without_program("named", "tests/install")
 def test_bind_counts_the_subnet_of_a_vip_among_localnets(cluster):
     node = cluster.add_vip(f"{LONE_VIP}/24", "--dev", "eth1")
     (node.folder / "zone").write_text(f"$TTL 60\n@ SOA www root 1 60 60 60 60\n@ NS www\nwww A {SERVER}\n")
@@ -190,5 +190,5 @@ def test_bind_counts_the_subnet_of_a_vip_among_localnets(cluster):
         controls {{ }};
         zone "test" {{ type primary; file "zone"; }};
     """)
-    with running(node, ["named", "-g", "-n", "1", "-c", node.folder / "named.conf"], r" running\n"):
+    with run_server(node, ["named", "-g", "-n", "1", "-c", node.folder / "named.conf"], r" running\n"):
         assert query_dns(cluster.neighbour, LONE_VIP) == DNS_NOERROR

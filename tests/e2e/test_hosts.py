@@ -1,4 +1,4 @@
-"""Hosts as people have them: a VIP that is held is reached, and the host does not speak as it."""
+"""Tests realistic host configurations. A held VIP must be reachable, and the host must not use it as its own source address."""
 
 import json
 import subprocess
@@ -10,7 +10,7 @@ import pytest
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from witness import spawn
 
-SOON = 30
+WAIT_S = 30
 
 
 @pytest.fixture(scope="module")
@@ -26,61 +26,61 @@ def cluster():
         yield made
 
 
-def reached(cluster, address):
+def client_can_ping(cluster, address):
     return run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
 
-def routes(node, *args):
+def list_routes(node, *args):
     return ip("-n", node.netns, "route", "show", *args).stdout
 
 
-def source(node, to):
+def get_source_address(node, to):
     return json.loads(ip("-j", "-n", node.netns, "route", "get", to).stdout)[0]["prefsrc"]
 
 
-def test_a_vip_brings_the_route_of_its_subnet(cluster):
-    """... where the interface has no address of it, and the last one takes it along."""
+def test_vip_installs_and_repairs_the_route_of_its_subnet(cluster):
+    """A VIP installs the route of its subnet if the interface has no address in that subnet. The last such VIP removes the route."""
     node = cluster["a"]
-    before = routes(node)
+    before = list_routes(node)
     node.vipctl("vip", "add", "10.88.1.1/16", "10.88.1.2/16", "--dev", "eth0", "--wait")
-    wait_until(lambda: reached(cluster, "10.88.1.1"), SOON, "it answers")
-    assert source(node, "10.88.0.250") not in ("10.88.1.1", "10.88.1.2")
+    wait_until(lambda: client_can_ping(cluster, "10.88.1.1"), WAIT_S, "it answers")
+    assert get_source_address(node, "10.88.0.250") not in ("10.88.1.1", "10.88.1.2")
     node.vipctl("vip", "set", "10.88.1.2", "--route", "198.51.100.0/24 via 10.88.0.250", "--rule", "from 10.88.1.2 table 9")
-    wait_until(lambda: "198.51.100.0/24" in routes(node), SOON, "a route of its own")
-    # as services of a host do with what they do not know
+    wait_until(lambda: "198.51.100.0/24" in list_routes(node), WAIT_S, "a route of its own")
+    # Network managers delete routes and rules that they do not know in the same way.
     ip_batch(["route flush proto 118", "route flush proto 119", "rule del from 10.88.1.2"], node.netns)
-    wait_until(lambda: reached(cluster, "10.88.1.1"), SOON, "it answers again")
-    wait_until(lambda: "198.51.100.0/24" in routes(node), SOON, "its route is back")
-    wait_until(lambda: "10.88.1.2" in ip("-n", node.netns, "rule").stdout, SOON, "its rule is back")
+    wait_until(lambda: client_can_ping(cluster, "10.88.1.1"), WAIT_S, "it answers again")
+    wait_until(lambda: "198.51.100.0/24" in list_routes(node), WAIT_S, "its route is back")
+    wait_until(lambda: "10.88.1.2" in ip("-n", node.netns, "rule").stdout, WAIT_S, "its rule is back")
     node.vipctl("vip", "del", "10.88.1.1", "--wait")
-    assert "10.88.0.0/16" in routes(node)
+    assert "10.88.0.0/16" in list_routes(node)
     node.vipctl("vip", "del", "10.88.1.2", "--wait")
-    wait_until(lambda: routes(node) == before, SOON, "the route is gone")
+    wait_until(lambda: list_routes(node) == before, WAIT_S, "the route is gone")
 
 
-def test_a_route_that_is_removed_all_the_time_comes_back_less_often(cluster):
+def test_repeatedly_deleted_route_is_restored_with_backoff(cluster):
     node = cluster["a"]
     node.vipctl("vip", "add", "10.88.1.3/16", "--dev", "eth0", "--wait")
     mark = len(node.log_text())
     remove = "while :; do ip route flush proto 118; sleep 0.01; done"
     with spawn(["ip", "netns", "exec", node.netns, "sh", "-c", remove], stderr=subprocess.DEVNULL) as remover:
-        wait_until(lambda: "again and again" in node.log_text()[mark:], SOON, "it is told")
+        wait_until(lambda: "again and again" in node.log_text()[mark:], WAIT_S, "it is told")
         remover.kill()
-    wait_until(lambda: "10.88.0.0/16" in routes(node), SOON, "it is back")
+    wait_until(lambda: "10.88.0.0/16" in list_routes(node), WAIT_S, "it is back")
     node.vipctl("vip", "del", "10.88.1.3", "--wait")
 
 
-def test_an_interface_has_other_names(cluster):
+def test_vip_can_name_its_interface_by_an_alternative_name(cluster):
     node = cluster["a"]
     ip("-n", node.netns, "link", "property", "add", "dev", "eth0", "altname", "wan0")
-    wait_until(lambda: "wan0" in str(node.vipctl("node", "show", "a")["links"]), SOON, "the cluster knows")
+    wait_until(lambda: "wan0" in str(node.vipctl("node", "show", "a")["links"]), WAIT_S, "the cluster knows")
     node.vipctl("vip", "add", "10.77.1.9/16", "--dev", "wan0", "--wait")
-    wait_until(lambda: reached(cluster, "10.77.1.9"), SOON, "it answers")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.9"), WAIT_S, "it answers")
     node.vipctl("vip", "del", "10.77.1.9", "--wait")
 
 
-def test_the_host_speaks_by_its_own_address(cluster):
-    """Also where that is a host prefix, and came back after the VIP."""
+def test_host_uses_its_own_address_as_source(cluster):
+    """This must also hold if the host's address is a /32 that was added again after the VIP."""
     node = cluster["a"]
     node.vipctl("vip", "add", "10.77.1.1/16", "--dev", "eth0", "--wait")
     ip_batch(
@@ -93,10 +93,10 @@ def test_the_host_speaks_by_its_own_address(cluster):
         node.netns,
     )
     destinations = ("198.51.100.1", "10.77.0.250", "10.77.0.199")
-    wait_until(lambda: {source(node, to) for to in destinations} == {node.ip4}, SOON, "the VIP is behind the own address")
-    wait_until(lambda: reached(cluster, "10.77.1.1"), SOON, "it answers")
-    wait_until(lambda: node.vipctl_raw("vip", "add", "10.77.1.4/16", "--wait").returncode == 0, SOON, "the route tells the interface")
-    wait_until(lambda: reached(cluster, "10.77.1.4"), SOON, "it answers")
+    wait_until(lambda: {get_source_address(node, to) for to in destinations} == {node.ip4}, WAIT_S, "the VIP is behind the own address")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.1"), WAIT_S, "it answers")
+    wait_until(lambda: node.vipctl_raw("vip", "add", "10.77.1.4/16", "--wait").returncode == 0, WAIT_S, "the route tells the interface")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.4"), WAIT_S, "it answers")
     node.vipctl("vip", "del", "10.77.1.4", "--wait")
     ip_batch(["route del default", "route del 10.77.0.0/16 dev eth0",
               f"addr del {node.ip4}/32 dev eth0", f"addr add {node.ip4}/16 dev eth0"],
@@ -104,88 +104,91 @@ def test_the_host_speaks_by_its_own_address(cluster):
     node.vipctl("vip", "del", "10.77.1.1", "--wait")
 
 
-def test_an_ipv6_host_with_link_local_alone_speaks_by_that(cluster):
-    """Linux would take the VIP for every destination beyond the link."""
+def test_host_with_only_a_link_local_address_uses_it_as_source(cluster):
+    """Without vipd's rules, Linux would choose the VIP as the source for every destination beyond the link."""
     node = cluster["a"]
     ip("-n", node.netns, "addr", "del", f"{node.ip6}/64", "dev", "eth0")
     node.vipctl("vip", "add", "fd77::1:1/64", "--dev", "eth0", "--wait")
-    wait_until(lambda: reached(cluster, "fd77::1:1"), SOON, "it answers")
-    wait_until(lambda: source(node, "fd77::c").startswith("fe80:"), SOON, "a neighbour")
+    wait_until(lambda: client_can_ping(cluster, "fd77::1:1"), WAIT_S, "it answers")
+    wait_until(lambda: get_source_address(node, "fd77::c").startswith("fe80:"), WAIT_S, "a neighbour")
     ip("-n", node.netns, "route", "add", "2001:db8::/32", "via", "fd77::c")
-    wait_until(lambda: source(node, "2001:db8::1").startswith("fe80:"), SOON, "behind a gateway")
-    wait_until(lambda: node.exec("ping", "-c", "1", "-W", "1", "fd77::c", check=False).returncode == 0, SOON, "it speaks to a neighbour")
+    wait_until(lambda: get_source_address(node, "2001:db8::1").startswith("fe80:"), WAIT_S, "behind a gateway")
+    wait_until(lambda: node.exec("ping", "-c", "1", "-W", "1", "fd77::c", check=False).returncode == 0, WAIT_S, "it speaks to a neighbour")
     node.vipctl("vip", "set", "fd77::1:1", "--source", "yes", "--route", "2001:db8:9::/48 via fd77::c")
-    wait_until(lambda: source(node, "2001:db8:9::1") == "fd77::1:1", SOON, "the VIP where that is asked for")
-    assert source(node, "2001:db8::1").startswith("fe80:")
+    wait_until(lambda: get_source_address(node, "2001:db8:9::1") == "fd77::1:1", WAIT_S, "the VIP where that is asked for")
+    assert get_source_address(node, "2001:db8::1").startswith("fe80:")
     ip("-n", node.netns, "route", "del", "2001:db8::/32")
-    wait_until(lambda: ip("-n", node.netns, "route", "get", "2001:db8::1", check=False).returncode != 0, SOON, "a route that went")
+    wait_until(lambda: ip("-n", node.netns, "route", "get", "2001:db8::1", check=False).returncode != 0, WAIT_S, "a route that went")
     ip("-n", node.netns, "addr", "add", f"{node.ip6}/64", "dev", "eth0", "nodad")
-    wait_until(lambda: source(node, "fd77::c") == node.ip6, SOON, "the host's own address")
-    wait_until(lambda: "119" not in ip("-n", node.netns, "-6", "rule").stdout, SOON, "no rules")
+    wait_until(lambda: get_source_address(node, "fd77::c") == node.ip6, WAIT_S, "the host's own address")
+    wait_until(lambda: "119" not in ip("-n", node.netns, "-6", "rule").stdout, WAIT_S, "no rules")
     node.vipctl("vip", "del", "fd77::1:1", "--wait")
 
 
-def test_an_own_address_that_is_deprecated_is_the_hosts_still(cluster):
-    """The router withdraws the prefix: Linux uses the address on, and a VIP beside it would do as well."""
+def test_deprecated_host_address_remains_the_source(cluster):
+    """The router withdraws the prefix, which deprecates the host's address. Linux keeps using it, but would rank a VIP in the same
+    subnet equally."""
     node = cluster["a"]
     node.vipctl("vip", "add", "fd77::1:2/64", "--wait")
     ip("-n", node.netns, "route", "add", "2001:db8::/32", "via", "fd77::c")
     ip("-n", node.netns, "addr", "change", f"{node.ip6}/64", "dev", "eth0", "valid_lft", "forever", "preferred_lft", "0")
-    wait_until(lambda: {source(node, to) for to in ("fd77::c", "2001:db8::1")} == {node.ip6}, SOON, "it speaks by its own address")
-    wait_until(lambda: "119" in ip("-n", node.netns, "-6", "rule").stdout, SOON, "a rule says so")
+    wait_until(lambda: {get_source_address(node, to) for to in ("fd77::c", "2001:db8::1")} == {node.ip6}, WAIT_S,
+               "it speaks by its own address")
+    wait_until(lambda: "119" in ip("-n", node.netns, "-6", "rule").stdout, WAIT_S, "a rule says so")
     ip("-n", node.netns, "addr", "change", f"{node.ip6}/64", "dev", "eth0", "valid_lft", "forever", "preferred_lft", "forever")
-    wait_until(lambda: "119" not in ip("-n", node.netns, "-6", "rule").stdout, SOON, "no rules")
+    wait_until(lambda: "119" not in ip("-n", node.netns, "-6", "rule").stdout, WAIT_S, "no rules")
     ip("-n", node.netns, "route", "del", "2001:db8::/32")
     node.vipctl("vip", "del", "fd77::1:2", "--wait")
 
 
-def test_answers_leave_by_the_interface_that_is_alive(cluster):
-    """Linux keeps the routes of one without a carrier, and sends by the first."""
+def test_replies_leave_through_the_interface_that_has_carrier(cluster):
+    """Linux keeps the routes of an interface without carrier, and sends through the first matching route."""
     node = cluster["a"]
     ip("-n", node.netns, "addr", "add", "10.77.0.77/16", "dev", "lan1")
     node.vipctl("vip", "add", "10.77.1.3/16", "--wait")
-    wait_until(lambda: reached(cluster, "10.77.1.3"), SOON, "it answers")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), WAIT_S, "it answers")
     ip("-n", cluster.bridge, "link", "set", "p-a", "down")
-    wait_until(lambda: reached(cluster, "10.77.1.3"), SOON, "it answers by the other one")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), WAIT_S, "it answers by the other one")
     ip("-n", cluster.bridge, "link", "set", "p-a", "up")
-    wait_until(lambda: reached(cluster, "10.77.1.3"), SOON, "it answers as before")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.3"), WAIT_S, "it answers as before")
     node.vipctl("vip", "del", "10.77.1.3", "--wait")
     ip("-n", node.netns, "addr", "del", "10.77.0.77/16", "dev", "lan1")
 
 
-def test_of_two_interfaces_the_one_that_the_routes_prefer(cluster):
-    """As NetworkManager gives them, in the order in which they came up. Red Hat's hosts drop what comes by the other one."""
+def test_vip_uses_the_interface_with_the_preferred_route(cluster):
+    """NetworkManager assigns route metrics in the order in which interfaces came up. Red Hat's strict rp_filter drops packets that
+    arrive on the other interface."""
     node = cluster["a"]
     strict = [f"net.ipv4.conf.all.{name}=1" for name in ("rp_filter", "arp_ignore")]
     node.vipctl("vip", "add", "10.77.1.8/16", "--wait")
-    wait_until(lambda: reached(cluster, "10.77.1.8"), SOON, "it answers")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), WAIT_S, "it answers")
     ip_batch(["addr add 10.77.0.77/16 dev lan1 noprefixroute", "route add 10.77.0.0/16 dev lan1 metric 100",
               "route add 10.77.0.0/16 dev eth0 metric 101", f"route del 10.77.0.0/16 dev eth0 proto kernel src {node.ip4}"],
              node.netns)  # fmt: skip
     node.exec("sysctl", "-qw", *strict)
-    wait_until(lambda: "10.77.1.8" in node.addresses("lan1"), SOON, "it is on the interface that answers")
-    wait_until(lambda: reached(cluster, "10.77.1.8"), SOON, "it answers by that")
+    wait_until(lambda: "10.77.1.8" in node.addresses("lan1"), WAIT_S, "it is on the interface that answers")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), WAIT_S, "it answers by that")
     ip_batch(["route replace 10.77.0.0/16 dev eth0 metric 99"], node.netns)
-    wait_until(lambda: "10.77.1.8" in node.addresses("eth0"), SOON, "the routes prefer the first one again")
-    wait_until(lambda: reached(cluster, "10.77.1.8"), SOON, "it answers as before")
+    wait_until(lambda: "10.77.1.8" in node.addresses("eth0"), WAIT_S, "the routes prefer the first one again")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.8"), WAIT_S, "it answers as before")
     node.exec("sysctl", "-qw", *[word.replace("=1", "=0") for word in strict])
     node.vipctl("vip", "del", "10.77.1.8", "--wait")
     ip_batch(["addr del 10.77.0.77/16 dev lan1", "route flush 10.77.0.0/16",
               f"addr del {node.ip4}/16 dev eth0", f"addr add {node.ip4}/16 dev eth0"], node.netns)  # fmt: skip
 
 
-def test_each_subnet_has_its_own_time_to_come_back(cluster):
-    """Another interface has lost its address for good, shortly before."""
+def test_each_lost_subnet_has_its_own_grace_period(cluster):
+    """Shortly before, another interface has lost its address permanently. Its grace period must not shorten that of the second subnet."""
     node = cluster["a"]
     ip("-n", node.netns, "addr", "add", "10.89.0.1/16", "dev", "lan1")
     node.vipctl("vip", "add", "10.77.1.5/16", "--name", "first", "--wait")
-    wait_until(lambda: node.vipctl_raw("vip", "add", "10.89.1.1/16", "--name", "second", "--wait").returncode == 0, SOON, "lan1 is known")
+    wait_until(lambda: node.vipctl_raw("vip", "add", "10.89.1.1/16", "--name", "second", "--wait").returncode == 0, WAIT_S, "lan1 is known")
     moved = node.vipctl("vip", "show", "second")["moved"]
     ip("-n", node.netns, "addr", "del", f"{node.ip4}/16", "dev", "eth0")
     lost = time.monotonic()
-    wait_until(lambda: time.monotonic() > lost + 4, SOON, "most of the first one's time is over")
+    wait_until(lambda: time.monotonic() > lost + 4, WAIT_S, "most of the first one's time is over")
     ip("-n", node.netns, "addr", "del", "10.89.0.1/16", "dev", "lan1")
-    wait_until(lambda: cluster.vip("first")["state"] != "held", SOON, "the first one's time is over")
+    wait_until(lambda: cluster.vip("first")["state"] != "held", WAIT_S, "the first one's time is over")
     assert "10.89.0.0/16" in ip("-n", node.netns, "route", "show", "dev", "lan1").stdout, "the second one's clients get answers"
     ip("-n", node.netns, "addr", "add", "10.89.0.1/16", "dev", "lan1")
     assert cluster.vip("second")["state"] == "held"
@@ -196,8 +199,8 @@ def test_each_subnet_has_its_own_time_to_come_back(cluster):
     ip("-n", node.netns, "addr", "del", "10.89.0.1/16", "dev", "lan1")
 
 
-def test_a_vip_answers_as_the_hosts_own_address_does(cluster):
-    """The host has two uplinks, and a rule that sends what comes from its own address back by the right one."""
+def test_vip_inherits_the_source_rules_of_the_host_address(cluster):
+    """The host has two uplinks, and a source rule that sends replies from its own address through the correct one."""
     node = cluster["a"]
     ip_batch(["addr add 198.51.100.9/32 dev lo", "addr add 2001:db8::9/128 dev lo nodad"], cluster.client)
     ip("-n", node.netns, "route", "add", "default", "via", "10.78.0.254")
@@ -206,59 +209,61 @@ def test_a_vip_answers_as_the_hosts_own_address_does(cluster):
         ip("-n", node.netns, family, "rule", "add", "from", own, "lookup", "102")
     rules = [ip("-n", node.netns, *family, "rule").stdout for family in ([], ["-6"])]
 
-    def answers(vip, client):
+    def can_ping_from(vip, client):
         return run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", "-I", client, vip, check=False).returncode == 0
 
     node.vipctl("vip", "add", "10.77.1.6/16", "fd77::1:6/64", "--wait")
     for vip, client in (("10.77.1.6", "198.51.100.9"), ("fd77::1:6", "2001:db8::9")):
-        wait_until(lambda vip=vip, client=client: answers(vip, client), SOON, f"{vip} answers a client beyond the subnet")
-        wait_until(lambda vip=vip: reached(cluster, vip), SOON, f"{vip} answers one in the subnet")
-    node.vipctl("vip", "set", "10.77.1.6", "--rule", "from 10.77.1.6 table 103")  # a VIP with rules has no others
-    wait_until(lambda: "from 10.77.1.6 lookup 102" not in ip("-n", node.netns, "rule").stdout, SOON, "its own rule alone")
+        wait_until(lambda vip=vip, client=client: can_ping_from(vip, client), WAIT_S, f"{vip} answers a client beyond the subnet")
+        wait_until(lambda vip=vip: client_can_ping(cluster, vip), WAIT_S, f"{vip} answers one in the subnet")
+    # A VIP that has its own rules inherits none from the host.
+    node.vipctl("vip", "set", "10.77.1.6", "--rule", "from 10.77.1.6 table 103")
+    wait_until(lambda: "from 10.77.1.6 lookup 102" not in ip("-n", node.netns, "rule").stdout, WAIT_S, "its own rule alone")
     node.vipctl("vip", "del", "10.77.1.6", "fd77::1:6", "--wait")
-    wait_until(lambda: [ip("-n", node.netns, *family, "rule").stdout for family in ([], ["-6"])] == rules, SOON, "the rules are gone")
+    wait_until(lambda: [ip("-n", node.netns, *family, "rule").stdout for family in ([], ["-6"])] == rules, WAIT_S, "the rules are gone")
     ip("-n", node.netns, "route", "del", "default")
     for family, own in (("-4", node.ip4), ("-6", node.ip6)):
         ip("-n", node.netns, family, "route", "flush", "table", "102")
         ip("-n", node.netns, family, "rule", "del", "from", own)
 
 
-def test_a_rule_that_a_vip_cannot_follow(cluster):
-    """It asks for more than the host's own address: doctor names it while a VIP beside that address has no rule of its own."""
+def test_doctor_reports_a_host_rule_that_a_vip_cannot_inherit(cluster):
+    """The host's rule matches on more than its source address, so a VIP cannot inherit it. doctor reports that while a VIP in the subnet
+    has no rule of its own."""
     node = cluster["a"]
 
-    def told():
+    def list_rule_warnings():
         return [row["text"] for row in control.ask(node.control, "doctor")["rows"] if row["check"] == "rules"]
 
     ip_batch(["route add default via 10.78.0.254", "route add default via 10.77.0.250 table 102",
               f"rule add from {node.ip4} iif lo lookup 102 pref 900"], node.netns)  # fmt: skip
-    assert not told()
+    assert not list_rule_warnings()
     node.vipctl("vip", "add", "10.77.1.7/16", "--name", "beside", "--wait")
-    wait_until(lambda: any("rule 900" in text and "beside" in text for text in told()), SOON, "the rule is named")
+    wait_until(lambda: any("rule 900" in text and "beside" in text for text in list_rule_warnings()), WAIT_S, "the rule is named")
     node.vipctl("vip", "set", "beside", "--rule", "from 10.77.1.7 table 102", "--wait")
-    wait_until(lambda: not told(), SOON, "the VIP has one of its own")
+    wait_until(lambda: not list_rule_warnings(), WAIT_S, "the VIP has one of its own")
     node.vipctl("vip", "del", "beside", "--wait")
     ip_batch(["route del default", "route flush table 102", "rule del pref 900"], node.netns)
 
 
-def test_a_node_that_was_renamed_while_it_was_down():
-    """It comes back as it was, and learns its name."""
+def test_node_renamed_while_down_learns_its_new_name():
+    """The node starts with its old name in its file, and learns the new name from the cluster."""
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
         a, b = cluster["a"], cluster["b"]
         b.terminate()
         a.vipctl("node", "set", "b", "--name", "db2")
         b.start()
-        wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), SOON, "it is up")
-        wait_until(lambda: "db2" in b.log_text(), SOON, "it knows its name")
+        wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), WAIT_S, "it is up")
+        wait_until(lambda: "db2" in b.log_text(), WAIT_S, "it knows its name")
         b.terminate()
         b.config.write_text(b.config_text(node="db2").replace("  b: ", "  db2: "))
         b.start()
-        wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), SOON, "it is up again")
+        wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), WAIT_S, "it is up again")
 
 
 def test_guests_of_a_dead_node_reach_the_vip():
-    """The fence that the killed daemon left silences its host, and not those behind it."""
+    """The packet fence that a killed daemon leaves must silence its own host, but not the guests that the host routes for."""
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
         vip = cluster.vip4(0)
@@ -273,40 +278,40 @@ def test_guests_of_a_dead_node_reach_the_vip():
             for other in set(cluster) - {owner}:
                 ip("-n", other.netns, "route", "add", "10.99.0.0/24", "via", owner.ip4)
 
-            def reaches():
+            def guest_can_ping_vip():
                 command = ("ip", "netns", "exec", guest, "ping", "-c", "1", "-W", "1", vip.split("/")[0])
                 return run(*command, check=False).returncode == 0
 
-            wait_until(reaches, SOON, "it reaches the VIP on its own host")
+            wait_until(guest_can_ping_vip, WAIT_S, "it reaches the VIP on its own host")
             owner.kill()
             cluster.wait_held(vip, but=(owner.name,))
-            wait_until(reaches, SOON, "it reaches the VIP on another one")
+            wait_until(guest_can_ping_vip, WAIT_S, "it reaches the VIP on another one")
         finally:
             ip("netns", "del", guest)
 
 
-def test_a_route_goes_with_its_vip_however_that_went(cluster):
-    """The host moves to another subnet, and nobody else can hold the VIP."""
+def test_subnet_route_is_removed_when_its_vip_becomes_unheld(cluster):
+    """The host leaves the VIP's subnet, and no other node can hold the VIP."""
     node = cluster["a"]
-    before = routes(node)
+    before = list_routes(node)
     node.vipctl("vip", "add", "10.77.1.12/16", "--name", "left", "--wait")
     ip("-n", node.netns, "addr", "del", f"{node.ip4}/16", "dev", "eth0")
-    wait_until(lambda: "proto 118" in routes(node), SOON, "the VIP's clients get answers for a while")
-    wait_until(lambda: cluster.vip("left")["state"] == "unheld", SOON, "the host is no more in the subnet")
-    wait_until(lambda: "10.77.0.0/16" not in routes(node), SOON, "no route is left")
+    wait_until(lambda: "proto 118" in list_routes(node), WAIT_S, "the VIP's clients get answers for a while")
+    wait_until(lambda: cluster.vip("left")["state"] == "unheld", WAIT_S, "the host is no more in the subnet")
+    wait_until(lambda: "10.77.0.0/16" not in list_routes(node), WAIT_S, "no route is left")
     ip("-n", node.netns, "addr", "add", f"{node.ip4}/16", "dev", "eth0")
     cluster.wait_held("left")
     node.vipctl("vip", "del", "left", "--wait")
-    wait_until(lambda: routes(node) == before, SOON, "as before")
+    wait_until(lambda: list_routes(node) == before, WAIT_S, "as before")
 
 
-def test_the_control_socket_is_put_back(cluster):
+def test_deleted_control_socket_is_recreated(cluster):
     node = cluster["a"]
     node.control.unlink()
-    wait_until(lambda: node.vipctl_raw("status").returncode == 0, SOON, "vipctl finds the daemon again")
+    wait_until(lambda: node.vipctl_raw("status").returncode == 0, WAIT_S, "vipctl finds the daemon again")
 
 
-def test_a_tracked_interface_that_no_host_has(cluster):
+def test_tracking_an_unknown_interface_prints_a_warning(cluster):
     node = cluster["a"]
     node.vipctl("vip", "add", "10.77.1.13/16", "--name", "tracks", "--wait")
     ip("-n", node.netns, "link", "add", "up0", "type", "bridge")
@@ -317,17 +322,18 @@ def test_a_tracked_interface_that_no_host_has(cluster):
     ip("-n", node.netns, "link", "del", "up0")
 
 
-def test_doctor_tells_what_was_removed_from_the_host():
-    """DHCP gives the address of another node's VIP to this one, as its only one."""
+def test_doctor_reports_a_host_address_that_vipd_removed():
+    """DHCP assigns the address of another node's VIP to this node, as its only address."""
     with Cluster(2, profile=CALM, separate=True) as cluster:
         cluster.start().wait_formed()
         b = cluster["b"]
         cluster["a"].vipctl("vip", "add", "10.77.1.14/16", "--name", "web", "--nodes", "a", "--wait")
         ip_batch(["addr flush dev eth0", "addr add 10.77.1.14/16 dev eth0"], b.netns)
-        wait_until(lambda: not b.has("10.77.1.14"), SOON, "it is removed")
+        wait_until(lambda: not b.has("10.77.1.14"), WAIT_S, "it is removed")
 
-        def told():
+        def list_conflict_warnings():
             return [row for row in control.ask(b.control, "doctor")["rows"] if row["check"] == "intruder"]
 
-        wait_until(told, SOON, "doctor says it")
-        assert "10.77.1.14" in told()[0]["text"] and "eth0 has no address" in told()[0].get("effect", "")
+        wait_until(list_conflict_warnings, WAIT_S, "doctor says it")
+        assert ("10.77.1.14" in list_conflict_warnings()[0]["text"]
+                and "eth0 has no address" in list_conflict_warnings()[0].get("effect", ""))

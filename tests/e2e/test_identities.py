@@ -1,13 +1,13 @@
-"""Each member has a credential of its own, so that it acts only as itself (docs/security.md)."""
+"""Tests that each member has its own credential, so that it can act only as itself (docs/security.md)."""
 
 import json
 import sqlite3
 
 from cluster import CALM, FAILED, UNSAFE, USAGE, VIPD, Cluster, ip, run, wait_until
-from test_init import words
+from test_init import build_setup_command
 
 
-def crc32c(data):
+def compute_crc32c(data):
     crc = 0xFFFFFFFF
     for byte in data:
         crc ^= byte
@@ -16,22 +16,22 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def meta(node, key, value=None):
-    """What the data directory has under that key, which becomes `value`."""
+def swap_database_value(node, key, value=None):
+    """Returns the value of `key` in the node's database. If `value` is given, it replaces the stored value."""
     with sqlite3.connect(node.data / "vipd.db") as database:
         kept = database.execute("SELECT value FROM meta WHERE key = ?", (key,)).fetchone()[0]
         if value is not None:
-            crc = crc32c(key.encode() + b"\0" + value)
+            crc = compute_crc32c(key.encode() + b"\0" + value)
             assert database.execute("UPDATE meta SET value = ?, crc = ? WHERE key = ?", (value, crc, key)).rowcount == 1
     database.close()
     return kept
 
 
-def rows(node):
+def get_nodes_by_name(node):
     return {row["name"]: row for row in node.rows("node", "list")}
 
 
-def refused(node):
+def count_refused_connections(node):
     return node.vipctl("status")["counters"]["connections_refused"]
 
 
@@ -39,38 +39,38 @@ def test_a_member_acts_only_as_itself(say):
     with Cluster(4, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, b, c, d = cluster
-        wait_until(lambda: all(row["credential"] for row in rows(a).values()), 20, "each has one")
+        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), 20, "each has one")
         token = c.vipctl("invite")["token"]
 
         b.terminate()
-        others = meta(c, "credential")
-        own = meta(b, "credential", others)
-        b.start()  # as another member would that has the key, and all that members know of b
+        others = swap_database_value(c, "credential")
+        own = swap_database_value(b, "credential", others)
+        b.start()  # This imitates another member that has the cluster key and everything that members know about b.
         wait_until(lambda: "node b does not have the credential on record" in b.log_text(), 20, "it is told")
         wait_until(lambda: "node b does not have the credential on record" in a.log_text() + c.log_text(), 20, "who refused it says so")
         cluster.wait_fenced(b, a)
         b.kill()
-        meta(b, "credential", own)
+        swap_database_value(b, "credential", own)
         b.start()
         cluster.wait_formed()
         say("who has the key, but not the node's credential, is not heard as that node")
 
         a.vipctl("node", "remove", "c", "--force", "--wait", "--timeout", "60s")
         wait_until(lambda: not c.running, 30, "c was removed")
-        told = run(*words(d, "join", token), check=False)
+        told = run(*build_setup_command(d, "join", token), check=False)
         assert told.returncode == FAILED and "of no member" in told.stderr and "vipctl invite" in told.stderr, told
-        assert "d" not in rows(a)
-        meta(c, "node-id", b"99")
-        before = refused(a)
+        assert "d" not in get_nodes_by_name(a)
+        swap_database_value(c, "node-id", b"99")
+        before = count_refused_connections(a)
         c.start()
-        wait_until(lambda: refused(a) > before, 20, "it comes under an id that nobody has")
-        assert set(rows(a)) == {"a", "b"} and rows(a)["b"]["status"] == "up"
+        wait_until(lambda: count_refused_connections(a) > before, 20, "it comes under an id that nobody has")
+        assert set(get_nodes_by_name(a)) == {"a", "b"} and get_nodes_by_name(a)["b"]["status"] == "up"
         c.kill()
         say("who was removed comes back neither by its invitation nor under another id")
 
 
-def test_a_node_that_is_being_added_has_its_place_kept(say):
-    """Another host has the cluster's key, and comes under the name and id of a node that nobody has met yet."""
+def test_new_node_is_accepted_only_from_its_own_address(say):
+    """Another host has the cluster key, and connects with the name and id of a new node that has never connected."""
     with Cluster(5, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, d, e = cluster["a"], cluster["d"], cluster["e"]
@@ -83,57 +83,59 @@ def test_a_node_that_is_being_added_has_its_place_kept(say):
         del e.extra["join"]
         members = {node.name: node.endpoint for node in cluster.founders} | {"d": e.endpoint}
         e.write_config(peers=json.dumps(members))
-        before = refused(a)
-        e.start()  # it calls the members itself
-        wait_until(lambda: refused(a) > before, 30, "it is refused")
+        before = count_refused_connections(a)
+        e.start()  # This time the impostor connects to the members itself.
+        wait_until(lambda: count_refused_connections(a) > before, 30, "it is refused")
         wait_until(lambda: f"node d is new, and heard from its address {d.ip4} alone" in a.log_text(), 30, "it is told")
-        assert rows(a)["d"]["status"] == "down" and not rows(a)["d"]["credential"]
+        assert get_nodes_by_name(a)["d"]["status"] == "down" and not get_nodes_by_name(a)["d"]["credential"]
 
         d.extra["join"] = json.dumps([a.endpoint])
         d.write_config()
         d.start()
-        wait_until(lambda: rows(a)["d"]["status"] == "up" and rows(a)["d"]["credential"], 60, "the node itself is up")
+        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up" and get_nodes_by_name(a)["d"]["credential"], 60,
+                   "the node itself is up")
         say("its place is kept for who is at its address")
 
 
-def test_an_invited_host_has_its_place_before_it_starts(say):
-    """The entry that adds it has its credential: who comes in between is not taken for it, not even from its own address."""
+def test_invited_host_cannot_be_impersonated_before_it_starts(say):
+    """The log entry that adds the host contains its credential. An impostor that connects first is rejected, even from the right
+    address."""
     with Cluster(4, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, d = cluster["a"], cluster["d"]
-        wait_until(lambda: all(row["credential"] for row in rows(a).values()), 20, "each member has one")
+        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), 20, "each member has one")
         token = a.vipctl("invite")["token"]
-        run(*words(d, "join", token, start=False))
-        assert rows(a)["d"]["credential"] and rows(a)["d"]["status"] == "down"
+        run(*build_setup_command(d, "join", token, start=False))
+        assert get_nodes_by_name(a)["d"]["credential"] and get_nodes_by_name(a)["d"]["status"] == "down"
         (added,) = [row for row in a.rows("history") if row["kind"] == "node-add" and row["subject"] == "d"]
-        assert added["who"] == "invitation on a", added  # no user of a did it
+        assert added["who"] == "invitation on a", added  # The history attributes the change to the invitation, not to a user of node a.
         assert f'by an invitation (node="d" from={d.ip4})' in a.log_text()
         kept = d.data / "credential"
         assert kept.stat().st_mode & 0o777 == 0o600
         genuine = d.data.rename(d.folder / "genuine")
 
-        d.start()  # as anybody would who has the cluster's key, and that address
+        d.start()  # This imitates an impostor that has the cluster key and the node's address.
         wait_until(lambda: "node d was added with another credential" in d.log_text(), 30, "it is told")
-        assert rows(a)["d"]["status"] == "down"
+        assert get_nodes_by_name(a)["d"]["status"] == "down"
         d.kill()
         d.data.rename(d.folder / "other")
         genuine.rename(d.data)
 
-        d.config.rename(d.folder / "before")  # it asks once more: its first answer was lost
+        d.config.rename(d.folder / "before")  # The host joins a second time, as if the first reply had been lost.
         (d.folder / "cluster.key").unlink()
-        run(*words(d, "join", token, start=False))
+        run(*build_setup_command(d, "join", token, start=False))
         d.start()
-        wait_until(lambda: rows(a)["d"]["status"] == "up", 60, "the node itself is up")
+        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up", 60, "the node itself is up")
         assert not kept.exists()
         say("its place is its own from the entry on that adds it")
 
 
-def test_only_the_member_that_an_invitation_names_lets_a_host_in(say):
-    """Another host with the key has its address, and would answer as it does: with another key and other members, if it liked."""
+def test_joining_host_trusts_only_the_members_in_its_invitation(say):
+    """Another host that has the cluster key takes over the member's address. It could reply with a different key and different members."""
     with Cluster(4, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, b, c, d = cluster
-        wait_until(lambda: all(row["credential"] for row in rows(a).values()), 20, "each member has one")
+        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), 20, "each member has one")
         token = a.vipctl("invite")["token"]
         a.kill()
         a.link("down")
@@ -147,55 +149,56 @@ def test_only_the_member_that_an_invitation_names_lets_a_host_in(say):
         for node in (b, c):
             ip("-n", d.netns, "route", "add", "unreachable", f"{node.ip4}/32")
         wait_until(lambda: cluster.leader(b) is not a, 30, "another leader")
-        told = run(*words(d, "join", token, start=False), check=False)
+        told = run(*build_setup_command(d, "join", token, start=False), check=False)
         assert told.returncode == FAILED and f"{a.endpoint}: it is not that member" in told.stderr, told
         assert not (d.folder / "cluster.key").exists() and not (d.data / "voters").exists()
 
         ip("-n", d.netns, "route", "del", "unreachable", f"{b.ip4}/32")
-        run(*words(d, "join", token, start=False))
+        run(*build_setup_command(d, "join", token, start=False))
         say("only the member that the invitation names is believed")
         known = (d.data / "voters").read_bytes()
-        (d.data / "voters").write_bytes(bytes(byte ^ (at % 48 == 20) for at, byte in enumerate(known)))  # the credentials of others
+        # This corrupts the stored credentials of the other members.
+        (d.data / "voters").write_bytes(bytes(byte ^ (at % 48 == 20) for at, byte in enumerate(known)))
         d.start()
         wait_until(lambda: "none of the voters" in d.log_text(), 30, "b is refused")
-        assert rows(b)["d"]["status"] == "down"
+        assert get_nodes_by_name(b)["d"]["status"] == "down"
         say("and the new node believes nobody else who has the key")
 
 
-def test_a_node_added_by_hand_has_its_place_by_its_credential(say):
-    """Another host has the cluster's key and the new node's address, and is there first."""
+def test_node_added_with_a_credential_cannot_be_impersonated(say):
+    """Another host has the cluster key and the new node's address, and connects before the real node."""
     with Cluster(4, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, d = cluster["a"], cluster["d"]
         d.extra["join"] = json.dumps([a.endpoint])
         d.write_config()
-        wait_until(lambda: all(row["credential"] for row in rows(a).values()), 20, "each member has one")
+        wait_until(lambda: all(row["credential"] for row in get_nodes_by_name(a).values()), 20, "each member has one")
 
-        def credential(check=True):
+        def run_credential_command(check=True):
             return run(VIPD, "-c", d.config, "--credential", check=check)
 
-        own = credential().stdout.strip()
-        assert credential().stdout.strip() == own and len(own) == 66
+        own = run_credential_command().stdout.strip()
+        assert run_credential_command().stdout.strip() == own and len(own) == 66
         for wrong in "", "04" + own[2:], own[:-2], own + "00":
             assert a.vipctl_raw("node", "add", "d", d.endpoint, "--credential", wrong).returncode == USAGE, wrong
-        assert "d" not in rows(a)
+        assert "d" not in get_nodes_by_name(a)
         a.vipctl("node", "add", "d", d.endpoint, "--credential", own)
-        assert rows(a)["d"]["credential"]
+        assert get_nodes_by_name(a)["d"]["credential"]
 
         genuine = d.data.rename(d.folder / "genuine")
         d.start()
         wait_until(lambda: "node d was added with another credential" in d.log_text(), 30, "it is told")
-        assert rows(a)["d"]["status"] == "down"
-        told = credential(check=False)
+        assert get_nodes_by_name(a)["d"]["status"] == "down"
+        told = run_credential_command(check=False)
         assert told.returncode == UNSAFE and "in use by another process" in told.stderr, told
         other = d.vipctl_raw("status").stderr.partition("--credential ")[2].split()[0]
         assert other != own and f"credential={other}" in d.log_text()
         d.kill()
-        assert credential().stdout.strip() == other
+        assert run_credential_command().stdout.strip() == other
         d.data.rename(d.folder / "other")
         genuine.rename(d.data)
         d.start()
-        wait_until(lambda: rows(a)["d"]["status"] == "up", 60, "the node itself is up")
+        wait_until(lambda: get_nodes_by_name(a)["d"]["status"] == "up", 60, "the node itself is up")
         d.terminate()
-        assert credential().stdout.strip() == own
+        assert run_credential_command().stdout.strip() == own
         say("who is there first is not taken for the node")

@@ -1,7 +1,8 @@
-"""A pair that keepalived runs, and the cluster that its configuration is imported into: after the same faults each address is on the same
-node.
+"""Compares a keepalived pair with the cluster that its configuration is imported into. After the same faults, each address must be on
+the same node.
 
-VIPD_SEEDS=1-20 draws as many configurations and faults more, to look for differences."""
+VIPD_SEEDS=1-20 tests that range of random configurations and faults, to search for differences.
+"""
 
 import contextlib
 import os
@@ -25,7 +26,7 @@ from programs import start_in  # noqa: E402
 
 PORTS = {"service": 8080, "other": 8081}
 SERVICE = "import socket\ns = socket.create_server(('127.0.0.1', %d))\nwhile True: s.accept()[0].close()"
-NOTICED_S, STEADY_S, LOOK_S = 1.5, 1.2, 0.02  # a script is run each second; then VRRP's timers
+NOTICED_S, STEADY_S, POLL_S = 1.5, 1.2, 0.02  # keepalived runs each script once per second, and VRRP's timers add to that.
 
 INSTANCE = """\
 vrrp_instance VI_{number} {{
@@ -60,31 +61,31 @@ vrrp_script {name} {{
 """
 
 
-def script(weight, what="service"):
+def format_vrrp_script(weight, what="service"):
     return SCRIPT.format(name=f"chk_{what}", port=PORTS[what], weight=weight)
 
 
-def track(*what):
+def format_track_script(*what):
     return "track_script {\n" + "".join(f"        chk_{one}\n" for one in what) + "    }" if what else ""
 
 
-def tracked(config):
+def find_tracked_scripts(config):
     return set(re.findall(r"^ +(chk_\w+)$", config, re.MULTILINE))
 
 
-def passes(log, name):
-    """Whether the script passed when keepalived last told of it; else it failed, or timed out."""
+def script_last_passed(log, name):
+    """Returns whether keepalived's last log line about the script reports success, rather than a failure or a timeout."""
     return log.rpartition(f"VRRP_Script({name}) ")[2].startswith("succeeded")
 
 
-def passes_all(node, config):
-    """Whether keepalived has seen each script pass that it tracks there; before, its priorities say nothing."""
+def all_scripts_passed(node, config):
+    """Returns whether keepalived has seen all its tracked scripts pass. Before that, its priorities are meaningless."""
     log = node.log_text()
-    return all(passes(log, name) for name in tracked(config))
+    return all(script_last_passed(log, name) for name in find_tracked_scripts(config))
 
 
 class Pair(contextlib.ExitStack):
-    """The nodes a and b, each with a service, and with keepalived as long as that is not stopped."""
+    """Runs services on the nodes a and b, and keepalived until stop_keepalived() is called."""
 
     def __init__(self, cluster, configs, vips):
         super().__init__()
@@ -96,17 +97,17 @@ class Pair(contextlib.ExitStack):
             node.exec("ip", "link", "set", "uplink", "up")
             node.exec("ip", "link", "set", "switch", "up")
             for what in PORTS:
-                self.serve(what, node.name, True)
+                self.set_service_running(what, node.name, True)
             daemon = rival.Keepalived(node, vips[0], 100, None)
             daemon.config.write_text(configs[node.name])
             self.callback(daemon.close)
             daemon.start()
             self.daemons.append(daemon)
         for node in self.nodes:
-            wait_until(lambda: passes_all(node, configs[node.name]), 20, f"keepalived's scripts pass on {node.name}")
-        self.callback(lambda: [self.serve(what, node.name, False) for node in self.nodes for what in PORTS])
+            wait_until(lambda: all_scripts_passed(node, configs[node.name]), 20, f"keepalived's scripts pass on {node.name}")
+        self.callback(lambda: [self.set_service_running(what, node.name, False) for node in self.nodes for what in PORTS])
 
-    def serve(self, what, name, on):
+    def set_service_running(self, what, name, on):
         node, running = next(node for node in self.nodes if node.name == name), self.services.pop((what, name), None)
         if on:
             self.services[what, name] = running or start_in(
@@ -115,33 +116,33 @@ class Pair(contextlib.ExitStack):
             running.send_signal(signal.SIGKILL)
             running.wait(10)
 
-    def fault(self, what, name, on):
+    def set_component_state(self, what, name, on):
         node = next(node for node in self.nodes if node.name == name)
         if what in PORTS:
-            self.serve(what, name, on)
+            self.set_service_running(what, name, on)
         elif what == "uplink":
             node.exec("ip", "link", "set", "switch", "up" if on else "down")
         else:
             node.link("up" if on else "down")
 
-    def wait_noticed(self, what, name, on):
-        """Until keepalived has told of the service as it is now."""
+    def wait_keepalived_notices(self, what, name, on):
+        """Waits until keepalived has logged the current state of the service."""
         node = next(node for node in self.nodes if node.name == name)
-        if f"chk_{what}" in tracked(self.configs[name]):
-            wait_until(lambda: passes(node.log_text(), f"chk_{what}") == on, 20, f"keepalived notices {what} on {name}")
+        if f"chk_{what}" in find_tracked_scripts(self.configs[name]):
+            wait_until(lambda: script_last_passed(node.log_text(), f"chk_{what}") == on, 20, f"keepalived notices {what} on {name}")
 
-    def places(self):
-        """Who has each address; a node whose link is down has nothing that anybody could reach."""
-        up = [node for node in self.nodes if is_up(node)]
+    def find_address_holders(self):
+        """Returns the nodes that have each address. A node whose link is down is omitted, because its addresses are unreachable."""
+        up = [node for node in self.nodes if is_link_up(node)]
         return {vip: [node.name for node in up if node.has(vip)] for vip in self.vips}
 
-    def settled(self):
-        """The places once they stay as they are."""
+    def wait_holders_stable(self):
+        """Waits until the addresses have stopped moving, and returns the nodes that have each."""
         time.sleep(NOTICED_S)
-        last, since = self.places(), time.monotonic()
+        last, since = self.find_address_holders(), time.monotonic()
         while time.monotonic() - since < STEADY_S:
-            time.sleep(LOOK_S)
-            now = self.places()
+            time.sleep(POLL_S)
+            now = self.find_address_holders()
             last, since = now, since if now == last else time.monotonic()
         return last
 
@@ -150,8 +151,8 @@ class Pair(contextlib.ExitStack):
             daemon.terminate()
 
 
-def place_as(cluster, pair, wanted):
-    """With nopreempt the first place is that of the daemon which was started first."""
+def move_vips_to_match(cluster, pair, wanted):
+    """Moves the VIPs to where keepalived had them initially. With nopreempt, that depends on which daemon started first."""
     rows = cluster["a"].rows("vip", "list")
     for row in rows:
         holders = wanted[row["address"]]
@@ -160,69 +161,74 @@ def place_as(cluster, pair, wanted):
             cluster["a"].vipctl("vip", "set", row["name"], "--unpin")
 
 
-def is_up(node):
+def is_link_up(node):
     return kernel.links(node.netns)["eth0"].up
 
 
-def is_noticed(cluster, what, name, on):
-    """Whether the cluster knows of the service as it is now; the next fault is for one that does."""
+def check_reflects_service(cluster, what, name, on):
+    """Returns whether the cluster's check reflects the current state of the service. The next fault must wait for that."""
     rows = {row["name"]: row for row in cluster["c"].rows("check", "list")}
-    return f"chk_{what}" not in rows or not is_up(cluster[name]) or rows[f"chk_{what}"]["nodes"].get(name) == ("passes" if on else "fails")
+    return (f"chk_{what}" not in rows or not is_link_up(cluster[name])
+            or rows[f"chk_{what}"]["nodes"].get(name) == ("passes" if on else "fails"))
 
 
-def is_same(here, there):
-    """Where nobody passes, keepalived has the address nowhere, and here it stays (docs/from-keepalived.md)."""
+def holders_match(here, there):
+    """Compares the holders of each address. If the check fails everywhere, keepalived drops the address while vipd keeps it, which is
+    accepted (docs/from-keepalived.md)."""
     return all(not holders or here[vip] == holders for vip, holders in there.items())
 
 
-def compare(configs, vips, faults, say):
+def compare_failover_with_keepalived(configs, vips, faults, say):
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
         with Pair(cluster, configs, vips) as pair:
-            expected = [pair.settled()]
+            expected = [pair.wait_holders_stable()]
             for fault in faults:
-                pair.fault(*fault)
-                pair.wait_noticed(*fault)
-                expected.append(pair.settled())
-            for what, name, on in faults:  # as it was
+                pair.set_component_state(*fault)
+                pair.wait_keepalived_notices(*fault)
+                expected.append(pair.wait_holders_stable())
+            for what, name, on in faults:  # Undo all faults before vipd takes over.
                 if not on:
-                    pair.fault(what, name, True)
+                    pair.set_component_state(what, name, True)
             pair.stop_keepalived()
             files = [f"{node.name}={node.folder / 'keepalived.conf'}" for node in pair.nodes]
             document = cluster.folder / "imported.yaml"
             document.write_text(run(VIPCTL, "import", *files).stdout)
             wait_until(lambda: cluster["a"].vipctl_raw("diff", "-f", str(document)).returncode == 0, 15, "no node has the addresses")
             cluster["a"].vipctl("apply", "-f", str(document), "--wait")
-            place_as(cluster, pair, expected[0])
+            move_vips_to_match(cluster, pair, expected[0])
             for step, wanted in enumerate(expected):
                 if step > 0:
-                    pair.fault(*faults[step - 1])
-                    wait_until(lambda: is_noticed(cluster, *faults[step - 1]), 15, "the checks know")
+                    pair.set_component_state(*faults[step - 1])
+                    wait_until(lambda: check_reflects_service(cluster, *faults[step - 1]), 15, "the checks know")
                 try:
-                    wait_until(lambda: is_same(pair.places(), wanted), 15, "the same places", every=0.1)
+                    wait_until(lambda: holders_match(pair.find_address_holders(), wanted), 15, "the same places", every=0.1)
                 except AssertionError:
-                    raise AssertionError(f"{faults[:step]}: keepalived {wanted}, here {pair.places()}\n{document.read_text()}") from None
+                    raise AssertionError(
+                        f"{faults[:step]}: keepalived {wanted}, here {pair.find_address_holders()}\n{document.read_text()}"
+                    ) from None
             say(f"{len(expected)} times the same places")
 
 
 @pytest.mark.skipif(rival.PROGRAM is None, reason="keepalived is not installed")
-def test_the_same_places(say):
-    """The commonest recipe, in both directions."""
+def test_common_recipe_fails_over_like_keepalived(say):
+    """This is the most common keepalived recipe, with each node being the master of one address."""
     vips = ["10.77.9.1/16", "10.77.9.2/16"]
-    first = GLOBAL + script(2) + "".join(
-        INSTANCE.format(number=i + 1, state=state, priority=priority, preempt="", vip=vips[i], track=track("service"))
+    first = GLOBAL + format_vrrp_script(2) + "".join(
+        INSTANCE.format(number=i + 1, state=state, priority=priority, preempt="", vip=vips[i], track=format_track_script("service"))
         for i, (state, priority) in enumerate((("MASTER", 101), ("BACKUP", 100)))
     )
-    second = GLOBAL + script(2) + "".join(
-        INSTANCE.format(number=i + 1, state=state, priority=priority, preempt="", vip=vips[i], track=track("service"))
+    second = GLOBAL + format_vrrp_script(2) + "".join(
+        INSTANCE.format(number=i + 1, state=state, priority=priority, preempt="", vip=vips[i], track=format_track_script("service"))
         for i, (state, priority) in enumerate((("BACKUP", 100), ("MASTER", 101)))
     )
     faults = [("service", "a", False), ("service", "a", True), ("link", "b", False)]
-    compare({"a": first, "b": second}, vips, faults, say)
+    compare_failover_with_keepalived({"a": first, "b": second}, vips, faults, say)
 
 
-def drawn(seed):
-    """Two files and some faults: weights, states, priorities, preemption and its delay, sync groups, scripts, interfaces."""
+def generate_random_scenario(seed):
+    """Returns two random keepalived configurations, their VIPs, and random faults. It varies weights, states, priorities, preemption and
+    its delay, sync groups, scripts and interfaces."""
     draw = random.Random(seed)
     weights = [draw.choice([0, 2, 5, 30, -2, -5, -30]) for _ in PORTS]
     vips = ["10.77.9.1/16", "10.77.9.2/16"][: draw.choice([1, 2])]
@@ -232,18 +238,18 @@ def drawn(seed):
     group = ""
     if sync is not None and sync is not False:
         group = "vrrp_sync_group G {\n    group {\n        VI_1\n        VI_2\n    }\n    "
-        group += (track(*tracked) if sync == "group" else sync) + "\n}\n"
-    configs = {name: GLOBAL + "".join(script(weight, what) for weight, what in zip(weights, PORTS)) + group for name in "ab"}
+        group += (format_track_script(*tracked) if sync == "group" else sync) + "\n}\n"
+    configs = {name: GLOBAL + "".join(format_vrrp_script(weight, what) for weight, what in zip(weights, PORTS)) + group for name in "ab"}
     first = None
     for i, vip in enumerate(vips):
         priorities = draw.sample([90, 99, 100, 101, 103, 120, 250, 254], 2)
         preempts = draw.choice([("", ""), ("", ""), ("nopreempt", "nopreempt"), ("nopreempt", ""), ("preempt_delay 1", "preempt_delay 1")])
-        if group and i > 0:  # the members of a group agree, or keepalived does not settle
+        if group and i > 0:  # The members of a sync group need the same settings, or keepalived does not settle.
             priorities, preempts = first
         first = priorities, preempts
         for name, priority, preempt in zip("ab", priorities, preempts):
             state = "BACKUP" if group else draw.choice(["MASTER", "BACKUP", "BACKUP"])
-            own = "" if sync == "group" else track(*tracked)
+            own = "" if sync == "group" else format_track_script(*tracked)
             configs[name] += INSTANCE.format(number=i + 1, state=state, priority=priority, preempt=preempt, vip=vip, track=own + uplink)
     down, faults = set(), []
     for _ in range(6):
@@ -253,17 +259,18 @@ def drawn(seed):
     return configs, vips, faults
 
 
-def seeds():
+def read_seeds_from_environment():
     first, _, last = os.environ.get("VIPD_SEEDS", "").partition("-")
     return range(int(first), int(last or first) + 1) if first else [1]
 
 
-@pytest.mark.parametrize("seed", seeds())
-def test_drawn(seed, say):
-    compare(*drawn(seed), say)
+@pytest.mark.parametrize("seed", read_seeds_from_environment())
+def test_random_configuration_fails_over_like_keepalived(seed, say):
+    compare_failover_with_keepalived(*generate_random_scenario(seed), say)
 
 
-SCRIPTS = {  # as they stand in configurations in use: a part of a name, a pid file with another name, a whole name
+# These scripts come from real configurations. They match part of a process name, a pid file with another name, or the whole name.
+SCRIPTS = {
     "part": "pgrep {name:.10}",
     "signal": "pkill -0 {name:.10}",
     "file": "kill -0 $(cat {folder}/15-main.pid)",
@@ -271,8 +278,8 @@ SCRIPTS = {  # as they stand in configurations in use: a part of a name, a pid f
 }
 
 
-def test_checks_pass_where_the_scripts_do(tmp_path):
-    """For as long as the process runs."""
+def test_imported_process_checks_pass_when_the_scripts_would(tmp_path):
+    """The imported checks must pass exactly while the process runs."""
     name = f"sqld{os.getpid()}"[:15]
     program = shutil.copy(shutil.which("sleep"), tmp_path / name)
     config, made = tmp_path / "a.conf", tmp_path / "made"
@@ -291,16 +298,16 @@ def test_checks_pass_where_the_scripts_do(tmp_path):
         cluster.start().wait_formed()
         node.vipctl("apply", "-f", document)
 
-        def passing():
+        def list_passing_checks():
             return {row["name"] for row in node.rows("check", "list") if row["nodes"].get("a") == "passes"}
 
-        assert passing() == set()
+        assert list_passing_checks() == set()
         process = subprocess.Popen([program, "600"])
         try:
             (tmp_path / "15-main.pid").write_text(f"{process.pid}\n")
-            wait_until(lambda: passing() == set(scripts), 30, "all pass")
+            wait_until(lambda: list_passing_checks() == set(scripts), 30, "all pass")
             cluster.wait_held("VI_1")
         finally:
             process.kill()
             process.wait()
-        wait_until(lambda: passing() == set(), 30, "none passes")
+        wait_until(lambda: list_passing_checks() == set(), 30, "none passes")

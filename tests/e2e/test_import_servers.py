@@ -1,5 +1,5 @@
-"""The usual recipe for a database on each node: its only real_server is the node itself, and notify_down stops keepalived. Once it is
-imported, the address leaves the node whose database ends."""
+"""Tests the import of keepalived's usual recipe for a database on each node: the only real_server is the node itself, and notify_down
+stops keepalived. After the import, the address must leave a node whose database exits."""
 
 import contextlib
 import signal
@@ -37,21 +37,21 @@ virtual_server 10.77.9.1 {port} {{
 
 
 @contextlib.contextmanager
-def database(node):
+def run_fake_database(node):
     process = witness.spawn(["ip", "netns", "exec", node.netns, "/usr/bin/python3", "-c", DATABASE], stdout=subprocess.PIPE)
     try:
-        process.stdout.readline()  # it listens
+        process.stdout.readline()  # The fake database prints a line when it listens.
         yield process
     finally:
         process.kill()
         process.wait()
 
 
-def test_a_database_on_each_node():
+def test_imported_vip_leaves_the_node_whose_database_exits():
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as databases:
         a, b = cluster["a"], cluster["b"]
-        first = databases.enter_context(database(a))
-        databases.enter_context(database(b))
+        first = databases.enter_context(run_fake_database(a))
+        databases.enter_context(run_fake_database(b))
         cluster.start().wait_formed()
         files = []
         for node, priority in ((a, 100), (b, 90)):

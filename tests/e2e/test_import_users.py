@@ -1,4 +1,5 @@
-"""A script that keepalived runs as a user of its own: the units that the import writes for it, started by systemd-socket-activate."""
+"""Tests the import of scripts that keepalived runs as another user. systemd-socket-activate starts the units that the import writes for
+them."""
 
 import os
 import pathlib
@@ -14,7 +15,7 @@ from cluster import VIPCTL, run, wait_until
 from witness import spawn
 
 ACTIVATE = shutil.which("systemd-socket-activate")
-ACCEPTS = 0x10000  # among the flags of a socket in /proc/net/unix
+ACCEPTS = 0x10000  # the flag of a listening socket in /proc/net/unix
 
 CONFIG = """vrrp_script {name} {{
     script "{script}"
@@ -35,20 +36,20 @@ vrrp_instance VI_1 {{
 
 @pytest.fixture
 def folder():
-    """One that every user can read."""
+    """Yields a temporary folder that every user can read."""
     with tempfile.TemporaryDirectory(prefix="vipd-e2e-") as name:
         os.chmod(name, 0o755)
         yield pathlib.Path(name)
 
 
-def listens(path):
-    """A socket is there a moment before it listens."""
+def is_socket_listening(path):
+    """Returns whether the Unix socket is listening. Its file exists a moment earlier."""
     sockets = [line.split() for line in pathlib.Path("/proc/net/unix").read_text().splitlines()]
     return any(words[-1] == str(path) and int(words[3], 16) & ACCEPTS for words in sockets[1:])
 
 
 def call_as_nobody(new, kind, name, env=None):
-    """What the program says that the import made, with its units in place."""
+    """Activates the generated units of an imported program, runs the program, and returns the completed process."""
     program, units = new / f"{kind}s.d" / name, new / "systemd.d"
     service, listen = ((units / f"vipd-{kind}-{name}{end}").read_text() for end in ("@.service", ".socket"))
     assert "User=nobody\n" in service
@@ -58,7 +59,7 @@ def call_as_nobody(new, kind, name, env=None):
     as_nobody = ["setpriv", "--reuid", "nobody", "--clear-groups", *shlex.split(started)]
     activate = spawn([ACTIVATE, "--accept", "--inetd", "-l", str(socket), *as_nobody])
     try:
-        wait_until(lambda: listens(socket), 20, "somebody listens")
+        wait_until(lambda: is_socket_listening(socket), 20, "somebody listens")
         return subprocess.run([program], capture_output=True, text=True, env=env)
     finally:
         activate.terminate()
@@ -68,7 +69,7 @@ def call_as_nobody(new, kind, name, env=None):
 
 @pytest.mark.skipif(ACTIVATE is None, reason="systemd-socket-activate is not installed")
 @pytest.mark.parametrize("status", [0, 3])
-def test_own_user(folder, status):
+def test_imported_check_runs_as_its_configured_user(folder, status):
     name = f"test-{os.getpid()}-{status}"
     script, config, new = folder / "script", folder / "keepalived.conf", folder / "new"
     script.write_text(f"#!/bin/sh\nid -un\nexit {status}\n")
@@ -76,7 +77,8 @@ def test_own_user(folder, status):
     config.write_text(CONFIG.format(name=name, script=script))
     run(VIPCTL, "import", str(config), "--nodes", str(new))
     program = new / "checks.d" / name
-    assert subprocess.run([program], capture_output=True, text=True).stdout == "root\n"  # without the units: who calls it
+    # Without the units, the script runs as the calling user.
+    assert subprocess.run([program], capture_output=True, text=True).stdout == "root\n"
     done = call_as_nobody(new, "check", name)
     assert (done.stdout.split(), done.returncode) == (["nobody"], status), done
 
@@ -98,8 +100,8 @@ vrrp_instance {name} {{
 
 
 @pytest.mark.skipif(ACTIVATE is None, reason="systemd-socket-activate is not installed")
-def test_notify_scripts(folder):
-    """They learn by the socket why the node has released the VIP."""
+def test_imported_notify_scripts_run_as_their_configured_user(folder):
+    """The notify scripts learn through the socket why the node has released the VIP."""
     name = f"test-{os.getpid()}"
     script, config, new = folder / "script", folder / "keepalived.conf", folder / "new"
     script.write_text('#!/bin/sh\necho "$1" "$(id -un)"\n')

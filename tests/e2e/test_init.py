@@ -1,4 +1,4 @@
-"""vipctl init, invite, join: from hosts with nothing to a cluster, behind a firewall that passes the documented port only."""
+"""Tests `vipctl init`, `invite` and `join`, which turn empty hosts into a cluster. A firewall passes only the documented port."""
 
 import contextlib
 import json
@@ -26,15 +26,16 @@ add rule inet guard input udp dport 7400 accept
 """
 
 
-DEAF = """
+DROP_CLUSTER_UDP = """
 add table inet guard
 add chain inet guard input { type filter hook input priority 0; }
 add rule inet guard input udp dport 7400 drop
 """
 
 
-def words(node, *command, start=True, under=""):
-    """`under`: what a shell does first, in mounts and with a host name of its own."""
+def build_setup_command(node, *command, start=True, under=""):
+    """Returns the command line that runs a vipctl setup command on the node. `under` is a shell command that runs first, in new mount
+    and UTS namespaces."""
     name = [] if "--name" in command else ["--name", node.name]
     paths = ["--config", node.config, "--data", node.data, "-s", node.control, *(["--start"] if start else [])]
     shell = ["unshare", "--mount", "--uts", "sh", "-ec", f'{under}; exec "$@"', "sh"] if under else []
@@ -42,19 +43,19 @@ def words(node, *command, start=True, under=""):
 
 
 class Hosts(Cluster):
-    """Their daemons are started by vipctl, so nobody waits for them but this."""
+    """A cluster whose daemons are started by vipctl. They are not children of the test, so close() finds and kills them."""
 
-    def setup(self, node, *command, code=0, under="", **kwargs):
-        done = run(*words(node, *command, "-o", "json", under=under), check=False, **kwargs)
+    def run_setup(self, node, *command, code=0, under="", **kwargs):
+        done = run(*build_setup_command(node, *command, "-o", "json", under=under), check=False, **kwargs)
         assert done.returncode == code, f"{command}: exit {done.returncode}, wanted {code}\n{done.stdout}{done.stderr}"
         return json.loads(done.stdout)
 
     @staticmethod
-    def daemons(folder):
+    def find_daemon_pids(folder):
         return [int(pid) for pid in run("pgrep", "-f", f"^vipd -c {folder}/", check=False).stdout.split()]
 
     def close(self):
-        for pid in self.daemons(self.folder):
+        for pid in self.find_daemon_pids(self.folder):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
                 wait_until(lambda p=pid: not pathlib.Path(f"/proc/{p}").exists() or b"State:\tZ" in
@@ -62,7 +63,7 @@ class Hosts(Cluster):
         super().close()
 
 
-def seen_by_ps(text):
+def appears_in_process_list(text):
     for process in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
         with contextlib.suppress(OSError):
             if text.encode() in process.read_bytes():
@@ -75,53 +76,54 @@ def test_three_commands_make_a_cluster(say):
         a, b, c, d, e = hosts
         for node in hosts:
             run("ip", "netns", "exec", node.netns, "nft", "-f", "-", input=FIREWALL)
-        said = run(*words(a, "init", "--address", a.ip4, "--cluster", "prod"))
+        said = run(*build_setup_command(a, "init", "--address", a.ip4, "--cluster", "prod"))
         token = re.search(r"^ +vipctl join (vipd1:\S+)$", said.stdout, re.MULTILINE).group(1)
         assert a.ip4 in said.stdout and "--witness" in said.stdout
         assert stat.S_IMODE(os.stat(a.folder / "cluster.key").st_mode) == 0o600
         assert "# The cluster's name." in a.config.read_text()
 
-        assert hosts.setup(b, "join", f' "{token}" ')["nodes"] == 2  # as it is pasted
-        (c.folder / "token").write_text(f"> vipctl join {token[:60]}\n> {token[60:]}\n>\n> Regards\n")  # as a mail breaks it
-        joined = hosts.setup(c, "join", c.folder / "token")
-        assert joined.pop("pid") in hosts.daemons(c.folder)
+        assert hosts.run_setup(b, "join", f' "{token}" ')["nodes"] == 2  # A pasted token may have quotes and spaces around it.
+        # A mail program may wrap and quote the token.
+        (c.folder / "token").write_text(f"> vipctl join {token[:60]}\n> {token[60:]}\n>\n> Regards\n")
+        joined = hosts.run_setup(c, "join", c.folder / "token")
+        assert joined.pop("pid") in hosts.find_daemon_pids(c.folder)
         assert joined == {"cluster": "prod", "node": "c", "address": f"{c.ip4}:7400", "role": "voter", "nodes": 3, "voters": 3}
-        assert c.vipctl_raw("doctor").returncode == DONE, c.vipctl_raw("doctor").stdout  # right after it has joined
+        assert c.vipctl_raw("doctor").returncode == DONE, c.vipctl_raw("doctor").stdout  # doctor must pass immediately after the join.
         assert [row["role"] for row in b.rows("node", "list")] == ["voter"] * 3
         b.vipctl("vip", "add", hosts.vip4(0), "--wait")
         say("three commands, three voters, a VIP")
 
-        assert "is a node already" in hosts.setup(a, "init", code=CONFLICT)["error"]
-        assert "is a node already" in hosts.setup(b, "join", token, code=CONFLICT)["error"]
-        assert "there is a node a" in hosts.setup(d, "join", token, "--name", "a", code=CONFLICT)["error"]
-        assert "incomplete" in hosts.setup(d, "join", token[:-3], code=USAGE)["error"]
+        assert "is a node already" in hosts.run_setup(a, "init", code=CONFLICT)["error"]
+        assert "is a node already" in hosts.run_setup(b, "join", token, code=CONFLICT)["error"]
+        assert "there is a node a" in hosts.run_setup(d, "join", token, "--name", "a", code=CONFLICT)["error"]
+        assert "incomplete" in hosts.run_setup(d, "join", token[:-3], code=USAGE)["error"]
         listener = "import socket; s = socket.create_server(('', 7400)); print(flush=True); input()"
         with subprocess.Popen(["ip", "netns", "exec", d.netns, "/usr/bin/python3", "-c", listener],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:  # fmt: skip
             other.stdout.readline()
-            assert "in use on this host" in hosts.setup(d, "join", token, code=CONFLICT)["error"]
+            assert "in use on this host" in hosts.run_setup(d, "join", token, code=CONFLICT)["error"]
             other.stdin.close()
         say("what stands against it is said before anything is done")
 
         hosts.isolate("d")
-        with subprocess.Popen(words(d, "join", token), stderr=subprocess.PIPE, text=True) as late:
-            wait_until(lambda: seen_by_ps(f"--join\0{d.name}"), 10, "vipd asks")
-            assert not seen_by_ps(token)
+        with subprocess.Popen(build_setup_command(d, "join", token), stderr=subprocess.PIPE, text=True) as late:
+            wait_until(lambda: appears_in_process_list(f"--join\0{d.name}"), 10, "vipd asks")
+            assert not appears_in_process_list(token)
             refusal = late.communicate()[1]
         assert late.returncode == FAILED and "no answer" in refusal and "firewall" in refusal
         hosts.heal()
         say("a closed port is told, and ps does not show the invitation")
 
         ip("-n", e.netns, "-4", "addr", "flush", "dev", "eth0")
-        refusal = hosts.setup(e, "join", token, code=FAILED)
+        refusal = hosts.run_setup(e, "join", token, code=FAILED)
         assert "unreachable" in refusal["error"] and "no route" in refusal["hint"] and "firewall" not in refusal["hint"]
         say("so is an address that a host with IPv6 alone does not reach")
 
         d.data.mkdir(exist_ok=True)
         (d.data / "log").touch()
-        assert "has the data of a node" in hosts.setup(d, "join", token, code=CONFLICT)["error"]
+        assert "has the data of a node" in hosts.run_setup(d, "join", token, code=CONFLICT)["error"]
         (d.data / "log").unlink()
-        done = run(*words(d, "join", "-", "--witness", start=False), input=b.vipctl("invite")["token"])
+        done = run(*build_setup_command(d, "join", "-", "--witness", start=False), input=b.vipctl("invite")["token"])
         assert f"-c {d.config}" in done.stdout and "witness: true" in d.config.read_text()
         assert {row["name"]: row["status"] for row in a.rows("node", "list")}["d"] == "down"
         d.start()
@@ -133,8 +135,8 @@ def test_three_commands_make_a_cluster(say):
         assert key not in token and e.config.exists() is False
 
 
-def test_what_a_newcomer_types(say):
-    """Each ends in a node that works, or in what to do; and nothing is left that is in the way of the next try."""
+def test_common_setup_mistakes_are_explained_and_leave_nothing_behind(say):
+    """Each attempt ends with a working node or with advice, and leaves nothing that would obstruct the next attempt."""
     with Hosts(3) as hosts:
         a, b, c = hosts
         no_daemon = run("ip", "netns", "exec", a.netns, VIPCTL, "-s", a.control, "invite", check=False)
@@ -144,73 +146,74 @@ def test_what_a_newcomer_types(say):
             "10.0.0.300": "is no address for a node", f"{a.ip4}:740000": "is no address for a node", "::": "has no address ::",
             "fe80::1": "has no address fe80::1", "no-such-host.invalid": "no known name",
         }.items():  # fmt: skip
-            error = hosts.setup(a, "init", "--address", address, code=USAGE)
+            error = hosts.run_setup(a, "init", "--address", address, code=USAGE)
             for words in answer.split("|"):
                 assert words in error["error"] + error.get("hint", ""), error
-        assert "is no invitation" in hosts.setup(a, "join", a.ip4, code=USAGE)["error"]
-        hosts.setup(a, "init", "--timing", "quick", code=FAILED)
+        assert "is no invitation" in hosts.run_setup(a, "join", a.ip4, code=USAGE)["error"]
+        hosts.run_setup(a, "init", "--timing", "quick", code=FAILED)
         assert not a.config.exists() and not (a.folder / "cluster.key").exists()
         a.config.write_text("cluster: old\n")
-        assert "which vipd does not take" in hosts.setup(a, "init", code=CONFLICT)["error"]
+        assert "which vipd does not take" in hosts.run_setup(a, "init", code=CONFLICT)["error"]
         a.config.unlink()
         say("slips are told, and leave nothing")
 
         ip("-n", a.netns, "link", "add", "eth1", "type", "veth", "peer", "name", "eth2")
         ip("-n", a.netns, "addr", "add", "10.99.0.1/24", "dev", "eth1")
         ip("-n", a.netns, "link", "set", "eth1", "up")
-        several = hosts.setup(a, "init", code=USAGE)["error"]
+        several = hosts.run_setup(a, "init", code=USAGE)["error"]
         assert "several addresses" in several and f"{a.ip4} (eth0)" in several and "10.99.0.1 (eth1)" in several
-        founded = hosts.setup(a, "init", "--address", f"{a.ip6}/64")  # as `ip address` shows it
+        # The address has a prefix length, as in the output of `ip address`.
+        founded = hosts.run_setup(a, "init", "--address", f"{a.ip6}/64")
         assert founded["address"] == f"[{a.ip6}]:7400"
 
         (b.folder / "cluster.key").write_text("of another cluster\n")
-        assert "there is a key" in hosts.setup(b, "join", founded["token"], code=CONFLICT)["error"]
+        assert "there is a key" in hosts.run_setup(b, "join", founded["token"], code=CONFLICT)["error"]
         (b.folder / "cluster.key").unlink()
-        lonely = hosts.setup(b, "join", founded["token"], "--address", "127.0.0.1", code=USAGE)
+        lonely = hosts.run_setup(b, "join", founded["token"], "--address", "127.0.0.1", code=USAGE)
         assert "do not reach this host at 127.0.0.1" in lonely["error"]
         assert len(a.rows("node", "list")) == 1
         say("the cluster has nobody who does not come")
 
-        assert hosts.setup(b, "join", founded["token"], env={**os.environ, **WallClock(hosts.folder, DAY_S).env})["nodes"] == 2
-        assert hosts.setup(c, "join", founded["token"])["nodes"] == 3
+        assert hosts.run_setup(b, "join", founded["token"], env={**os.environ, **WallClock(hosts.folder, DAY_S).env})["nodes"] == 2
+        assert hosts.run_setup(c, "join", founded["token"])["nodes"] == 3
         say("a clock that is a day off, and IPv6 alone")
 
 
-def read_only(folder):
+def format_read_only_mount(folder):
     return f"mount --bind {folder} {folder}; mount -o remount,bind,ro {folder}"
 
 
-def test_a_host_on_which_it_cannot_be(say):
-    """It is told before anything is done, here or in the cluster; and when that is mended, the same command works."""
+def test_unsuitable_host_is_reported_before_anything_changes(say):
+    """The problem is reported before anything changes on the host or in the cluster. Once it is fixed, the same command works."""
     with Hosts(3) as hosts:
         a, b, c = hosts
-        assert "is no name for a cluster" in hosts.setup(a, "init", "--cluster", "x #y", code=USAGE)["error"]
+        assert "is no name for a cluster" in hosts.run_setup(a, "init", "--cluster", "x #y", code=USAGE)["error"]
         for kind in ("", ", socket.SOCK_DGRAM"):
             listener = f"import socket, sys; s = socket.socket(socket.AF_INET{kind}); s.bind(('', 7400))\n"
             listener += f"{'' if kind else 's.listen(); '}print(flush=True); sys.stdin.read()"
             with subprocess.Popen(["ip", "netns", "exec", a.netns, "/usr/bin/python3", "-c", listener],
                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:  # fmt: skip
                 other.stdout.readline()
-                assert "is in use on this host" in hosts.setup(a, "init", code=CONFLICT)["error"]
+                assert "is in use on this host" in hosts.run_setup(a, "init", code=CONFLICT)["error"]
                 other.stdin.close()
         assert not a.config.exists()
         a.data.touch()
-        assert "Not a directory" in hosts.setup(a, "init", code=FAILED)["error"], "vipd's own last words"
+        assert "Not a directory" in hosts.run_setup(a, "init", code=FAILED)["error"], "vipd's own last words"
         for path in (a.data, a.config, a.folder / "cluster.key"):
             path.unlink()
         (a.data / "lost+found").mkdir(parents=True)
-        token = hosts.setup(a, "init")["token"]
+        token = hosts.run_setup(a, "init")["token"]
         say("init: another program at the port, a data directory that is none, a file system of its own")
 
         full = f"mount -t tmpfs -o size=16k tmpfs {b.folder}; head -c 16k /dev/zero >{b.folder}/all || true"
-        assert "Read-only" in hosts.setup(b, "join", token, under=read_only(b.folder), code=FAILED)["error"]
-        assert "No space" in hosts.setup(b, "join", token, under=full, code=FAILED)["error"]
+        assert "Read-only" in hosts.run_setup(b, "join", token, under=format_read_only_mount(b.folder), code=FAILED)["error"]
+        assert "No space" in hosts.run_setup(b, "join", token, under=full, code=FAILED)["error"]
         assert [row["name"] for row in a.rows("node", "list")] == ["a"]
-        assert hosts.setup(b, "join", token)["nodes"] == 2
+        assert hosts.run_setup(b, "join", token)["nodes"] == 2
         say("join: a disk that cannot be written, or is full")
 
-        run("ip", "netns", "exec", c.netns, "nft", "-f", "-", input=DEAF)
-        joining = [*words(c, "join", token), "--timeout", "20s"]
+        run("ip", "netns", "exec", c.netns, "nft", "-f", "-", input=DROP_CLUSTER_UDP)
+        joining = [*build_setup_command(c, "join", token), "--timeout", "20s"]
         with subprocess.Popen(joining, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as joins:
             begun = time.monotonic()
             assert "UDP pass to port 7400" in joins.stderr.readline() and time.monotonic() - begun < 15, "long before it gives up"
@@ -219,17 +222,18 @@ def test_a_host_on_which_it_cannot_be(say):
         say("and a port that is closed for UDP alone")
 
 
-def test_names_that_yaml_takes_for_something_else():
+def test_init_quotes_names_that_yaml_would_misread():
     with Hosts(1) as (a,):
         folder = a.folder / "x #y: z"
         folder.mkdir()
         a.config, a.data = folder / "etc" / "vipd.yaml", folder / "data"
-        answer = a.cluster.setup(a, "init", "--name", "null", "--cluster", "1.10", under="umask 077")
+        answer = a.cluster.run_setup(a, "init", "--name", "null", "--cluster", "1.10", under="umask 077")
         assert answer["node"] == "null" and [row["name"] for row in a.rows("node", "list")] == ["null"]
         assert a.data.is_dir() and (folder / "etc" / "cluster.key").exists()
         written = yaml.safe_load(a.config.read_text())
         assert (written["node"], written["cluster"], [*written["peers"]]) == ("null", "1.10", ["null"])
-        assert stat.S_IMODE((folder / "etc").stat().st_mode) == 0o755  # the service runs as another user than root
+        # The folder must be readable, because the service does not run as root.
+        assert stat.S_IMODE((folder / "etc").stat().st_mode) == 0o755
 
 
 FIPS = """
@@ -241,8 +245,8 @@ default_properties = fips=yes
 """
 
 
-def test_a_host_that_asks_for_fips_and_has_no_provider_of_it():
-    """No start can help there: 5 is among the unit's RestartPreventExitStatus."""
+def test_fips_mode_without_a_provider_is_reported():
+    """Restarting cannot help, so vipd exits with 5, which the unit lists in RestartPreventExitStatus."""
     with Hosts(2) as (a, b):
         (a.folder / "openssl.cnf").write_text(FIPS)
         env = {**os.environ, "OPENSSL_CONF": str(a.folder / "openssl.cnf")}
@@ -250,6 +254,6 @@ def test_a_host_that_asks_for_fips_and_has_no_provider_of_it():
         done = run("ip", "netns", "exec", a.netns, VIPD, "-c", a.config, env=env, check=False)
         assert done.returncode == 5 and "has no HKDF" in done.stdout + done.stderr and "openssl.cnf" in done.stdout + done.stderr
         a.config.unlink()
-        token = a.cluster.setup(b, "init", "--address", b.ip4)["token"]
-        refused = a.cluster.setup(a, "join", token, code=FAILED, env=env)
+        token = a.cluster.run_setup(b, "init", "--address", b.ip4)["token"]
+        refused = a.cluster.run_setup(a, "join", token, code=FAILED, env=env)
         assert "has no HKDF" in refused["error"] and "openssl list" in refused["hint"]

@@ -1,4 +1,5 @@
-"""What people, templates and other programs write means the same in a document and on the command line, or is refused with the cause."""
+"""Tests that values written by people, templates and other programs mean the same in a document and on the command line, or are rejected
+with a reason."""
 
 import json
 import re
@@ -18,13 +19,13 @@ def cluster():
 
 
 NOTHING = ["none", "None", "NONE", '""']
-UNSET = {  # attributes, and what says that there is nothing, besides
+UNSET = {  # Each attribute maps to the values that unset it, in addition to those in NOTHING.
     "dev": [], "group": [], "nodes": ["all", "All"], "prefer": ["[]", "{}"], "require": ["[]", "{}"], "apart-from": ["[]", "{}"],
     "hooks": ["[]", "{}"], "failback": ["default"], "route": ["[]"], "rule": ["[]"], "track": ["[]", "{}"], "vmac": ["no", "off", "Off"],
 }  # fmt: skip
 
 
-def test_what_means_nothing_means_it_everywhere(cluster, tmp_path):
+def test_words_for_none_unset_attributes_in_documents_and_options(cluster, tmp_path):
     a, document = cluster["a"], tmp_path / "cluster.yaml"
     for key, others in UNSET.items():
         for word in NOTHING + others:
@@ -38,16 +39,17 @@ def test_what_means_nothing_means_it_everywhere(cluster, tmp_path):
     assert not row.keys() & {"nodes", "group", "prefer", "apart_from", "require", "hooks", "failback", "route", "rule", "track", "vmac"}
 
 
-def test_a_list_knows_these_words(cluster):
+def test_list_filters_accept_none_and_all(cluster):
     a = cluster["a"]
     a.vipctl("vip", "add", "10.77.1.4/16", "--name", "off", "--group", "front", "--disabled")
 
-    def listed(*words):
+    def list_vip_names(*words):
         return [row["name"] for row in a.vipctl("vip", "list", *words)]
 
-    assert listed("--group", "none") == listed("--group", "None") == ["web"] and listed("--group", "front") == ["off"]
-    assert listed("--node", "none") == ["off"] and listed("--node", cluster.owner("web").name) == ["web"]
-    assert listed("--node", "all", "--group", "All", "--state", "all") == ["web", "off"]
+    assert (list_vip_names("--group", "none") == list_vip_names("--group", "None") == ["web"]
+            and list_vip_names("--group", "front") == ["off"])
+    assert list_vip_names("--node", "none") == ["off"] and list_vip_names("--node", cluster.owner("web").name) == ["web"]
+    assert list_vip_names("--node", "all", "--group", "All", "--state", "all") == ["web", "off"]
     a.vipctl("vip", "del", "off")
     plan = a.vipctl_raw("maintenance", "run", "--nodes", "all", "--dry-run", "--", "true")
     assert plan.returncode == DONE and "maintenance of 3 nodes" in plan.stdout, plan
@@ -57,14 +59,14 @@ def test_a_list_knows_these_words(cluster):
     "vip add 10.77.1.2/16 --name {}", "vip set web --name {}", "check add {} --process init", "notify add {} --mail root",
     "service add {} --vip web --port 80 --to 10.77.0.1", "node add {} 10.77.0.99:7400", "node set b --name {}",
 ])  # fmt: skip
-def test_what_means_nothing_is_no_name(cluster, line):
-    """Nobody could refer to it, and what `export` writes could not be applied."""
+def test_none_is_rejected_as_a_name(cluster, line):
+    """An object with such a name could not be referred to, and the output of `export` could not be applied."""
     for name in ("none", "None") + (("all",) if line.startswith("node") else ()):
         done = cluster["a"].vipctl_raw(*line.format(name).split())
         assert done.returncode == USAGE and f"{name} is no name" in re.sub("['\"]", "", done.stderr), done
 
 
-def test_a_wrong_port_of_a_url(cluster, tmp_path):
+def test_webhook_url_with_an_invalid_port_is_rejected(cluster, tmp_path):
     a, document = cluster["a"], tmp_path / "cluster.yaml"
     for url in ("http://hooks.example:70000/x", "https://u:p@hooks.example:0/", "http://[2001:db8::1]:65536/"):
         document.write_text(f'notifications:\n  ops: {{webhook: "{url}"}}\n')
@@ -73,23 +75,23 @@ def test_a_wrong_port_of_a_url(cluster, tmp_path):
             assert done.returncode == USAGE and "expected 1 to 65535" in done.stderr, done
 
 
-def test_an_invitation_that_a_mail_has_broken(cluster, tmp_path):
-    """Without a network: whether vipd takes it for whole is seen by what it says."""
+def test_invitation_split_over_arguments_is_reassembled(cluster, tmp_path):
+    """The command runs without a network, so its error message shows whether it accepted the invitation as complete."""
     word = cluster["a"].vipctl("invite")["token"]
 
-    def join(*words):
+    def run_join_offline(*words):
         files = ["--config", tmp_path / "vipd.yaml", "--data", tmp_path / "data", "--name", "z"]
         return subprocess.run(["unshare", "-n", VIPCTL, "-s", tmp_path / "ctl", "join", *words, *files], capture_output=True, text=True)
 
     for parts in ([word[:76], word[76:152], word[152:]], [word[:-3], word[-3:]], [word]):
-        done = join(*parts)
+        done = run_join_offline(*parts)
         assert done.returncode == FAILED and "no member of cluster" in done.stderr, done
         assert ("taken for the rest of the invitation" in done.stderr) == (len(parts) > 1)
     for parts in ([word[:76], word[76:152]], [word, "worker1"]):
-        done = join(*parts)
+        done = run_join_offline(*parts)
         assert done.returncode == USAGE and "incomplete" in done.stderr and "taken for the rest" in done.stderr, done
 
 
-def test_an_option_that_a_command_does_not_have(cluster):
+def test_option_of_another_command_is_rejected(cluster):
     done = cluster["a"].vipctl_raw("check", "set", "up", "--name", "site")
     assert done.returncode == USAGE and "no option --name" in done.stderr, done

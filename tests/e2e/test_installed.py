@@ -1,4 +1,4 @@
-"""What `cmake --install` installs: with paths of its own prefix, and all that building a client's program needs."""
+"""Tests that `cmake --install` installs files with the paths of its prefix, and everything needed to build a client program."""
 
 import os
 import pathlib
@@ -25,12 +25,13 @@ int main(void)
 """
 
 
-def test_an_installation_is_whole_and_names_its_own_paths(tmp_path):
+def test_installation_is_complete_and_uses_its_prefix(tmp_path):
     run("cmake", "--install", BIN, "--prefix", "/opt/vipd", env={**os.environ, "DESTDIR": str(tmp_path)})
     top = tmp_path / "opt/vipd"
     unit = (top / "lib/systemd/system/vipd.service").read_text()
     assert "ExecStart=/opt/vipd/sbin/vipd " in unit and "@CMAKE" not in unit
-    # hooks end by themselves, the key file is read again on demand, one slow link does not hold up the start, others can limit processors
+    # These lines let user hooks finish, reload the key file on demand, keep a slow link from delaying the start, and let others limit
+    # processor use.
     for line in ("KillMode=mixed", 'ExecReload=/bin/sh -c "kill -HUP $MAINPID"', "After=network.target", "CPUWeight=100"):
         assert line in unit.splitlines(), line
     assert "/opt/vipd/share/doc/vipd" in (top / "share/man/man8/vipd.8").read_text()
@@ -46,15 +47,16 @@ def test_an_installation_is_whole_and_names_its_own_paths(tmp_path):
     env = {**os.environ, "PKG_CONFIG_PATH": str(top / "lib/pkgconfig")}
     for static in ([], ["--static"]):
         flags = shlex.split(run("pkg-config", "--cflags", "--libs", *static, "libvipd", env=env).stdout)
-        if static:  # of the two libraries of that name, the archive
+        if static:  # A shared and a static library have this name, so the archive is named explicitly.
             flags = [str(top / "lib/libvipd.a") if flag == "-lvipd" else flag for flag in flags]
         run("cc", "-o", tmp_path / "program", tmp_path / "program.c", *flags)
         said = run(tmp_path / "program", env={"LD_LIBRARY_PATH": str(top / "lib")}).stdout
         assert re.fullmatch(r"\d+\.\d+\.\d+\S* -2 7", said), said
 
 
-def test_real_time_is_left_alone_in_a_group_for_processors():
-    """Where the kernel gives such groups none (CONFIG_RT_GROUP_SCHED), the unit's CPUWeight= lets others limit processors."""
+def test_daemon_runs_without_real_time_priority_in_a_cpu_cgroup():
+    """With CONFIG_RT_GROUP_SCHED, a cpu cgroup gets no real-time budget. The unit's CPUWeight= uses such a cgroup so that others can
+    limit processor use."""
     top = pathlib.Path("/sys/fs/cgroup/cpu")
     if not (top / "cpu.rt_runtime_us").exists():
         pytest.skip("no cgroup v1 controller with cpu.rt_runtime_us at /sys/fs/cgroup/cpu")
@@ -76,8 +78,8 @@ def test_real_time_is_left_alone_in_a_group_for_processors():
             group.rmdir()
 
 
-def test_the_program_of_the_page(tmp_path):
-    """docs/library.md: outside of the checkout, built by the command that the page has."""
+def test_documented_library_example_builds_and_runs(tmp_path):
+    """The example of docs/library.md is built outside the checkout, with the command that the page gives."""
     page = (TOP / "docs/library.md").read_text()
     build = re.search(r"`(cc -o vips [^`]+)`", page)[1]
     program = re.search(r"```c\n(.*?)```", page, re.DOTALL)[1]
@@ -100,7 +102,7 @@ def test_the_installed_vipctl_finds_its_vipd(tmp_path):
         assert f"start vipd:  {tmp_path}/sbin/vipd -c {a.config}\n" in said
 
 
-def test_the_terms_of_each_library_are_told():
+def test_copyright_file_names_every_linked_library():
     names = {"libc": "glibc", "libcrypt": "libxcrypt", "libcrypto": "OpenSSL", "libexpat": "Expat", "libsqlite3": "SQLite",
              "libssl": "OpenSSL", "libyaml-0": "libyaml", "libz": "zlib"}  # fmt: skip
     told_of = " ".join((PACKAGES / "debian/copyright").read_text().split())
@@ -110,13 +112,13 @@ def test_the_terms_of_each_library_are_told():
                 assert f" {names.get(library, library)} (" in told_of, f"{library}, which {program} loads"
 
 
-def test_the_same_bytes_wherever_it_is_built(tmp_path):
+def test_binaries_do_not_depend_on_the_build_folder(tmp_path):
     for program in ("vipd", "vipctl"):
         run("strip", "-o", tmp_path / program, BIN / program)
         content = (tmp_path / program).read_bytes()
         assert not [folder for folder in ("src", "build") if f"{TOP}/{folder}/".encode() in content]
     made = []
-    for folder in (tmp_path / "a", tmp_path / "b"):  # as the packages have it: the debugging information names the folder
+    for folder in (tmp_path / "a", tmp_path / "b"):  # As in the packages, the debugging information contains the build folder.
         folder.mkdir()
         (folder / "program.c").write_text("int main(void) { return 0; }\n")
         run("cc", "-g", "-Wl,--build-id", "-o", folder / "program", folder / "program.c")
@@ -128,56 +130,57 @@ def test_the_same_bytes_wherever_it_is_built(tmp_path):
     assert made[0][0] != made[1][0] and made[0][1] == made[1][1]
 
 
-def stub(folder, name, text):
+def write_stub_program(folder, name, text):
     folder.mkdir(exist_ok=True)
     (folder / name).write_text(f"#!/bin/bash\n{text}\n")
     (folder / name).chmod(0o755)
 
 
-def told(program, *words, code, **env):
+def run_packaging_script(program, *words, code, **env):
     done = run(PACKAGES / program, *words, check=False, env={**os.environ, **{name: str(value) for name, value in env.items()}})
     assert done.returncode == code, done.stdout + done.stderr
     return done.stdout + done.stderr
 
 
 @pytest.mark.parametrize("there", [["bin"], []])
-def test_install_takes_away_what_it_has_made(there, tmp_path):
-    """With a repository whose build is done by a cmake that only writes files."""
+def test_uninstall_removes_exactly_what_install_created(there, tmp_path):
+    """The test installs from a repository whose build is done by a fake cmake that only writes files."""
     prefix, scratch, source = tmp_path / "local", tmp_path / "scratch", tmp_path / "source"
     for folder in (*(prefix / name for name in there), scratch, source / "tests"):
         folder.mkdir(parents=True)
     env = {"TMPDIR": scratch, "PATH": f"{tmp_path / 'stubs'}:{os.environ['PATH']}"}
-    stub(tmp_path / "stubs", "ldconfig", "true")  # the real one rewrites this machine's cache, and fails beside a second one
-    assert "--uninstall" in told("install", "--help", code=2)
-    assert "wants a folder" in told("install", "--prefix", code=1)
-    assert "wants a whole path, not 'opt'" in told("install", "--prefix", "opt", code=1)
-    assert "nothing was installed below" in told("install", "--prefix", prefix, "--uninstall", code=1)
-    assert "cannot clone" in told("install", "--prefix", prefix, f"file://{tmp_path}/none", code=1, **env)
+    # The real ldconfig rewrites this machine's cache, and fails if another instance runs at the same time.
+    write_stub_program(tmp_path / "stubs", "ldconfig", "true")
+    assert "--uninstall" in run_packaging_script("install", "--help", code=2)
+    assert "wants a folder" in run_packaging_script("install", "--prefix", code=1)
+    assert "wants a whole path, not 'opt'" in run_packaging_script("install", "--prefix", "opt", code=1)
+    assert "nothing was installed below" in run_packaging_script("install", "--prefix", prefix, "--uninstall", code=1)
+    assert "cannot clone" in run_packaging_script("install", "--prefix", prefix, f"file://{tmp_path}/none", code=1, **env)
 
-    stub(source / "tests", "install", "true")
+    write_stub_program(source / "tests", "install", "true")
     run("git", "init", "-q", source)
     run("git", "-C", source, "add", ".")
     run("git", "-C", source, "-c", "user.name=n", "-c", "user.email=n@example.org", "commit", "-qm", "all")
-    stub(tmp_path / "stubs", "cmake", "echo no compiler; exit 1")
-    assert "it cannot be built here" in told("install", "--prefix", prefix, f"file://{source}", code=1, **env)
-    stub(tmp_path / "stubs", "cmake", f"""
+    write_stub_program(tmp_path / "stubs", "cmake", "echo no compiler; exit 1")
+    assert "it cannot be built here" in run_packaging_script("install", "--prefix", prefix, f"file://{source}", code=1, **env)
+    write_stub_program(tmp_path / "stubs", "cmake", f"""
         [ "$1" = --install ] || exit 0
         mkdir -p "$2" {prefix}/bin {prefix}/sbin {prefix}/share/doc/vipd
         touch {prefix}/bin/vipctl {prefix}/sbin/vipd {prefix}/share/doc/vipd/README.md
         printf '%s\\n%s\\n%s' {prefix}/bin/vipctl {prefix}/sbin/vipd {prefix}/share/doc/vipd/README.md >"$2/install_manifest.txt" """)
-    assert f"installed below {prefix}" in told("install", "--prefix", prefix, f"file://{source}", code=0, **env)
+    assert f"installed below {prefix}" in run_packaging_script("install", "--prefix", prefix, f"file://{source}", code=0, **env)
     (prefix / "share/mine").touch()
-    assert f"removed from {prefix}" in told("install", "--prefix", prefix, "--uninstall", code=0, **env)
+    assert f"removed from {prefix}" in run_packaging_script("install", "--prefix", prefix, "--uninstall", code=0, **env)
     assert sorted(str(path.relative_to(prefix)) for path in prefix.rglob("*")) == [*there, "share", "share/mine"]
     assert not list(scratch.iterdir())
 
 
-def test_image_is_whole_or_not_there(tmp_path):
-    """With an mmdebstrap that only writes its file, and two programs for containers, one of which refuses."""
+def test_failed_image_build_leaves_no_partial_file(tmp_path):
+    """The test uses a fake mmdebstrap that only writes its output file, and two fake container engines, one of which fails."""
     scratch, packages, stubs = tmp_path / "scratch", tmp_path / "packages", tmp_path / "stubs"
     env = {"TMPDIR": scratch, "PATH": f"{stubs}:{os.environ['PATH']}"}
     scratch.mkdir()
-    assert "there are no packages" in told("image", tmp_path, code=1)
+    assert "there are no packages" in run_packaging_script("image", tmp_path, code=1)
     packages.mkdir()
     users = "systemd | systemd-standalone-sysusers | systemd-sysusers"
     control = tmp_path / "vipd/DEBIAN/control"
@@ -186,14 +189,14 @@ def test_image_is_whole_or_not_there(tmp_path):
                        f"Depends: libc6, libuv1 (>= 1.4), {users}\n")  # fmt: skip
     run("dpkg-deb", "--build", tmp_path / "vipd", packages / "vipd_1_all.deb")
     for engine, answer in {"podman": "echo \"$@\" >>$0.said", "docker": "echo 'no daemon' >&2; exit 1"}.items():
-        stub(stubs, engine, answer)
+        write_stub_program(stubs, engine, answer)
 
     writes = "for word; do case $word in *.part) echo image >$word ;; --include=*) echo $word ;; esac; done"
-    stub(stubs, "mmdebstrap", f"{writes}; echo 'no archive'; exit 1")
-    assert "no archive" in told("image", tmp_path, code=1, **env)
+    write_stub_program(stubs, "mmdebstrap", f"{writes}; echo 'no archive'; exit 1")
+    assert "no archive" in run_packaging_script("image", tmp_path, code=1, **env)
     assert not list(packages.glob("*image*"))
-    stub(stubs, "mmdebstrap", writes)
-    said = told("image", tmp_path, code=0, **env)
+    write_stub_program(stubs, "mmdebstrap", writes)
+    said = run_packaging_script("image", tmp_path, code=0, **env)
     assert "podman has it as vipd:latest" in said and "docker did not take it: no daemon" in said
     assert (packages / "vipd-image.tar").read_text() == "image\n"
     assert (tmp_path / "image.log").read_text() == "--include=libc6,libuv1,systemd-standalone-sysusers,iproute2\n"

@@ -1,10 +1,11 @@
-"""When a kernel refuses an address, a route or a rule, its own words reach the log, `explain`, `status` and `--wait` on every node."""
+"""Tests that when the kernel rejects an address, a route or a rule, its error message reaches the log, `explain`, `status` and `--wait`
+on every node."""
 
 import pytest
 
 from cluster import CALM, FAILED, TIMED_OUT, Cluster, ip, wait_until
 
-SOON = 30
+WAIT_S = 30
 BAD_ROUTE = "192.0.2.0/24 via 10.77.0.250 src 203.0.113.9"
 ROUTE_ERROR = "the route to 192.0.2.0/24: Invalid prefsrc address"
 
@@ -23,42 +24,42 @@ def cluster(running_cluster):
         running_cluster.any().vipctl("vip", "del", row["name"], "--wait")
 
 
-def follower(cluster):
+def pick_follower(cluster):
     leader = cluster.leader()
     return next(node for node in cluster if node is not leader)
 
 
-def kernel_errors(node, vip):
+def get_kernel_errors(node, vip):
     return node.vipctl("explain", "vip", vip)["kernel_errors"]
 
 
-def wait_fails_with(node, words, message):
+def assert_wait_fails_with(node, words, message):
     """The change must never count as done. On a slow machine the first timeout may come before the owner has tried."""
     assert node.vipctl_raw(*words, "--wait", "--timeout", "2s").returncode == TIMED_OUT
     repeat = ("vip", "set", "web", "--route", BAD_ROUTE, "--wait", "--timeout", "2s")
-    wait_until(lambda: message in node.vipctl_raw(*repeat).stderr, SOON, "--wait prints the kernel's text")
+    wait_until(lambda: message in node.vipctl_raw(*repeat).stderr, WAIT_S, "--wait prints the kernel's text")
 
 
 def test_a_refused_route_is_shown_until_the_kernel_accepts_it(cluster):
-    owner, asked = follower(cluster), cluster.leader()
+    owner, asked = pick_follower(cluster), cluster.leader()
     words = ("vip", "add", cluster.vip4(0), "--name", "web", "--nodes", owner.name, "--route", BAD_ROUTE)
-    wait_fails_with(asked, words, f"the kernel of {owner.name} refuses {ROUTE_ERROR}")
+    assert_wait_fails_with(asked, words, f"the kernel of {owner.name} refuses {ROUTE_ERROR}")
     assert "Invalid prefsrc address" in owner.log_text()
-    assert kernel_errors(asked, "web") == [{"node": owner.name, "text": ROUTE_ERROR}]
+    assert get_kernel_errors(asked, "web") == [{"node": owner.name, "text": ROUTE_ERROR}]
     assert ROUTE_ERROR in asked.vipctl_raw("explain", "vip", "web").stdout
     assert "Invalid prefsrc" in str(asked.vipctl("status")["problems"])
     assert asked.vipctl_raw("doctor").returncode == FAILED
     asked.vipctl("vip", "set", "web", "--prefer", f"{owner.name}=1", "--wait")  # This change does not concern the route.
 
     ip("-n", owner.netns, "addr", "add", "203.0.113.9/32", "dev", "lo")
-    wait_until(lambda: kernel_errors(asked, "web") == [], SOON, "the error is withdrawn")
+    wait_until(lambda: get_kernel_errors(asked, "web") == [], WAIT_S, "the error is withdrawn")
     assert "192.0.2.0/24" in ip("-n", owner.netns, "route").stdout
     ip("-n", owner.netns, "addr", "del", "203.0.113.9/32", "dev", "lo")
 
 
 def test_correcting_the_route_withdraws_the_error(cluster):
-    owner, asked = follower(cluster), cluster.leader()
+    owner, asked = pick_follower(cluster), cluster.leader()
     asked.vipctl("vip", "add", cluster.vip4(0), "--name", "web", "--nodes", owner.name, "--wait")
-    wait_fails_with(asked, ("vip", "set", "web", "--route", BAD_ROUTE), ROUTE_ERROR)
+    assert_wait_fails_with(asked, ("vip", "set", "web", "--route", BAD_ROUTE), ROUTE_ERROR)
     asked.vipctl("vip", "set", "web", "--route", "192.0.2.0/24 via 10.77.0.250", "--wait")
-    assert kernel_errors(asked, "web") == []
+    assert get_kernel_errors(asked, "web") == []

@@ -1,4 +1,4 @@
-"""What a full cluster exports can be applied again, and what an apply replaces can be rolled back."""
+"""Tests that the export of a full cluster can be applied again, and that a large apply can be rolled back."""
 
 import concurrent.futures
 import contextlib
@@ -13,87 +13,87 @@ import pytest
 from cluster import CALM, DONE, FAILED, USAGE, Cluster
 
 VIPS = 16384
-ROOM = 4 << 20  # bytes
+HEADROOM_BYTES = 4 << 20  # bytes by which the daemon's address space may still grow
 
 
 @contextlib.contextmanager
-def little_memory(node):
-    """The daemon gets next to no more memory than it has."""
+def limit_daemon_memory(node):
+    """Limits the daemon's address space to little more than its current size during the block."""
     status = pathlib.Path(f"/proc/{node.pid}/status").read_text()
     size = int(status.split("VmSize:")[1].split()[0]) * 1024
     before = resource.prlimit(node.pid, resource.RLIMIT_AS)
-    resource.prlimit(node.pid, resource.RLIMIT_AS, (size + ROOM, before[1]))
+    resource.prlimit(node.pid, resource.RLIMIT_AS, (size + HEADROOM_BYTES, before[1]))
     yield
     resource.prlimit(node.pid, resource.RLIMIT_AS, before)
 
 
-def vips(n, first=0, group=""):
-    """n disabled VIPs, each of a group of its own where one is given."""
+def format_vips(n, first=0, group=""):
+    """Returns a document section with `n` disabled VIPs. If a prefix `group` is given, each VIP has its own group."""
     return "vips:\n" + "".join(f"  v{i}: {{address: 10.77.{1 + i // 250}.{1 + i % 250}/16, enabled: false"
                                f"{f', group: {group}{i}' if group else ''}}}\n" for i in range(first, first + n))  # fmt: skip
 
 
-def groups(n):
+def format_groups(n):
     return "groups:\n" + "".join(f"  s{i}: {{prefer: {{a: 1}}}}\n" for i in range(n))
 
 
-def services(n):
+def format_services(n):
     return "services:\n" + "".join(f"  s{i}: {{vips: [v0], ports: [{1 + i}], to: [10.0.0.1]}}\n" for i in range(n))
 
 
-def receivers(n):
+def format_notifications(n):
     return "notifications:\n" + "".join(f"  r{i}: {{mail: ops@example.com}}\n" for i in range(n))
 
 
-# What goes beyond a limit, alone or with what is there: 250 VIPs with a group each, of which the last document has none
-BEYOND = {
-    "groups that only VIPs name": vips(257, group="g"),
-    "groups beside those of present VIPs": groups(7),
-    "VIPs": vips(16385),
-    "services": vips(1) + services(257),
-    "notifications": receivers(17),
+# Each of these documents exceeds a limit, alone or together with the 250 existing VIPs, which have one group each.
+OVER_LIMIT = {
+    "groups that only VIPs name": format_vips(257, group="g"),
+    "groups beside those of present VIPs": format_groups(7),
+    "VIPs": format_vips(16385),
+    "services": format_vips(1) + format_services(257),
+    "notifications": format_notifications(17),
 }
 
 
 def test_diff_refuses_what_apply_refuses(tmp_path):
-    """With the same code and the same words; and so does a dry run."""
+    """diff and a dry run must give the same exit code and message as apply."""
     with Cluster(1, profile=CALM) as cluster:
         (node,) = cluster.start().wait_formed()
 
-        def told(text, *command):
+        def run_with_document(text, *command):
             path = tmp_path / "c.yaml"
             path.write_text(text)
             done = node.vipctl_raw(*command, "-f", str(path), "--timeout", "60s")
             return done.returncode, done.stderr
 
-        assert told(vips(250, group="g"), "apply")[0] == DONE
+        assert run_with_document(format_vips(250, group="g"), "apply")[0] == DONE
         before = node.vipctl("export")["revision"]
-        for what, text in BEYOND.items():
-            refused = told(text, "apply", "--force")
+        for what, text in OVER_LIMIT.items():
+            refused = run_with_document(text, "apply", "--force")
             assert refused[0] in (FAILED, USAGE) and ("at most" in refused[1] or "limits.md" in refused[1]), (what, refused)
-            assert told(text, "diff", "--force") == told(text, "apply", "--dry-run", "--force") == refused, what
-        crowded = groups(200) + "vips: {v: {address: 10.77.1.1/16, group: t7}}\n"
-        assert re.search(r"one of s0, s1, .*s\d+ and \d+ others; did you mean 's7'", told(crowded, "diff")[1])
+            assert run_with_document(text, "diff", "--force") == run_with_document(text, "apply", "--dry-run", "--force") == refused, what
+        crowded = format_groups(200) + "vips: {v: {address: 10.77.1.1/16, group: t7}}\n"
+        assert re.search(r"one of s0, s1, .*s\d+ and \d+ others; did you mean 's7'", run_with_document(crowded, "diff")[1])
         assert node.vipctl("export")["revision"] == before
 
 
-def children(node):
+def list_child_pids(node):
     return set(" ".join(path.read_text() for path in pathlib.Path(f"/proc/{node.pid}/task").glob("*/children")).split())
 
 
-def changed_beside(node, *command):
-    """What the command answers while others change settings all the time. None of that is lost, and a child judges the document: so the
-    event loop is free."""
-    before, judges = children(node), set()
+def run_during_concurrent_changes(node, *command):
+    """Runs a command while other clients keep changing a setting, and returns its reply. It asserts that no change is lost, and that a
+    child process validates the document, which keeps the event loop free."""
+    before, judges = list_child_pids(node), set()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         answer = pool.submit(node.vipctl, *command)
 
-        def look():  # a child may live for some milliseconds only
+        def record_new_children():  # A child may live for only a few milliseconds, so this polls quickly.
             while not answer.done():
-                judges.update(children(node) - before)
+                judges.update(list_child_pids(node) - before)
                 time.sleep(0.001)
 
-        looking = pool.submit(look)
+        looking = pool.submit(record_new_children)
         for count in itertools.cycle(range(1, 9)):
             node.vipctl("settings", "set", f"announce.count={count}")
             assert node.vipctl("settings")["announce"]["count"] == count
@@ -105,8 +105,8 @@ def changed_beside(node, *command):
 
 
 @pytest.mark.slow
-def test_a_full_cluster_comes_back_from_its_document(tmp_path):
-    def write(name, addresses):
+def test_full_cluster_can_be_applied_exported_and_rolled_back(tmp_path):
+    def write_vips_document(name, addresses):
         path = tmp_path / name
         rows = (
             f"  v{i}: {{address: 10.77.{1 + i // 250}.{1 + i % 250}/16, nodes: [a, b], prefer: {{a: 100}}, enabled: false}}\n"
@@ -117,16 +117,16 @@ def test_a_full_cluster_comes_back_from_its_document(tmp_path):
 
     with Cluster(3, profile=CALM) as cluster:
         node = cluster.start().wait_formed().leader()
-        with little_memory(node):
-            refused = node.vipctl_raw("apply", "-f", write("full.yaml", range(VIPS)))
+        with limit_daemon_memory(node):
+            refused = node.vipctl_raw("apply", "-f", write_vips_document("full.yaml", range(VIPS)))
             assert refused.returncode == FAILED and "out of memory" in refused.stderr, refused.stderr
             assert cluster.leader() is node and node.rows("vip", "list") == []
-        full = changed_beside(node, "apply", "-f", write("full.yaml", range(VIPS)))
+        full = run_during_concurrent_changes(node, "apply", "-f", write_vips_document("full.yaml", range(VIPS)))
         assert full["add"] == VIPS and len(full["changes"]) == 1000
         exported = tmp_path / "export.yaml"
         exported.write_text(node.vipctl_raw("export").stdout)
         assert node.vipctl("diff", "-f", str(exported))["differs"] is False
         revision = node.vipctl("export")["revision"]
-        done = node.vipctl_raw("apply", "-f", write("one.yaml", [0]), "--timeout", "60s")
+        done = node.vipctl_raw("apply", "-f", write_vips_document("one.yaml", [0]), "--timeout", "60s")
         assert done.returncode == DONE, done.stderr
         assert node.vipctl("rollback", str(revision))["add"] == VIPS - 1

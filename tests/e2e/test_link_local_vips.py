@@ -1,4 +1,4 @@
-"""Link-local IPv6 VIPs: the same address is a separate VIP on each interface, in the table, the kernel and the fence."""
+"""Tests link-local IPv6 VIPs. The same address is a separate VIP on each interface, in the table, the kernel and the packet fence."""
 
 import select
 import signal
@@ -11,7 +11,7 @@ import pytest
 
 from cluster import CALM, CONFLICT, USAGE, Cluster, ip, ip_batch, run, wait_until
 
-SOON = 30
+WAIT_S = 30
 ADDRESS = "fe80::1"
 SOLICITATION, ADVERTISEMENT = 135, 136
 SOLICITED_NODE_GROUP = "ff02::1:ff00:1"
@@ -47,10 +47,10 @@ def cluster(running_cluster):
         running_cluster.any().vipctl("vip", "del", row["name"], "--wait")
 
 
-def advertised_macs(cluster, dev):
+def solicit_advertised_macs(cluster, dev):
     """Sends a neighbour solicitation from the client, and returns the hardware addresses that answer within 200 ms."""
 
-    def solicit():
+    def send_solicitation():
         target = socket.inet_pton(socket.AF_INET6, ADDRESS)
         own_mac = bytes.fromhex(kernel_mac.replace(":", ""))
         macs = set()
@@ -67,15 +67,15 @@ def advertised_macs(cluster, dev):
         return macs
 
     kernel_mac = kernel.links(cluster.client)[dev].mac
-    return kernel.inside(cluster.client, solicit)
+    return kernel.inside(cluster.client, send_solicitation)
 
 
 def wait_answered_by(cluster, dev, node):
-    wait_until(lambda: advertised_macs(cluster, dev) == {node.mac(dev)}, SOON, f"only {node.name} answers on {dev}")
+    wait_until(lambda: solicit_advertised_macs(cluster, dev) == {node.mac(dev)}, WAIT_S, f"only {node.name} answers on {dev}")
 
 
 def add_vip(cluster, name, dev, node, *options):
-    wait_until(lambda: dev in str(node.vipctl("node", "show", node.name)["links"]), SOON, f"the cluster knows {dev}")
+    wait_until(lambda: dev in str(node.vipctl("node", "show", node.name)["links"]), WAIT_S, f"the cluster knows {dev}")
     node.vipctl("vip", "add", f"{ADDRESS}/64", "--dev", dev, "--name", name, *options, "--wait")
     cluster.move(name, node)
     node.vipctl("vip", "set", name, "--unpin")
@@ -94,7 +94,7 @@ def test_the_same_address_is_a_separate_vip_on_each_interface(cluster):
     wait_answered_by(cluster, "eth0", c)
     wait_answered_by(cluster, "lan1", a)
     assert ADDRESS not in a.addresses("eth0") | b.addresses()
-    run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-w", SOON, f"{ADDRESS}%lan1")
+    run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-w", WAIT_S, f"{ADDRESS}%lan1")
 
 
 def test_unnamed_vips_are_found_by_address_and_interface(cluster):
@@ -127,7 +127,7 @@ def test_unnamed_vips_are_found_by_address_and_interface(cluster):
         (["service", "add", "web", "--vip", "gateway", "--port", "80", "--to", "fd77::c"], USAGE, "is link-local"),
     ],
 )
-def test_what_cannot_work_is_refused(cluster, words, code, message):
+def test_unsupported_uses_of_link_local_vips_are_rejected(cluster, words, code, message):
     cluster.any().vipctl("vip", "add", f"{ADDRESS}/64", "--dev", "eth0", "--name", "gateway")
     done = cluster.any().vipctl_raw(*words)
     assert done.returncode == code and message in done.stderr, done
@@ -139,7 +139,7 @@ def test_the_fence_blocks_the_vip_but_not_the_same_address_on_another_interface(
     ip("-n", a.netns, "addr", "add", f"{ADDRESS}/64", "dev", "lan1", "nodad")
     a.stop()
     try:
-        # Without a lifetime, only the fence can silence the address.
+        # The address no longer expires, so only the packet fence can silence it.
         ip("-n", a.netns, "addr", "change", f"{ADDRESS}/64", "dev", "eth0", "nodad", "valid_lft", "forever")
         (successor,) = cluster.wait_held("gateway", but=["a"])
         wait_answered_by(cluster, "eth0", successor)
@@ -147,7 +147,7 @@ def test_the_fence_blocks_the_vip_but_not_the_same_address_on_another_interface(
         wait_answered_by(cluster, "lan1", a)
     finally:
         a.cont()
-    wait_until(lambda: ADDRESS not in a.addresses("eth0"), SOON, "the old owner has removed the VIP")
+    wait_until(lambda: ADDRESS not in a.addresses("eth0"), WAIT_S, "the old owner has removed the VIP")
     assert ADDRESS in a.addresses("lan1")
     ip("-n", a.netns, "addr", "del", f"{ADDRESS}/64", "dev", "lan1")
 
@@ -159,7 +159,7 @@ def test_a_restart_keeps_both_vips(cluster):
     moved = [cluster.vip(name)["moved"] for name in ("first", "second")]
     logged = len(a.log_text())
     a.signal(signal.SIGUSR2)
-    a.process.wait(SOON)
+    a.process.wait(WAIT_S)
     a.start()
     cluster.wait_formed()
     wait_answered_by(cluster, "eth0", a)
@@ -172,7 +172,7 @@ def test_the_address_is_removed_from_a_node_that_does_not_own_it(cluster):
     a, b, c = cluster
     add_vip(cluster, "gateway", "lan1", a)
     ip("-n", b.netns, "addr", "add", f"{ADDRESS}/64", "dev", "lan1", "nodad")
-    wait_until(lambda: ADDRESS not in b.addresses(), SOON, "b has removed the address")
+    wait_until(lambda: ADDRESS not in b.addresses(), WAIT_S, "b has removed the address")
 
 
 def test_another_host_with_the_address_is_a_conflict_only_on_its_link(cluster):
@@ -182,7 +182,7 @@ def test_another_host_with_the_address_is_a_conflict_only_on_its_link(cluster):
         node.vipctl("vip", "add", f"{ADDRESS}/64", "--dev", "eth0", "--name", "free", "--wait")
         node.vipctl("vip", "add", f"{ADDRESS}/64", "--dev", "lan1", "--name", "taken")
         client_mac = kernel.links(cluster.client)["lan1"].mac
-        wait_until(lambda: client_mac in (cluster.vip("taken") or {}).get("why", ""), SOON, "the conflict is reported")
+        wait_until(lambda: client_mac in (cluster.vip("taken") or {}).get("why", ""), WAIT_S, "the conflict is reported")
         assert not any(ADDRESS in other.addresses("lan1") for other in cluster)
         assert cluster.vip("free")["state"] == "held"
     finally:
@@ -203,11 +203,11 @@ def test_a_vip_leaves_an_interface_that_loses_its_alternative_name(cluster):
     ip("-n", b.netns, "link", "property", "del", "dev", "lan1", "altname", "inside")
 
 
-def test_a_virtual_mac_address_answers_for_it(cluster):
+def test_link_local_vip_answers_with_its_virtual_mac_address(cluster):
     add_vip(cluster, "gateway", "lan1", cluster["a"], "--vmac", "7")
-    wait_until(lambda: advertised_macs(cluster, "lan1") == {"00:00:5e:00:02:07"}, SOON, "the virtual MAC address answers")
+    wait_until(lambda: solicit_advertised_macs(cluster, "lan1") == {"00:00:5e:00:02:07"}, WAIT_S, "the virtual MAC address answers")
     cluster.move("gateway", cluster["b"])
-    run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-w", SOON, f"{ADDRESS}%lan1")
+    run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-w", WAIT_S, f"{ADDRESS}%lan1")
 
 
 def test_a_planned_move_resets_only_the_connections_of_its_interface(cluster):
@@ -215,12 +215,12 @@ def test_a_planned_move_resets_only_the_connections_of_its_interface(cluster):
     add_vip(cluster, "first", "eth0", a)
     add_vip(cluster, "second", "lan1", a)
 
-    def connect(dev):
+    def connect_via_interface(dev):
         ip("-n", cluster.client, "neigh", "flush", "dev", dev)
-        return kernel.inside(cluster.client, lambda: socket.create_connection((f"{ADDRESS}%{dev}", 7000), SOON))
+        return kernel.inside(cluster.client, lambda: socket.create_connection((f"{ADDRESS}%{dev}", 7000), WAIT_S))
 
     with kernel.inside(a.netns, lambda: socket.create_server(("::", 7000), family=socket.AF_INET6)) as server:
-        with connect("eth0") as staying, server.accept()[0] as accepted, connect("lan1") as moving:
+        with connect_via_interface("eth0") as staying, server.accept()[0] as accepted, connect_via_interface("lan1") as moving:
             cluster.move("second", b)
             with pytest.raises(ConnectionResetError):
                 moving.recv(1)

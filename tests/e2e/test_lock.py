@@ -1,4 +1,4 @@
-"""The kernel has one lock for the configuration of networks, and whoever holds it may do so for seconds."""
+"""Tests vipd while another process holds the kernel's rtnl lock, which guards all network configuration and may be held for seconds."""
 
 import contextlib
 import subprocess
@@ -9,11 +9,12 @@ from cluster import Cluster, wait_until
 from witness import spawn
 
 TIMING = "{interval: 100ms, suspect: 1s, promise: 1500ms, margin: 20ms, election: 1200ms}"
-HELD_S = 2.2  # one and a half leases
-SLOW = "the kernel took long"
-LOST = "no majority supports this node"
+HELD_S = 2.2  # The lock is held for one and a half lease durations.
+SLOW_KERNEL_MESSAGE = "the kernel took long"
+LEASE_LOST_MESSAGE = "no majority supports this node"
 
-# The kernel has the lock while it writes the list of addresses (SIOCGIFCONF), here into a page that comes only when the time is over.
+# The kernel holds the rtnl lock while it copies out the address list (SIOCGIFCONF). This program stalls that copy with a userfaultfd page
+# until the time is over.
 HOLDER = """
 import ctypes, fcntl, mmap, os, platform, socket, struct, sys, threading, time
 UFFDIO_API, UFFDIO_REGISTER, SIOCGIFCONF = 0xC018AA3F, 0xC020AA00, 0x8912
@@ -33,7 +34,7 @@ os.close(faults)
 
 
 @contextlib.contextmanager
-def held(netns):
+def hold_rtnl_lock(netns):
     with spawn(["ip", "netns", "exec", netns, "/usr/bin/python3", "-c", HOLDER, str(HELD_S)], stdout=subprocess.PIPE, text=True) as holder:
         said = holder.stdout.readline().strip()
         if "userfaultfd" in said:
@@ -43,21 +44,21 @@ def held(netns):
 
 
 @pytest.mark.alone
-def test_who_has_the_lock_costs_no_lease():
+def test_held_rtnl_lock_causes_no_lease_loss():
     with Cluster(3, profile=TIMING) as cluster:
         cluster.start().wait_formed()
         node = cluster.any()
         vips = [cluster.vip4(number) for number in range(6)]
         for change in ("add", "del"):
             marks = {other.name: len(other.log_text()) for other in cluster}
-            with held(node.netns):
+            with hold_rtnl_lock(node.netns):
                 node.vipctl("vip", change, *vips, *["--no-probe"][: change == "add"])
             if change == "add":
                 cluster.wait_held(*vips)
             else:
                 wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), 15, "removed everywhere")
             told = "".join(other.log_text()[marks[other.name] :] for other in cluster)
-            assert SLOW in told and LOST not in told
+            assert SLOW_KERNEL_MESSAGE in told and LEASE_LOST_MESSAGE not in told
 
 
 @pytest.mark.alone
@@ -69,7 +70,7 @@ def test_moving_a_vip_with_a_service_does_not_wait_for_the_lock():
         successor = next(node for node in cluster if node is not owner)
         owner.vipctl("service", "add", "site", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.250:9000", "--wait")
         logged = len(owner.log_text())
-        with held(owner.netns):
+        with hold_rtnl_lock(owner.netns):
             successor.vipctl("vip", "move", "web", "--to", successor.name)
         wait_until(lambda: cluster.owner("web") is successor, 15, "the VIP has moved")
-        assert SLOW in owner.log_text()[logged:] and LOST not in owner.log_text()[logged:]
+        assert SLOW_KERNEL_MESSAGE in owner.log_text()[logged:] and LEASE_LOST_MESSAGE not in owner.log_text()[logged:]

@@ -1,4 +1,4 @@
-"""What Debian's mail servers and Prometheus' Alertmanager make of real messages of a cluster."""
+"""Tests a cluster's real notifications against Debian's mail servers and Prometheus' Alertmanager."""
 
 import json
 import shutil
@@ -6,19 +6,19 @@ import shutil
 import pytest
 
 from cluster import CALM, Cluster, wait_until
-from mail_servers import mail_server
+from mail_servers import run_mail_server
 from wall_clock import WallClock
 from witness import spawn
 
 CLIENT = "10.77.0.250"
-SOON = 60
+WAIT_S = 60
 
 
 @pytest.mark.parametrize("kind", ["exim4", "postfix"])
-def test_mails_are_taken(kind, tmp_path):
-    """Twenty long names, which would be one line of 1,100 bytes; a subject that is no ASCII; and a host whose domain only the resolver
-    knows."""
-    with Cluster(1, profile=CALM) as cluster, mail_server(kind, cluster.client, cluster.folder / "server") as mails:
+def test_real_mail_servers_accept_notifications(kind, tmp_path):
+    """The mail has twenty long names that would make a line of 1,100 bytes, and a non-ASCII subject. Only the resolver knows the host's
+    domain."""
+    with Cluster(1, profile=CALM) as cluster, run_mail_server(kind, cluster.client, cluster.folder / "server") as mails:
         node = cluster["a"]
         hosts = tmp_path / "hosts"
         hosts.write_text(f"127.0.0.1 localhost\n{node.ip4} vip1.example.com vip1\n")
@@ -31,7 +31,8 @@ def test_mails_are_taken(kind, tmp_path):
         document = tmp_path / "Würfel-für-Köln.yaml"
         document.write_text("vips:\n" + "".join(f"  {name}: {{address: {cluster.vip4(i)}}}\n" for i, name in enumerate(names)))
         node.vipctl("apply", "-f", document, "--wait")
-        told = wait_until(lambda: [mail for mail in mails() if "Würfel-für-Köln" in mail["Subject"]], SOON, "it is delivered", every=0.2)[0]
+        told = wait_until(lambda: [mail for mail in mails() if "Würfel-für-Köln" in mail["Subject"]], WAIT_S, "it is delivered",
+                          every=0.2)[0]
         text = "".join(told.get_content().split())
         assert all(name in text for name in names), told
         assert told["From"].addresses[0].addr_spec == "vipd@vip1.example.com" and not told.defects
@@ -40,8 +41,9 @@ def test_mails_are_taken(kind, tmp_path):
 
 
 @pytest.mark.skipif(not shutil.which("prometheus-alertmanager"), reason="no Alertmanager here: tests/install monitoring")
-def test_alerts_end():
-    """Alertmanager's clock is behind that of the nodes: an end that is yet to come would not count, and the alert would go on for a day."""
+def test_alertmanager_resolves_alerts_despite_clock_skew():
+    """Alertmanager's clock lags behind the nodes' clocks. It would ignore an end time in its future, and the alert would keep firing for
+    a day."""
     with Cluster(3, profile=CALM) as cluster:
         clock = WallClock(cluster.folder, ahead_s=30)
         for node in cluster:
@@ -54,19 +56,19 @@ def test_alerts_end():
         with open(cluster.folder / "alertmanager.log", "wb") as log:
             server = spawn(["ip", "netns", "exec", cluster.client, *words], stdout=log, stderr=log)
 
-        def firing():
+        def list_firing_alerts():
             asked = cluster["a"].exec("curl", "-s", f"http://{CLIENT}:9093/api/v2/alerts", check=False)
             return {alert["labels"]["alertname"] for alert in json.loads(asked.stdout)} if asked.returncode == 0 else None
 
         try:
-            wait_until(lambda: firing() == set(), SOON, "Alertmanager answers", every=0.2)
+            wait_until(lambda: list_firing_alerts() == set(), WAIT_S, "Alertmanager answers", every=0.2)
             a, c = cluster["a"], cluster["c"]
             a.vipctl("notify", "add", "alerts", "--webhook", f"http://{CLIENT}:9093")
             a.vipctl("vip", "add", cluster.vip4(0), "--nodes", "c", "--wait")
             c.kill()
-            wait_until(lambda: firing() >= {"VipdNodeDown", "VipdVipDown"}, SOON, "both alerts are there", every=0.2)
+            wait_until(lambda: list_firing_alerts() >= {"VipdNodeDown", "VipdVipDown"}, WAIT_S, "both alerts are there", every=0.2)
             c.start(clock.before)
-            wait_until(lambda: not firing() & {"VipdNodeDown", "VipdVipDown"}, SOON, "both have ended", every=0.2)
+            wait_until(lambda: not list_firing_alerts() & {"VipdNodeDown", "VipdVipDown"}, WAIT_S, "both have ended", every=0.2)
         finally:
             server.kill()
             server.wait()

@@ -1,4 +1,4 @@
-"""What a maintenance survives, and what it stops at: commands, nodes and terminals that fail."""
+"""Tests which failures of commands, nodes and terminals a rolling maintenance survives, and which stop it."""
 
 import os
 import signal
@@ -10,7 +10,7 @@ from desk import SETTLE, other, show, states, status_of, vipctl, wait_state
 from scene import back
 
 
-def test_a_command_that_fails(scene, desk):
+def test_failed_command_stops_the_maintenance_until_it_is_resumed(scene, desk):
     node = scene.cluster.any()
     with vipctl(node, "maintenance", "run", *SETTLE, "--", desk.command) as run:
         name = desk.asks()
@@ -26,7 +26,7 @@ def test_a_command_that_fails(scene, desk):
     refused = node.vipctl_raw("undrain", name)
     assert refused.returncode == UNSAFE and "under maintenance" in refused.stderr
     assert node.vipctl_raw("maintenance", "run", "--", "true").returncode == CONFLICT
-    # The person saw to it by hand.
+    # The operator has finished the failed node by hand.
     with vipctl(other(scene, name), "maintenance", "resume", "--done") as run:
         for _ in range(2):
             desk.let_go(desk.asks())
@@ -36,7 +36,7 @@ def test_a_command_that_fails(scene, desk):
     assert set(states(show(node)).values()) == {"done"}
 
 
-def test_a_command_that_cannot_be_run_or_takes_too_long(scene):
+def test_missing_or_slow_command_stops_the_maintenance(scene):
     node = scene.cluster.any()
     done = node.vipctl_raw("maintenance", "run", *SETTLE, "--", "/no/such/program")
     assert done.returncode == FAILED and "ended with 127" in done.stdout and "cannot run /no/such/program" in done.stdout
@@ -48,7 +48,7 @@ def test_a_command_that_cannot_be_run_or_takes_too_long(scene):
     assert show(node)["status"] == -signal.SIGTERM
 
 
-def test_a_node_that_does_not_come_back(scene, desk):
+def test_node_that_does_not_return_stops_the_maintenance(scene, desk):
     leader = scene.cluster.leader()
     with vipctl(leader, "maintenance", "run", *SETTLE, "--return-timeout", "4s", "--", desk.command) as run:
         name = desk.asks()
@@ -62,8 +62,10 @@ def test_a_node_that_does_not_come_back(scene, desk):
     assert desk.ran == [name]
     scene.cluster.wait_held(*scene.vips)
     node.start()
-    wait_until(lambda: status_of(leader, name) == "drained", 30, "it is back")  # a busy machine may take four seconds for that alone
-    with vipctl(leader, "maintenance", "resume") as run:  # it is waited for again, and not done again
+    # On a busy machine, the restart alone may take the whole return timeout of four seconds.
+    wait_until(lambda: status_of(leader, name) == "drained", 30, "it is back")
+    # The resumed maintenance waits for the node again, but does not repeat its command.
+    with vipctl(leader, "maintenance", "resume") as run:
         for _ in range(2):
             desk.let_go(desk.asks())
             wait_until(lambda: not list(desk.folder.glob("go.*")), 30, "it goes on")
@@ -71,8 +73,8 @@ def test_a_node_that_does_not_come_back(scene, desk):
     assert sorted(desk.ran) == ["a", "b", "c"]
 
 
-def test_a_restart_is_waited_for(scene, desk):
-    """With --restart: the command's end says nothing, neither its code nor that it is over; the new run of vipd does."""
+def test_restart_option_waits_for_the_daemon_to_restart(scene, desk):
+    """With --restart, neither the command's exit nor its exit code completes a node. Only a new incarnation of vipd does."""
     leader = scene.cluster.leader()
     name = other(scene, leader.name).name
     with vipctl(leader, "maintenance", "run", *SETTLE, "--restart", "--nodes", name, "--", desk.command) as run:
@@ -86,11 +88,11 @@ def test_a_restart_is_waited_for(scene, desk):
     back(scene, scene.cluster[name])
 
 
-# ---------------------------------------------------------------------------------------------------- deaths
+# The following tests kill processes during a maintenance.
 
 
-def test_the_terminal_dies(scene, desk):
-    """SIGKILL for the vipctl that shows it: its commands go on, to the end."""
+def test_maintenance_continues_when_the_foreground_vipctl_is_killed(scene, desk):
+    """The vipctl that displays the progress gets SIGKILL. Its runner process must continue to the end."""
     node = scene.cluster.leader()
     with vipctl(node, "maintenance", "run", *SETTLE, "--", desk.command) as run:
         name = desk.asks()
@@ -105,17 +107,18 @@ def test_the_terminal_dies(scene, desk):
 
 
 @pytest.mark.slow
-def test_the_runner_dies_with_a_command(scene, desk):
-    """SIGKILL for all of vipctl, as when its host goes: paused when it is known to be lost, and nothing is guessed."""
+def test_maintenance_pauses_when_its_runner_dies_during_a_command(scene, desk):
+    """The runner gets SIGKILL, as when its host fails. The maintenance pauses once the loss is detected, and does not guess the
+    command's outcome."""
     leader = scene.cluster.leader()
     with vipctl(leader, "maintenance", "run", *SETTLE, "--", desk.command) as run:
         name = desk.asks()
-        os.kill(run.runner(), signal.SIGKILL)
+        os.kill(run.wait_runner_pid(), signal.SIGKILL)
         row = wait_state(leader, "paused")
         assert row["lost"] and row["step"] == "running" and row["node"] == name
         assert run.code() == FAILED
         assert f"the vipctl that ran the command on {name} is gone" in run.text
-    desk.let_go(name)  # the orphan ends; nobody says so
+    desk.let_go(name)  # The orphaned command exits, but no process reports that to the cluster.
     wait_until(lambda: name in desk.ran, 30, "the orphan ends")
     at = other(scene, leader.name)
     refused = at.vipctl_raw("maintenance", "resume")
@@ -128,12 +131,12 @@ def test_the_runner_dies_with_a_command(scene, desk):
     assert sorted(desk.ran) == sorted(["a", "b", "c", name])
 
 
-def test_a_command_that_is_over_needs_nobody(scene, desk):
-    """Its end was told: the cluster waits for the node and undrains it, with the runner and its terminal dead."""
+def test_node_is_undrained_without_vipctl_once_its_command_has_ended(scene, desk):
+    """The command's exit has been reported. The cluster then waits for the node and undrains it, even though all of vipctl is dead."""
     leader = scene.cluster.leader()
     with vipctl(leader, "maintenance", "run", "--settle", "4s", "--", desk.command) as run:
         name = desk.asks()
-        runner = run.runner()
+        runner = run.wait_runner_pid()
         desk.let_go(name)
         wait_until(lambda: show(leader).get("step") == "returning", 30, "its command has ended")
         os.kill(runner, signal.SIGKILL)
@@ -144,7 +147,7 @@ def test_a_command_that_is_over_needs_nobody(scene, desk):
     leader.vipctl("maintenance", "abort")
 
 
-def test_the_leader_dies(scene, desk):
+def test_maintenance_survives_the_death_of_the_leader(scene, desk):
     leader = scene.cluster.leader()
     at = other(scene, leader.name)
     with vipctl(at, "maintenance", "run", *SETTLE, "--", desk.command) as run:
@@ -164,8 +167,8 @@ def test_the_leader_dies(scene, desk):
     assert sorted(desk.ran) == ["a", "b", "c"]
 
 
-def test_the_node_under_maintenance_dies(scene, desk):
-    """The one whose vipctl it is, too: the runner asks until its daemon is back."""
+def test_maintenance_survives_the_death_of_the_node_under_maintenance(scene, desk):
+    """vipctl runs on the node that dies, so the runner must retry until its daemon is back."""
     leader = scene.cluster.leader()
     at = other(scene, leader.name)
     names = ",".join(node.name for node in scene.cluster if node is at or node is leader)
@@ -175,12 +178,9 @@ def test_the_node_under_maintenance_dies(scene, desk):
         desk.let_go(at.name)
         wait_until(lambda: at.name in desk.ran, 30, "the command ends")
         scene.cluster.wait_fenced(at, leader)
-        assert show(leader)["step"] == "running"  # nobody could say that it has ended
+        assert show(leader)["step"] == "running"  # The runner could not report the command's exit yet.
         at.start()
         assert desk.asks() == leader.name
         assert states(show(at))[at.name] == "done"
         desk.let_go(leader.name)
         assert run.code() == DONE, run.text
-
-
-# ---------------------------------------------------------------------------------------------------- pause and abort

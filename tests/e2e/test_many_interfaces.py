@@ -1,4 +1,4 @@
-"""A pair of routers with a witness has a gateway VIP on each of 256 interfaces."""
+"""Tests a pair of routers with a witness that has a gateway VIP on each of 256 interfaces."""
 
 import signal
 import socket
@@ -9,15 +9,15 @@ import kernel
 from cluster import CALM, UNSAFE, Cluster, ip_batch, wait_until
 
 LIMIT = 256
-SOON = 30
+WAIT_S = 30
 
 
-def gateway(vlan):
+def get_gateway_address(vlan):
     return f"10.{100 + vlan // 256}.{vlan % 256}.1"
 
 
-def host(vlan, number):
-    return f"{gateway(vlan)[:-1]}{number}/24"
+def get_host_address(vlan, number):
+    return f"{get_gateway_address(vlan)[:-1]}{number}/24"
 
 
 def make_routers(cluster):
@@ -31,7 +31,7 @@ def add_vlans(cluster, vlans, own_addresses):
     routers = cluster["a"], cluster["b"]
     lines = []
     for vlan in vlans:
-        lines += [f"link add lan{vlan} up type bridge mcast_snooping 0", f"addr add {host(vlan, 100)} dev lan{vlan}"]
+        lines += [f"link add lan{vlan} up type bridge mcast_snooping 0", f"addr add {get_host_address(vlan, 100)} dev lan{vlan}"]
         for node in routers:
             port = f"{node.name}{vlan}"
             lines += [f"link add name {port}p type veth peer name v{vlan} netns {node.netns}", f"link set {port}p master lan{vlan} up"]
@@ -40,11 +40,11 @@ def add_vlans(cluster, vlans, own_addresses):
         lines = [f"link set v{vlan} up" for vlan in vlans]
         lines += [f"link property add dev v{vlan} altname vlan{vlan}" for vlan in vlans]
         if own_addresses:
-            lines += [f"addr add {host(vlan, number)} dev v{vlan}" for vlan in vlans]
+            lines += [f"addr add {get_host_address(vlan, number)} dev v{vlan}" for vlan in vlans]
         ip_batch(lines, node.netns)
 
 
-def links_up(cluster, node):
+def list_links_up(cluster, node):
     return {link["name"] for link in cluster["c"].vipctl("node", "show", node.name)["links"] if link["up"]}
 
 
@@ -60,10 +60,10 @@ def write_document(cluster, vips):
     return document
 
 
-def answers(netns, address):
+def host_has_address(netns, address):
     """Returns whether a host has the address: it refuses a connection to a closed port."""
 
-    def connect():
+    def probe_closed_port():
         with socket.socket() as client:
             client.settimeout(1)
             try:
@@ -74,25 +74,25 @@ def answers(netns, address):
                 return False
         return True
 
-    return kernel.inside(netns, connect)
+    return kernel.inside(netns, probe_closed_port)
 
 
 def wait_served(cluster, vips, vlans, candidates):
     """Waits until one of the candidates has all VIPs and every VLAN's client reaches its gateway. Returns that node."""
     addresses = {address.split("/")[0] for address in vips}
-    owner = wait_until(lambda: next((node for node in candidates if addresses <= node.addresses()), None), SOON, "a node has all VIPs")
+    owner = wait_until(lambda: next((node for node in candidates if addresses <= node.addresses()), None), WAIT_S, "a node has all VIPs")
     for vlan in vlans:
-        wait_until(lambda: answers(cluster.bridge, gateway(vlan)), SOON, f"the gateway of VLAN {vlan} answers")
+        wait_until(lambda: host_has_address(cluster.bridge, get_gateway_address(vlan)), WAIT_S, f"the gateway of VLAN {vlan} answers")
     return owner
 
 
-def assert_limit_named(done):
+def assert_error_states_interface_limit(done):
     message = " ".join(done.stderr.split())
     assert done.returncode == UNSAFE, done
     assert f"at most {LIMIT} interfaces of a node can carry VIPs" in message and "did you mean" not in message, message
 
 
-def doctor_text(node):
+def get_doctor_output(node):
     return " ".join(node.vipctl_raw("doctor").stdout.split())
 
 
@@ -106,41 +106,41 @@ def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
         vlans = range(LIMIT - 1 if own_addresses else LIMIT)
         add_vlans(cluster, vlans, own_addresses)
         if own_addresses:
-            vips = {cluster.vip4(0): None} | {f"{gateway(vlan)}/24": None for vlan in vlans}
+            vips = {cluster.vip4(0): None} | {f"{get_gateway_address(vlan)}/24": None for vlan in vlans}
             interfaces = None
         else:
-            vips = {f"{gateway(vlan)}/24": f"vlan{vlan}" for vlan in vlans}
+            vips = {f"{get_gateway_address(vlan)}/24": f"vlan{vlan}" for vlan in vlans}
             interfaces = "[" + ", ".join(f"v{vlan}" for vlan in vlans) + "]"
         for node in routers:
             node.extra["interfaces"] = interfaces
         cluster.start().leader()
         names = {f"{stem}{vlan}" for vlan in vlans for stem in ("v", "vlan")}
-        wait_until(lambda: all(names <= links_up(cluster, node) for node in routers), SOON, "the cluster knows all interfaces")
+        wait_until(lambda: all(names <= list_links_up(cluster, node) for node in routers), WAIT_S, "the cluster knows all interfaces")
 
         cluster["c"].vipctl("apply", "-f", write_document(cluster, vips), "--wait")
         first = wait_served(cluster, vips, vlans, routers)
-        assert len(vips) == LIMIT and "can carry VIPs" not in doctor_text(first)
-        assert gateway(vlans[-1]) in first.addresses(f"v{vlans[-1]}")
+        assert len(vips) == LIMIT and "can carry VIPs" not in get_doctor_output(first)
+        assert get_gateway_address(vlans[-1]) in first.addresses(f"v{vlans[-1]}")
 
         first.signal(signal.SIGUSR2)  # A restart must be short enough to move no VIP.
-        assert first.process.wait(SOON) == 0
+        assert first.process.wait(WAIT_S) == 0
         first.start()
         wait_until(lambda: [(row["state"], row["owner"]) for row in first.rows("vip", "list")] == [("held", first.name)] * LIMIT,
-                   SOON, "the restarted node holds its VIPs")
+                   WAIT_S, "the restarted node holds its VIPs")
 
         first.kill()
         second = wait_served(cluster, vips, vlans, [node for node in routers if node is not first])
         first.start()
-        wait_until(lambda: not first.has(gateway(0)), SOON, "the former owner has released the VIPs")
+        wait_until(lambda: not first.has(get_gateway_address(0)), WAIT_S, "the former owner has released the VIPs")
 
         add_vlans(cluster, [LIMIT], own_addresses)
-        extra = f"{gateway(LIMIT)}/24"
+        extra = f"{get_gateway_address(LIMIT)}/24"
         if own_addresses:
-            wait_until(lambda: f"more than {LIMIT} interfaces" in doctor_text(second), SOON, "the doctor names the limit")
-            wait_until(lambda: "at most" in second.vipctl_raw("vip", "add", extra).stderr, SOON, "the leader knows of the limit")
-            assert_limit_named(second.vipctl_raw("vip", "add", extra))
-        assert_limit_named(second.vipctl_raw("vip", "add", extra, "--dev", f"v{LIMIT}"))
-        assert_limit_named(second.vipctl_raw("apply", "-f", write_document(cluster, vips | {extra: f"v{LIMIT}"})))
+            wait_until(lambda: f"more than {LIMIT} interfaces" in get_doctor_output(second), WAIT_S, "the doctor names the limit")
+            wait_until(lambda: "at most" in second.vipctl_raw("vip", "add", extra).stderr, WAIT_S, "the leader knows of the limit")
+            assert_error_states_interface_limit(second.vipctl_raw("vip", "add", extra))
+        assert_error_states_interface_limit(second.vipctl_raw("vip", "add", extra, "--dev", f"v{LIMIT}"))
+        assert_error_states_interface_limit(second.vipctl_raw("apply", "-f", write_document(cluster, vips | {extra: f"v{LIMIT}"})))
         assert wait_served(cluster, vips, vlans, routers) is second
 
 
@@ -151,16 +151,16 @@ def test_another_host_is_detected_on_the_last_of_many_interfaces():
         for node in routers:
             node.extra["interfaces"] = None
         cluster.start().wait_formed()
-        wait_until(lambda: all("v39" in links_up(cluster, node) for node in routers), SOON, "the cluster knows all interfaces")
+        wait_until(lambda: all("v39" in list_links_up(cluster, node) for node in routers), WAIT_S, "the cluster knows all interfaces")
 
-        cluster["c"].vipctl("vip", "add", host(39, 100), "--dev", "v39", "--name", "taken")
+        cluster["c"].vipctl("vip", "add", get_host_address(39, 100), "--dev", "v39", "--name", "taken")
         mac = kernel.links(cluster.bridge)["lan39"].mac
-        wait_until(lambda: mac in (cluster.vip("taken").get("why") or ""), SOON, "the other host is named")
-        assert not any(node.has(host(39, 100)) for node in routers)
+        wait_until(lambda: mac in (cluster.vip("taken").get("why") or ""), WAIT_S, "the other host is named")
+        assert not any(node.has(get_host_address(39, 100)) for node in routers)
 
 
 def test_interfaces_of_containers_are_not_reported_in_hundreds():
-    """Each of them that comes or goes would be an entry in the log."""
+    """Every reported interface that appears or disappears would add an entry to the Raft log."""
     with Cluster(1) as cluster:
         node = cluster["a"]
         node.extra["interfaces"] = None
@@ -168,9 +168,9 @@ def test_interfaces_of_containers_are_not_reported_in_hundreds():
         pods = [f"link add cali{number:011x} type veth peer name pod{number} netns {cluster.client}" for number in range(40)]
         ip_batch([*pods, f"link add last type veth peer name last netns {cluster.client}"], node.netns)
 
-        def reported():
+        def list_reported_interfaces():
             names = [link["name"] for link in node.vipctl("node", "show", "a")["links"]]
             return "last" in names and names
 
-        names = wait_until(reported, SOON, "the youngest interface is reported")
+        names = wait_until(list_reported_interfaces, WAIT_S, "the youngest interface is reported")
         assert len(names) == 16 and "eth0" in names

@@ -1,4 +1,4 @@
-"""Notifications end to end: real daemons, and an HTTP and a mail server on the same network."""
+"""Tests notifications end to end, with real daemons and with an HTTP server and a mail server on the same network."""
 
 import contextlib
 import json
@@ -12,29 +12,29 @@ import pytest
 
 from cluster import CALM, DONE, FAILED, TIMED_OUT, VIPCTL, Cluster, run, wait_until
 from desk import vipctl
-from inbox import Mail
+from inbox import SmtpHandler
 
 INBOX = pathlib.Path(__file__).with_name("inbox.py")
-ADDRESS = "10.77.0.250"  # of the client
+ADDRESS = "10.77.0.250"  # address of the client host, which runs both servers
 WEB = f"http://{ADDRESS}:8080"
-SOON = 30
-MUTE = "table inet mute { chain output { type filter hook output priority 0; tcp dport 8080 drop; }; }"
+WAIT_S = 30
+DROP_WEBHOOK_TRAFFIC = "table inet mute { chain output { type filter hook output priority 0; tcp dport 8080 drop; }; }"
 
 
 @contextlib.contextmanager
-def inbox(cluster):
-    """A function that returns what came so far."""
+def run_inbox(cluster):
+    """Runs inbox.py during the block, and yields a function that returns the messages received so far."""
     path = cluster.folder / "inbox"
     with open(path, "wb") as out:
         server = subprocess.Popen(["ip", "netns", "exec", cluster.client, "/usr/bin/python3", INBOX, ADDRESS, "8080", "2525"], stdout=out)
 
-    def came(by=None, what=""):
-        rows = [json.loads(line) for line in path.read_text().rpartition("\n")[0].splitlines()]  # the last one may be under way
+    def list_received_messages(by=None, what=""):
+        rows = [json.loads(line) for line in path.read_text().rpartition("\n")[0].splitlines()]  # The last line may still be incomplete.
         return [row for row in rows if by in (None, row["by"]) and what in row.get("path", "") + row.get("body", "")]
 
     try:
-        wait_until(lambda: came("ready"), SOON, "the inbox is open")
-        yield came
+        wait_until(lambda: list_received_messages("ready"), WAIT_S, "the inbox is open")
+        yield list_received_messages
     finally:
         server.kill()
         server.wait()
@@ -49,11 +49,11 @@ def cluster():
             node.extra["hooks-dir"] = made.scripts
             node.extra["notify"] = f'{{relay: "smtp://{ADDRESS}:2525", from: vipd@example.com}}'
         made.start().wait_formed()
-        with inbox(made) as made.came:
+        with run_inbox(made) as made.came:
             yield made
 
 
-def test_each_way_is_tried_by_a_test(cluster):
+def test_notify_test_delivers_by_webhook_mail_and_program(cluster):
     node = cluster["b"]
     program = cluster.scripts / "page"
     program.write_text(f'#!/bin/sh\necho "$VIPD_TITLE" >{cluster.folder}/paged\ncat >>{cluster.folder}/paged\n')
@@ -74,7 +74,7 @@ def test_each_way_is_tried_by_a_test(cluster):
     assert "sesame" not in shown and f"{WEB}/***" in shown
 
 
-def test_what_does_not_arrive_is_told(cluster):
+def test_failed_delivery_is_reported(cluster):
     node = cluster["b"]
     for name, to, why in (("gone", f"{WEB}/refuse", "404"), ("closed", f"http://{ADDRESS}:81/", "connect")):
         node.vipctl("notify", "add", name, to)
@@ -86,8 +86,8 @@ def test_what_does_not_arrive_is_told(cluster):
     assert node.vipctl_raw("notify", "del", "gone", "closed", "nobody").returncode == DONE
 
 
-def test_a_test_after_mending_is_answered(cluster):
-    """The message that waited goes out at once, and so does that of the second test."""
+def test_notify_test_succeeds_after_the_receiver_is_repaired(cluster):
+    """After the receiver is repaired, both the queued message and the second test message are sent at once."""
     node = cluster["b"]
     node.vipctl("notify", "add", "mended", "--exec", "mended")
     done = node.vipctl_raw("notify", "test", "mended")
@@ -99,8 +99,9 @@ def test_a_test_after_mending_is_answered(cluster):
     assert node.vipctl_raw("notify", "del", "mended").returncode == DONE
 
 
-def test_who_hangs_or_wants_to_be_asked_later(cluster):
-    """A webhook that never answers holds up nobody else, and of a mail only those get it again who have not got it."""
+def test_hanging_webhook_blocks_nothing_and_deferred_mail_is_retried(cluster):
+    """A webhook that never responds delays no other receiver. A deferred mail is sent again only to the recipients that have not
+    received it."""
     node = cluster["b"]
     node.vipctl("notify", "add", "stuck", "--webhook", f"{WEB}/hang")
     done = node.vipctl_raw("notify", "test", "stuck", "--timeout", "1s")
@@ -108,7 +109,7 @@ def test_who_hangs_or_wants_to_be_asked_later(cluster):
     node.vipctl("notify", "add", "grey", "--mail", "first@example.com,later@example.com,third@example.com")
     done = node.vipctl_raw("notify", "test", "grey")
     assert done.returncode == FAILED and "greylisted" in done.stderr, done
-    wait_until(lambda: node.vipctl("notify", "show", "grey")["sent"] == 1, SOON, "the last address has it")
+    wait_until(lambda: node.vipctl("notify", "show", "grey")["sent"] == 1, WAIT_S, "the last address has it")
     mails = cluster.came("smtp", "test of notification grey")
     assert [mail["to"] for mail in mails] == [["first@example.com", "third@example.com"], ["later@example.com"]], mails
     assert node.vipctl_raw("notify", "del", "stuck", "grey").returncode == DONE
@@ -118,54 +119,55 @@ def test_one_message_for_a_node_that_fails_and_one_when_it_is_back(cluster):
     cluster["a"].vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
     cluster["a"].vipctl("vip", "add", "10.77.1.2/16", "--name", "only", "--nodes", "c", "--wait")
     cluster["a"].vipctl("leader", "transfer", "c", "--wait")
-    cluster["c"].kill()  # the leader, and the only one that can hold `only`
-    (message,) = wait_until(lambda: cluster.came("http", "DOWN: 1 VIP"), SOON, "the failure is told")
+    cluster["c"].kill()  # Node c is the leader, and the only node that can hold the VIP `only`.
+    (message,) = wait_until(lambda: cluster.came("http", "DOWN: 1 VIP"), WAIT_S, "the failure is told")
     body = json.loads(message["body"])
     assert body["severity"] == "critical" and body["status"] == "firing"
     for words in ("node c is down since", "journalctl -u vipd, there", "VIP only is held by nobody since", "vipctl explain vip only"):
-        assert words in body["text"], body["text"]  # as `vipctl status` says it
-    wait_until(lambda: cluster.came("smtp", "DOWN: 1 VIP"), SOON, "the failure is told by mail")
+        assert words in body["text"], body["text"]  # The message uses the same wording as `vipctl status`.
+    wait_until(lambda: cluster.came("smtp", "DOWN: 1 VIP"), WAIT_S, "the failure is told by mail")
     cluster["c"].start()
-    (message,) = wait_until(lambda: cluster.came("http", "resolved:"), SOON, "the end is told")
+    (message,) = wait_until(lambda: cluster.came("http", "resolved:"), WAIT_S, "the end is told")
     assert json.loads(message["body"])["status"] == "resolved"
-    assert len(cluster.came("http", "node c failed")) == 1  # by one of the nodes
+    assert len(cluster.came("http", "node c failed")) == 1  # Only one node sends the message.
 
 
-def test_a_leader_that_dies_while_it_tells(cluster):
+def test_next_leader_repeats_an_interrupted_delivery_with_the_same_id(cluster):
     node = cluster["a"]
     node.vipctl("notify", "add", "once", "--webhook", f"{WEB}/once")
     leader = cluster[node.vipctl("leader")["leader"]]
     other = next(each for each in cluster if each is not leader)
-    with vipctl(other, "notify", "test", "once"):  # it waits for the answer
-        wait_until(lambda: cluster.came("http", "/once"), SOON, "it is being told")
+    with vipctl(other, "notify", "test", "once"):  # This vipctl blocks until the delivery ends, so it runs in the background.
+        wait_until(lambda: cluster.came("http", "/once"), WAIT_S, "it is being told")
         leader.kill()
-    first, second = wait_until(lambda: len(found := cluster.came("http", "/once")) > 1 and found[:2], SOON, "the next leader tells it")
+    first, second = wait_until(lambda: len(found := cluster.came("http", "/once")) > 1 and found[:2], WAIT_S, "the next leader tells it")
     assert json.loads(first["body"])["id"] == json.loads(second["body"])["id"]
-    wait_until(lambda: other.vipctl("notify", "show", "once")["sent"] >= 1, SOON, "it is told")
+    wait_until(lambda: other.vipctl("notify", "show", "once")["sent"] >= 1, WAIT_S, "it is told")
 
 
-def test_a_leader_that_dies_before_it_tells(cluster):
-    """Between an event and its message: the next leader tells it, once."""
-    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), SOON, "all nodes run")
+def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
+    """The leader dies between an event and its notification. The next leader must send the notification exactly once."""
+    wait_until(lambda: all(each.running or each.start() for each in cluster) and cluster.wait_formed(), WAIT_S, "all nodes run")
     node = cluster["a"]
     leader = cluster[node.vipctl("leader")["leader"]]
     other = next(each for each in cluster if each is not leader)
     other.vipctl("notify", "add", "early", "--webhook", f"{WEB}/early", "--severity", "info")
-    leader.exec("nft", "-f", "-", input=MUTE)  # should it get as far as that before it dies
+    # This blocks the leader's delivery, in case it gets that far before it is killed.
+    leader.exec("nft", "-f", "-", input=DROP_WEBHOOK_TRAFFIC)
     other.vipctl("vip", "add", "10.77.1.9/16", "--name", "lark")
     leader.kill()
-    wait_until(lambda: cluster.came("http", "VIP lark was added"), SOON, "the next leader tells it")
+    wait_until(lambda: cluster.came("http", "VIP lark was added"), WAIT_S, "the next leader tells it")
     leader.start()
-    wait_until(lambda: cluster.came("http", f"node {leader.name} is back"), SOON, "and what comes after it")
+    wait_until(lambda: cluster.came("http", f"node {leader.name} is back"), WAIT_S, "and what comes after it")
     told = [row for row in cluster.came("http", "VIP lark was added") if row["path"] == "/early"]
     assert len({json.loads(row["body"])["id"] for row in told}) == len(told) == 1
     leader.exec("nft", "delete", "table", "inet", "mute")
 
 
-def test_the_document_has_them(cluster, tmp_path):
+def test_notifications_survive_export_apply_and_rollback(cluster, tmp_path):
     node = cluster["b"]
 
-    def document(text):
+    def write_document(text):
         path = tmp_path / "cluster.yaml"
         path.write_text(text)
         return path
@@ -173,31 +175,31 @@ def test_the_document_has_them(cluster, tmp_path):
     node.vipctl("notify", "add", "doc", "--webhook", f"{WEB}/hooks/secret", "--vip", "web-*", "--force")
     before = node.vipctl_raw("export").stdout
     assert f'doc: {{webhook: "{WEB}/hooks/secret", vips: ["web-*"]}}' in before
-    assert not node.vipctl("diff", "-f", document(before))["differs"]
-    revision = node.vipctl("diff", "-f", document(before))["revision"]
-    changed = node.vipctl("apply", "-f", document("notifications:\n  ops: {mail: [ops@example.com, root], severity: info}\n"))
+    assert not node.vipctl("diff", "-f", write_document(before))["differs"]
+    revision = node.vipctl("diff", "-f", write_document(before))["revision"]
+    changed = node.vipctl("apply", "-f", write_document("notifications:\n  ops: {mail: [ops@example.com, root], severity: info}\n"))
     assert {row["name"]: row["change"] for row in changed["changes"]}["doc"] == "delete"
     assert [row["name"] for row in node.rows("notify", "list")] == ["ops"]
     shown = node.vipctl("rollback", str(revision), "--dry-run")
     assert "secret" not in json.dumps(shown) and f"{WEB}/***" in json.dumps(shown)
     node.vipctl("rollback", str(revision))
     assert node.vipctl_raw("export").stdout.split("\n", 1)[1] == before.split("\n", 1)[1]
-    # what somebody exported who may only look leaves the URL as it is
+    # Applying a read-only user's export, in which the URL is redacted, leaves the URL unchanged.
     hidden = before.replace("/hooks/secret", "/***")
-    assert not node.vipctl("diff", "-f", document(hidden))["differs"]
-    refused = node.vipctl_raw("apply", "-f", document(hidden.replace("doc:", "other:")))
+    assert not node.vipctl("diff", "-f", write_document(hidden))["differs"]
+    refused = node.vipctl_raw("apply", "-f", write_document(hidden.replace("doc:", "other:")))
     assert refused.returncode != DONE and "hidden" in refused.stderr
 
 
-def certificate(folder, name):
+def create_certificate(folder, name):
     files = [folder / f"{name}.{end}" for end in ("key", "pem")]
     run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
         "-subj", "/CN=relay", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", files[0], "-out", files[1])  # fmt: skip
     return files
 
 
-def test_a_relay_with_a_certificate_of_its_own_is_trusted_when_the_file_says_so(tmp_path):
-    (key, own), (_, other) = certificate(tmp_path, "relay"), certificate(tmp_path, "other")
+def test_self_signed_relay_is_trusted_only_with_its_ca_file(tmp_path):
+    (key, own), (_, other) = create_certificate(tmp_path, "relay"), create_certificate(tmp_path, "other")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(own, key)
 
@@ -211,14 +213,14 @@ def test_a_relay_with_a_certificate_of_its_own_is_trusted_when_the_file_says_so(
         def handle_error(self, *_):
             pass
 
-    def deliver(ca):
+    def deliver_mail_trusting(ca):
         url = f"smtps://127.0.0.1:{relay.server_address[1]}"
         order = f"url {url}\nfrom a@example.com\nto b@example.com\nca {ca}\n\nSubject: x\r\n\r\nx\r\n"
         return run(VIPCTL.with_name("vipd-notify"), input=order, check=False)
 
-    with Relay(("127.0.0.1", 0), Mail) as relay:
+    with Relay(("127.0.0.1", 0), SmtpHandler) as relay:
         threading.Thread(target=relay.serve_forever, daemon=True).start()
-        assert deliver(own).returncode == 0
-        refused = deliver(other)
+        assert deliver_mail_trusting(own).returncode == 0
+        refused = deliver_mail_trusting(other)
         assert refused.returncode == 1 and "ca-file" in refused.stdout, refused
         relay.shutdown()

@@ -1,4 +1,4 @@
-"""What vipd-notify makes of servers that hang, refuse or want to be asked later: real ones, on loopback."""
+"""Tests vipd-notify against servers on loopback that hang, reject a message, or defer it."""
 
 import base64
 import concurrent.futures
@@ -11,31 +11,31 @@ import pytest
 
 from cluster import VIPCTL, run
 
-DELIVERED, NOT_NOW, REFUSED, PARTLY = range(4)
-ALL_S = 25  # that it takes at most
-MAILS = [  # at which command the server says what, and what follows
-    ("", "421 too busy", NOT_NOW),
+DELIVERED, TRY_LATER, REFUSED, PARTLY = range(4)
+TRANSFER_TIMEOUT_S = 25  # vipd-notify's timeout for a whole transfer
+MAILS = [  # Each row has an SMTP command, the server's reply to it, and the expected exit status.
+    ("", "421 too busy", TRY_LATER),
     ("", "554 no service for you", REFUSED),
-    ("MAIL", "452 no room", NOT_NOW),
+    ("MAIL", "452 no room", TRY_LATER),
     ("MAIL", "550 who are you?", REFUSED),
-    ("RCPT", "451 greylisted: come back in five minutes", NOT_NOW),
-    ("DATA", "451 try again", NOT_NOW),
+    ("RCPT", "451 greylisted: come back in five minutes", TRY_LATER),
+    ("DATA", "451 try again", TRY_LATER),
     (".", "552 too long", REFUSED),
 ]
 ANSWERS = [
     (b"HTTP/1.1 204 No Content\r\n\r\n", DELIVERED),
-    (b"HTTP/1.1 429 Too Many Requests\r\nContent-Length: 0\r\n\r\n", NOT_NOW),
-    (b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n", NOT_NOW),
+    (b"HTTP/1.1 429 Too Many Requests\r\nContent-Length: 0\r\n\r\n", TRY_LATER),
+    (b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n", TRY_LATER),
     (b"HTTP/1.1 410 Gone\r\nContent-Length: 0\r\n\r\n", REFUSED),
     (b"HTTP/1.1 301 Moved\r\nLocation: http://127.0.0.1:1/\r\nContent-Length: 0\r\n\r\n", REFUSED),
-    (b"", NOT_NOW),
-    (b"what do you want?\r\n", NOT_NOW),
+    (b"", TRY_LATER),
+    (b"what do you want?\r\n", TRY_LATER),
 ]
 
 
 @contextlib.contextmanager
-def server(talk):
-    """Its port; talk(connection) is one conversation."""
+def run_tcp_server(talk):
+    """Runs a TCP server that calls `talk(connection)` for each connection, and yields its port."""
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
@@ -51,100 +51,103 @@ def server(talk):
         made.shutdown()
 
 
-def deliver(order):
+def run_vipd_notify(order):
     return run(VIPCTL.with_name("vipd-notify"), input=order, check=False)
 
 
-def mail(port, *to):
+def deliver_mail(port, *to):
     lines = "".join(f"to {address}\n" for address in to or ["ops@example.com"])
-    return deliver(f"url smtp://127.0.0.1:{port}\nfrom vipd@example.com\n{lines}\nSubject: x\r\n\r\nx\r\n")
+    return run_vipd_notify(f"url smtp://127.0.0.1:{port}\nfrom vipd@example.com\n{lines}\nSubject: x\r\n\r\nx\r\n")
 
 
-def webhook(port):
-    return deliver(f"url http://127.0.0.1:{port}/hook\n\n{{}}")
+def deliver_webhook(port):
+    return run_vipd_notify(f"url http://127.0.0.1:{port}/hook\n\n{{}}")
 
 
-def mail_server(says):
-    """says(command, its argument) is another answer than yes, or None."""
+def run_smtp_server(says):
+    """Returns an SMTP server. `says(command, argument)` returns the reply to a command, or None to accept the command."""
 
-    def talk(connection):
-        def say(line):
+    def run_smtp_session(connection):
+        def send_reply(line):
             connection.wfile.write(line.encode() + b"\r\n")
 
-        say(says("", "") or "220 here")
+        send_reply(says("", "") or "220 here")
         for line in connection.rfile:
             command, _, rest = line.decode().strip().partition(" ")
             answer = says(command, rest)
-            say(answer or ("354 go on" if command == "DATA" else "250 yes"))
+            send_reply(answer or ("354 go on" if command == "DATA" else "250 yes"))
             if command == "QUIT":
                 return
             if command == "DATA" and answer is None:
                 while connection.rfile.readline() not in (b".\r\n", b""):
                     pass
-                say(says(".", "") or "250 taken")
+                send_reply(says(".", "") or "250 taken")
 
-    return server(talk)
+    return run_tcp_server(run_smtp_session)
 
 
 @pytest.mark.parametrize(("when", "answer", "status"), MAILS)
-def test_mail_servers_that_do_not_take_it(when, answer, status):
-    with mail_server(lambda command, _: answer if command == when else None) as port:
-        done = mail(port)
+def test_smtp_errors_are_classified_as_temporary_or_permanent(when, answer, status):
+    with run_smtp_server(lambda command, _: answer if command == when else None) as port:
+        done = deliver_mail(port)
     assert done.returncode == status and answer in done.stdout, done
 
 
-def test_some_addresses_are_to_wait():
-    """Only those are to be told again: the bits say which."""
+def test_deferred_recipients_are_reported_as_a_bit_mask():
+    """Only the deferred recipients should get the mail again, and the printed bit mask identifies them."""
 
-    def says(command, rest):
+    def reply_for_recipient(command, rest):
         return {"<b@x>": "451 greylisted", "<c@x>": "550 nobody"}.get(rest.partition(":")[2]) if command == "RCPT" else None
 
-    with mail_server(says) as port:
-        done = mail(port, "a@x", "b@x", "c@x", "d@x")
+    with run_smtp_server(reply_for_recipient) as port:
+        done = deliver_mail(port, "a@x", "b@x", "c@x", "d@x")
     assert done.returncode == PARTLY and done.stdout.startswith("2 "), done
 
 
 @pytest.mark.parametrize(("answer", "status"), ANSWERS)
-def test_webhooks_that_do_not_take_it(answer, status):
-    def talk(connection):
+def test_http_responses_are_classified_as_success_temporary_or_permanent(answer, status):
+    def send_canned_response(connection):
         while connection.rfile.readline().strip():
             pass
         connection.rfile.read(2)
         connection.wfile.write(answer)
 
-    with server(talk) as port:
-        done = webhook(port)
+    with run_tcp_server(send_canned_response) as port:
+        done = deliver_webhook(port)
     assert done.returncode == status and (status == DELIVERED or done.stdout), done
 
 
-def test_servers_that_hang():
-    """Each is given up, also one that answers a byte now and then."""
+def test_delivery_to_a_hanging_server_times_out():
+    """Each delivery must time out, even if the server sends an occasional byte."""
     over = threading.Event()
 
-    def silent(connection):
+    def never_respond(connection):
         over.wait()
 
-    def slow(connection):
+    def respond_byte_by_byte(connection):
         while not over.wait(0.5):
             connection.wfile.write(b"H")
 
-    def timed(function, *args):
+    def call_and_record_end_time(function, *args):
         return function(*args), time.monotonic()
 
-    with server(silent) as dead, server(slow) as drips, concurrent.futures.ThreadPoolExecutor(5) as at_once:
-        slept = at_once.submit(timed, run, "sleep", ALL_S)  # a busy machine is late with that, too
-        tries = [at_once.submit(timed, tell, port) for tell in (webhook, mail) for port in (dead, drips)]
+    with (run_tcp_server(never_respond) as dead, run_tcp_server(respond_byte_by_byte) as drips,
+          concurrent.futures.ThreadPoolExecutor(5) as at_once):
+        # This sleep is the reference for the timeout, because a busy machine delays it equally.
+        slept = at_once.submit(call_and_record_end_time, run, "sleep", TRANSFER_TIMEOUT_S)
+        tries = [at_once.submit(call_and_record_end_time, tell, port) for tell in (deliver_webhook, deliver_mail) for port in (dead, drips)]
         ended = [one.result() for one in tries]
         over.set()
-    assert [done.returncode for done, _ in ended] == [NOT_NOW] * 4, ended
+    assert [done.returncode for done, _ in ended] == [TRY_LATER] * 4, ended
     assert max(at for _, at in ended) < slept.result()[1] + 4
 
 
-def test_the_file_with_passwords(tmp_path):
-    """As any editor saves it; never unencrypted to another host; and where it cannot be read, the refusal says so."""
+def test_credentials_file_is_decoded_and_not_sent_in_clear_to_other_hosts(tmp_path):
+    """The file may be in any encoding that editors use. A password never goes unencrypted to another host. If the file is unreadable,
+    the error says so."""
     seen = []
 
-    def talk(connection):
+    def require_basic_auth(connection):
         header = "".join(iter(lambda: connection.rfile.readline().decode().strip(), ""))
         connection.rfile.read(2)
         seen.append(base64.b64encode(b"ops:secret").decode() in header)
@@ -152,14 +155,15 @@ def test_the_file_with_passwords(tmp_path):
 
     file = tmp_path / "netrc"
     text = "machine 127.0.0.1 login ops password secret\r\n"
-    with server(talk) as port:
+    with run_tcp_server(require_basic_auth) as port:
         for encoding in ("utf-8", "utf-8-sig", "utf-16"):
             file.write_bytes(text.encode(encoding))
-            done = deliver(f"url http://127.0.0.1:{port}/hook\ncredentials {file}\n\n{{}}")
+            done = run_vipd_notify(f"url http://127.0.0.1:{port}/hook\ncredentials {file}\n\n{{}}")
             assert done.returncode == DELIVERED and seen[-1], (encoding, done)
-        file.write_text(text + text.replace("127.0.0.1", "chat.localhost"))  # for the program, a name like any other
-        done = deliver(f"url http://chat.localhost:{port}/hook\ncredentials {file}\n\n{{}}")
+        # This name resolves to loopback, but vipd-notify treats it as another host.
+        file.write_text(text + text.replace("127.0.0.1", "chat.localhost"))
+        done = run_vipd_notify(f"url http://chat.localhost:{port}/hook\ncredentials {file}\n\n{{}}")
         assert done.returncode == REFUSED and not seen[-1] and "by https only" in done.stdout, done
         file.unlink()
-        done = deliver(f"url http://127.0.0.1:{port}/hook\ncredentials {file}\n\n{{}}")
+        done = run_vipd_notify(f"url http://127.0.0.1:{port}/hook\ncredentials {file}\n\n{{}}")
     assert done.returncode == REFUSED and "cannot be read: No such file" in done.stdout, done

@@ -1,7 +1,8 @@
-"""An operator's day: whatever happens, one command, on any node that is up, names the cause, and says what to type. So does the web
-page, on a desktop and on a phone.
+"""Tests troubleshooting from an operator's view. For each fault, one command on any running node must state the cause and suggest what
+to type. So must the web page, on a desktop and on a phone.
 
-Each row of FAULTS is made in a cluster of three nodes, and in one of twelve, most of which do not vote."""
+Each row of FAULTS is injected into a cluster of three nodes, and into one of twelve, most of which do not vote.
+"""
 
 import contextlib
 import json
@@ -12,45 +13,45 @@ import pytest
 
 from cluster import CALM, DONE, FAILED, VIPCTL, Cluster, wait_until
 from test_foreign import MAC, Rogue
-from test_web import chromium, scenes, shown
+from test_web import chromium, scenes, get_page_text
 
-SOON = 30
+WAIT_S = 30
 VIPS = [f"web{number}" for number in range(6)]
 
 
-def told(node, command="status"):
-    """What a person reads there, as one line."""
+def run_vipctl_unwrapped(node, command="status"):
+    """Returns the output of a vipctl command as a single line."""
     return " ".join(node.vipctl_raw(command).stdout.split())
 
 
-def are_well(nodes):
+def doctor_passes_on_all(nodes):
     return {node.vipctl_raw("doctor").returncode for node in nodes} == {DONE}
 
 
 @contextlib.contextmanager
-def browser():
-    """None where there is none."""
-    if chromium.missing():
+def start_optional_browser():
+    """Yields a running browser, or None if no browser is installed."""
+    if chromium.describe_missing_browser():
         yield None
     else:
-        with chromium.browser() as chrome:
+        with chromium.start_browser() as chrome:
             yield chrome
 
 
-def see(cluster, node, words):
-    """The page of the node shows them, and nothing is wider than the window."""
+def assert_page_shows(cluster, node, words):
+    """Asserts that the node's web page shows all the words, and that nothing is wider than the window."""
     if cluster.chrome is None:
-        pytest.skip(f"the commands say it; the page was not looked at: {chromium.missing()}")
+        pytest.skip(f"the commands say it; the page was not looked at: {chromium.describe_missing_browser()}")
     with scenes.Web(VIPCTL, node.control) as web:
         for width in (1280, 390):
-            chromium.look(cluster.chrome, width, 800)
+            chromium.set_viewport(cluster.chrome, width, 800)
             cluster.chrome.get(web.url)
-            wait_until(lambda: all(word.removesuffix(", there") in shown(cluster.chrome) for word in words), SOON,
+            wait_until(lambda: all(word.removesuffix(", there") in get_page_text(cluster.chrome) for word in words), WAIT_S,
                        f"the page of {node.name} has {words}, {width} wide")  # fmt: skip
             assert cluster.chrome.execute_script("return document.documentElement.scrollWidth") <= width
 
 
-def join(cluster, node):
+def join_node(cluster, node):
     node.extra["join"] = json.dumps([founder.endpoint for founder in cluster.founders])
     node.write_config()
     cluster.founders[0].vipctl("node", "add", node.name, node.endpoint)
@@ -59,7 +60,7 @@ def join(cluster, node):
 
 @pytest.fixture(scope="module", params=[3, 12])
 def cluster(request):
-    with Cluster(request.param, founders=3, profile=CALM, separate=True) as made, browser() as made.chrome:
+    with Cluster(request.param, founders=3, profile=CALM, separate=True) as made, start_optional_browser() as made.chrome:
         made.scripts = made.folder / "checks.d"
         made.scripts.mkdir(mode=0o755)
         broken = f"{made.folder}/$VIPD_NODE/broken"
@@ -73,7 +74,7 @@ def cluster(request):
         made.small_disk(made.nodes[-1], 64 << 10)
         made.start(*(node.name for node in made.founders)).wait_formed()
         for node in made.nodes[3:]:
-            join(made, node)
+            join_node(made, node)
         made.wait_formed()
         made.any().vipctl("check", "add", "shop", "--exec", "shop", "--every", "1s")
         for number, name in enumerate(VIPS):
@@ -84,62 +85,62 @@ def cluster(request):
 
 
 def test_a_healthy_cluster_is_healthy_on_every_node(cluster):
-    wait_until(lambda: are_well(cluster), SOON, "no doctor finds anything")
+    wait_until(lambda: doctor_passes_on_all(cluster), WAIT_S, "no doctor finds anything")
 
 
-# ------------------------------------------------------------------------------------------------------------------ faults
+# Each of the following functions injects a fault, and returns a function that repairs it.
 
 
-def kill(cluster, node):
+def kill_node(cluster, node):
     node.kill()
     return node.start
 
 
-def cut(cluster, node):
+def isolate_node(cluster, node):
     cluster.isolate(node.name)
     return cluster.heal
 
 
-def drain(cluster, node):
+def drain_node(cluster, node):
     node.vipctl("drain", node.name)
     return lambda: node.vipctl("undrain", node.name)
 
 
-def link_down(cluster, node):
+def take_vip_link_down(cluster, node):
     node.link("down")
     return lambda: node.link("up")
 
 
-def cluster_link_down(cluster, node):
+def take_cluster_link_down(cluster, node):
     node.link("down", "eth1")
     return lambda: node.link("up", "eth1")
 
 
-def network_dead(cluster, node):
-    """The switch's port drops everything, and the link stays up."""
+def block_switch_port(cluster, node):
+    """Makes the node's switch port drop everything while the link stays up."""
     node.carry(False)
     return lambda: node.carry(True)
 
 
-def fail(cluster, *nodes):
+def fail_check(cluster, *nodes):
     for node in nodes:
         (node.folder / "broken").touch()
     return lambda: [(node.folder / "broken").unlink() for node in nodes]
 
 
-def fail_everywhere(cluster, node):
-    return fail(cluster, *cluster)
+def fail_check_everywhere(cluster, node):
+    return fail_check(cluster, *cluster)
 
 
-def claim(cluster, node):
-    """Another host announces web1 all the time."""
+def start_address_conflict(cluster, node):
+    """Makes another host announce the address of the VIP web1 continuously."""
     claimed = cluster.rogue.announces(cluster.vip4(1).split("/")[0])
     claimed.__enter__()
     return lambda: claimed.__exit__(None, None, None)
 
 
-def fill(cluster, node):
-    """Another program takes the room on the disk of its data, all but 4 MiB."""
+def fill_disk(cluster, node):
+    """Fills the disk of the node's data directory, leaving 4 MiB."""
     disk = os.statvfs(node.data)
     filler = node.data / "filler"
     with open(filler, "wb") as file:
@@ -147,26 +148,28 @@ def fill(cluster, node):
     return filler.unlink
 
 
-# What is done to the last node; what every other node says; what it says itself, where it runs
+# Each row has the fault for the last node, the messages expected on every other node, and those expected on that node if it is running.
 FAULTS = {
-    "dead node": (kill, ["node {node} is down since", "not heard", "journalctl -u vipd, there"], None),
-    "link of the cluster cut": (cut, ["node {node} is down since", "not heard"],
+    "dead node": (kill_node, ["node {node} is down since", "not heard", "journalctl -u vipd, there"], None),
+    "link of the cluster cut": (isolate_node, ["node {node} is down since", "not heard"],
                                 ["{node} is cut off since", "it hears no other node; others may hold the VIPs: look there"]),
     "interface for VIPs down": (
-        link_down, ["node {node}: interface eth0 is down", "node {node} can hold no VIP"], ["interface eth0 is down"]),
-    "interface of the cluster down": (cluster_link_down, ["node {node} is down since"],
+        take_vip_link_down, ["node {node}: interface eth0 is down", "node {node} can hold no VIP"], ["interface eth0 is down"]),
+    "interface of the cluster down": (take_cluster_link_down, ["node {node} is down since"],
                                       ["interface eth1 of {node} is down", "ip link set eth1 up", "{node} is cut off since"]),
-    "network for VIPs dead, link up": (network_dead, ["{node} is not reached on eth0 since", "it gets no VIPs there"], []),
-    "drain that nobody ended": (drain, ["node {node} is drained since", "by uid 0 on {node}", "vipctl undrain {node}"], []),
-    "check fails on one node": (fail, ["check shop fails on {node} since", "connection refused", "web0", "vipctl check show shop"], []),
-    "check fails on all nodes": (fail_everywhere, ["check shop fails on every node since", "connection refused", "web0"], []),
-    "full disk": (fill, ["node {node}: the disk is almost full", "MB are left for", "df -h"], ["the disk is almost full", "df -h"]),
-    "another host has the address": (claim, ["VIP web1: another host, " + MAC, "it is defended", "vipctl explain vip web1"], []),
+    "network for VIPs dead, link up": (block_switch_port, ["{node} is not reached on eth0 since", "it gets no VIPs there"], []),
+    "drain that nobody ended": (drain_node, ["node {node} is drained since", "by uid 0 on {node}", "vipctl undrain {node}"], []),
+    "check fails on one node": (fail_check, ["check shop fails on {node} since", "connection refused", "web0", "vipctl check show shop"],
+                                []),
+    "check fails on all nodes": (fail_check_everywhere, ["check shop fails on every node since", "connection refused", "web0"], []),
+    "full disk": (fill_disk, ["node {node}: the disk is almost full", "MB are left for", "df -h"], ["the disk is almost full", "df -h"]),
+    "another host has the address": (start_address_conflict,
+                                     ["VIP web1: another host, " + MAC, "it is defended", "vipctl explain vip web1"], []),
 }  # fmt: skip
 
 
 @pytest.mark.parametrize("row", FAULTS.values(), ids=FAULTS.keys())
-def test_one_command_names_the_cause(cluster, row, say):
+def test_status_doctor_and_page_state_the_cause_of_each_fault(cluster, row, say):
     fault, wanted, own = row
     node, others = cluster.nodes[-1], [cluster.nodes[0], cluster.nodes[-2]]
     end = fault(cluster, node)
@@ -174,22 +177,24 @@ def test_one_command_names_the_cause(cluster, row, say):
         for at, words in [*((other, wanted) for other in others), *([] if own is None else [(node, own or wanted)])]:
             words = [word.format(node=node.name) for word in words]
             for command in ("status", "doctor"):
-                wait_until(lambda: all(word in told(at, command) for word in words), SOON, f"{command} on {at.name} says {words}")
+                wait_until(lambda: all(word in run_vipctl_unwrapped(at, command) for word in words), WAIT_S,
+                           f"{command} on {at.name} says {words}")
             assert at.vipctl_raw("doctor").returncode == FAILED
         problems = others[0].vipctl("status")["problems"]
         say(problems[0]["text"])
         assert problems[0]["text"].startswith(wanted[0].format(node=node.name)), "the cause comes first"
-        see(cluster, others[0], [word.format(node=node.name) for word in wanted])
+        assert_page_shows(cluster, others[0], [word.format(node=node.name) for word in wanted])
         if own:
-            see(cluster, node, [word.format(node=node.name) for word in own])
+            assert_page_shows(cluster, node, [word.format(node=node.name) for word in own])
     finally:
         end()
     cluster.wait_formed()
-    wait_until(lambda: are_well(cluster), SOON, "it is over")
+    wait_until(lambda: doctor_passes_on_all(cluster), WAIT_S, "it is over")
 
 
-def test_a_lost_majority_leaves_a_trace(cluster, say):
-    """While it lasts the node that is left says where it stands; afterwards everybody knows since when, how long, and for how many VIPs."""
+def test_lost_majority_is_recorded_as_an_outage(cluster, say):
+    """During the outage the remaining node reports its situation. Afterwards every node reports the outage's start, duration and number
+    of VIPs."""
     left, lost = cluster.nodes[0], cluster.nodes[1:]
     left.vipctl("notify", "add", "pager", "--exec", "page")
     before = {row["name"]: row["state_since_ms"] for row in left.rows("vip", "list")}
@@ -198,29 +203,29 @@ def test_a_lost_majority_leaves_a_trace(cluster, say):
         node.kill()
     killed = time.time() * 1000
     words = [f"{left.name} is cut off since", "it hears no other node; others may hold the VIPs: look there"]
-    wait_until(lambda: all(word in told(left) for word in words), SOON, "it says so")
+    wait_until(lambda: all(word in run_vipctl_unwrapped(left) for word in words), WAIT_S, "it says so")
     assert {row["state"] for row in left.rows("vip", "list")} == {"unknown"}
     assert left.vipctl("status")["vips"]["unheld"] == 0
-    see(cluster, left, words)
-    time.sleep(max(0, killed / 1000 + 3 - time.time()))  # that is how long it lasts
+    assert_page_shows(cluster, left, words)
+    time.sleep(max(0, killed / 1000 + 3 - time.time()))  # The outage lasts at least three seconds.
     for node in lost:
         node.start()
     cluster.wait_formed()
     cluster.wait_held(*VIPS, timeout=60)
 
-    def outage():
+    def find_outage_event():
         return next((row for row in cluster.any().rows("history") if row["kind"] == "outage"), None)
 
-    event = wait_until(outage, SOON, "history has it")
+    event = wait_until(find_outage_event, WAIT_S, "history has it")
     say(event["text"])
     assert event["vips"] == len(VIPS) and first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
     assert all(row["state_since_ms"] > before[row["name"]] for row in left.rows("vip", "list"))
     for node in (left, lost[-1]):
         assert "no majority from" in node.vipctl_raw("events").stdout
-    see(cluster, left, ["no majority from", "Outages, last day 1"])
+    assert_page_shows(cluster, left, ["no majority from", "Outages, last day 1"])
     assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "web3"))
-    wait_until(lambda: cluster.inbox.exists() and len(cluster.inbox.read_text().splitlines()) >= 2, SOON, "two messages")
+    wait_until(lambda: cluster.inbox.exists() and len(cluster.inbox.read_text().splitlines()) >= 2, WAIT_S, "two messages")
     first, second = cluster.inbox.read_text().splitlines()[:2]
     assert first.startswith("critical firing") and "held by nobody" in first, first
     assert second.startswith("critical resolved"), second
-    wait_until(lambda: are_well(cluster), SOON, "it is over")
+    wait_until(lambda: doctor_passes_on_all(cluster), WAIT_S, "it is over")

@@ -1,4 +1,4 @@
-"""What nodes send each other passes every path, and stops for those that do not answer."""
+"""Tests that traffic between nodes fits through any path, and that it slows down towards nodes that never reply."""
 
 import collections
 import itertools
@@ -11,24 +11,25 @@ import pytest
 import kernel
 from cluster import CALM, Cluster, ip_batch, wait_until
 
-PATH_MTU = 1280  # what every link that carries IPv6 can take
+PATH_MTU = 1280  # the minimum MTU of every link that carries IPv6
 ETH_P_ARP = 0x0806
-GHOSTS = 12
-SELDOM_S = 1.2  # a call each half second, at first
+N_ABSENT_NODES = 12
+BACKED_OFF_GAP_S = 1.2  # At first, a node tries to connect every half second.
 
 
-def narrow(cluster):
-    """The shared link drops longer packets, and tells nobody. The kernel gives it single packets: it would pass what TCP puts together."""
+def reduce_path_mtu(cluster):
+    """Makes the shared link silently drop packets above PATH_MTU. Segmentation offload is disabled, because the link would pass
+    oversized offloaded packets."""
     ip_batch([f"link set p-{node.name} mtu {PATH_MTU}" for node in cluster], cluster.bridge)
     for node in cluster:
         ip_batch(["link set eth0 gso_max_segs 1"], node.netns)
 
 
 @pytest.mark.parametrize("over_ipv6", [False, True])
-def test_a_path_that_drops_long_packets(over_ipv6):
-    """Handshakes, a large change, and all of the log for a node that comes later."""
+def test_cluster_works_over_a_path_that_drops_large_packets(over_ipv6):
+    """The test covers handshakes, a large change, and the transfer of the whole log to a node that starts later."""
     with Cluster(3, profile=CALM, over_ipv6=over_ipv6) as cluster:
-        narrow(cluster)
+        reduce_path_mtu(cluster)
         a, c = cluster["a"], cluster["c"]
         ping = ["ping", "-c", "1", "-W", "1", "-M", "do", "-s"]
         assert a.exec(*ping, str(PATH_MTU - 28), c.ip4).returncode == 0
@@ -40,8 +41,8 @@ def test_a_path_that_drops_long_packets(over_ipv6):
         assert len(c.rows("vip", "list")) == 501
 
 
-def questions(link):
-    """(who asks, for whom) of the ARP requests that have come."""
+def read_arp_requests(link):
+    """Yields (sender address, target address) for each ARP request that the packet socket has received."""
     while select.select([link], [], [], 0)[0]:
         frame = link.recv(64)
         if frame[20:22] == b"\0\1":
@@ -49,29 +50,32 @@ def questions(link):
 
 
 @pytest.mark.slow
-def test_who_never_answers_is_called_less_and_less():
-    """Each call makes the host ask the whole subnet for a hardware address."""
+def test_connection_attempts_to_absent_nodes_back_off():
+    """Each connection attempt makes the host broadcast an ARP request to the whole subnet."""
     with Cluster(4, profile=CALM) as cluster:
         cluster.start().wait_formed()
         a, dead = cluster["a"], cluster["d"]
         for node in cluster:
-            kernel.sysctl(node.netns, ipv4__neigh__eth0__mcast_solicit=1, ipv4__neigh__eth0__retrans_time_ms=100)  # once for each call
+            # The kernel then sends exactly one ARP request for each attempt.
+            kernel.sysctl(node.netns, ipv4__neigh__eth0__mcast_solicit=1, ipv4__neigh__eth0__retrans_time_ms=100)
         with kernel.inside(cluster.client, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ARP))) as link:
             link.bind(("eth0", ETH_P_ARP))
-            ghosts = [f"10.77.0.{100 + number}" for number in range(GHOSTS)]
+            ghosts = [f"10.77.0.{100 + number}" for number in range(N_ABSENT_NODES)]
             for number, at in enumerate(ghosts):
                 a.vipctl("node", "add", f"ghost{number}", f"{at}:7400")
             dead.kill()
             asked = collections.defaultdict(list)
 
-            def gap(node, at):
-                """The longest between two times that it asked: a heartbeat and a call may follow each other closely at any time."""
+            def measure_longest_gap(node, at):
+                """Returns the longest gap between two of the node's ARP requests. The last gap would not do, because a heartbeat and a
+                connection attempt may always coincide."""
                 return max((later - earlier for earlier, later in itertools.pairwise(asked[node.ip4, at])), default=0)
 
-            def seldom():
+            def all_attempts_have_slowed():
                 now = time.monotonic()
-                for pair in questions(link):
+                for pair in read_arp_requests(link):
                     asked[pair].append(now)
-                return all(gap(node, at) > SELDOM_S for node in cluster if node is not dead for at in [*ghosts, dead.ip4])
+                return all(measure_longest_gap(node, at) > BACKED_OFF_GAP_S for node in cluster if node is not dead
+                           for at in [*ghosts, dead.ip4])
 
-            wait_until(seldom, 100, "more than a second between two calls", every=0.1)
+            wait_until(all_attempts_have_slowed, 100, "more than a second between two calls", every=0.1)

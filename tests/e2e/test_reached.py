@@ -1,4 +1,5 @@
-"""VIPs that are held and not reached: the other nodes ask them as a client does. Nodes have a network of their own."""
+"""Tests VIPs that are held but unreachable, which the other nodes detect by probing them as a client would. The nodes have a separate
+cluster network."""
 
 import socket
 import struct
@@ -9,9 +10,9 @@ import pytest
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 
-SOON = 30
-VIP = socket.inet_aton("10.77.1.1")  # "one"
-TOLD_S = 5  # a silence that lasts is told of earlier
+WAIT_S = 30
+VIP = socket.inet_aton("10.77.1.1")  # the address of the VIP named "one"
+REPORT_DELAY_S = 5  # A VIP that stays unreachable is reported within this time.
 
 
 @pytest.fixture(scope="module")
@@ -28,47 +29,47 @@ def cluster():
 
 
 def wait_reached(cluster, name, reached):
-    wait_until(lambda: cluster.vip(name)["reached"] is reached, SOON, f"{name}: reached {reached}", every=0.1)
+    wait_until(lambda: cluster.vip(name)["reached"] is reached, WAIT_S, f"{name}: reached {reached}", every=0.1)
 
 
-def ip_packet(source, target, message):
-    """The kernel fills in the length and the checksum."""
+def build_icmp_packet(source, target, message):
+    """Returns an IPv4 packet with an ICMP message. The kernel fills in the length and the header checksum."""
     return struct.pack(">BBHHHBBH4s4s", 0x45, 0, 0, 0, 0, 64, socket.IPPROTO_ICMP, 0, source, target) + message
 
 
-def ping(cluster, address):
+def client_can_ping(cluster, address):
     return run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
 
-def history(cluster, name):
+def list_event_kinds(cluster, name):
     return [row["kind"] for row in cluster.any().rows("history", "--vip", name)]
 
 
-def test_a_vip_is_reached(cluster):
+def test_healthy_vips_are_reported_as_reached(cluster):
     for name in ("one", "six", "free"):
         wait_reached(cluster, name, True)
-    assert cluster.vip("alone")["reached"] is None  # nobody else is in its subnet
+    assert cluster.vip("alone")["reached"] is None  # No other node is in this VIP's subnet, so none can probe it.
     assert "held and not reached" not in cluster.any().vipctl_raw("status").stdout
 
 
-def test_an_address_that_comes_back(cluster):
-    """As with a new lease of DHCP: the host has no address of the subnet for a moment, and no VIP moves."""
+def test_brief_loss_of_the_host_address_moves_no_vip(cluster):
+    """The host briefly has no address in the subnet, as during a DHCP renewal. No VIP may move."""
     node, moved = cluster["a"], cluster.any().vipctl("vip", "show", "free")["moved"]
     assert cluster.owner("free") is node
-    # The sleep is the moment itself, long enough for the daemon to see it.
-    # One real-time shell does both steps: on a busy machine the moment must not become the five seconds after which VIPs move.
+    # The sleep is long enough for the daemon to notice the missing address. One real-time shell does both steps, so that a busy machine
+    # cannot stretch the gap to the five seconds after which VIPs move.
     steps = f"ip addr del {node.ip4}/16 dev eth0 && sleep 0.3 && ip addr add {node.ip4}/16 dev eth0"
     node.exec("chrt", "--rr", "1", "sh", "-c", steps)
     wait_reached(cluster, "free", True)
     assert cluster.any().vipctl("vip", "show", "free")["moved"] == moved
-    wait_until(lambda: "proto 118" not in ip("-n", node.netns, "route").stdout, SOON, "the host's own route is enough")
+    wait_until(lambda: "proto 118" not in ip("-n", node.netns, "route").stdout, WAIT_S, "the host's own route is enough")
 
 
 @pytest.mark.parametrize("pause_s", [0, 10], ids=["at first", "when what was seen then is old"])
-def test_a_firewall_that_comes_later(cluster, pause_s):
-    """The node answered questions before, and serves clients still: that nobody is answered any more tells nothing."""
+def test_new_firewall_that_drops_all_probes_makes_reachability_unknown(cluster, pause_s):
+    """The node answered probes before and still serves clients. A node that stops answering all probes proves nothing about its VIPs."""
     until = time.monotonic() + pause_s
-    wait_until(lambda: time.monotonic() > until, SOON, "the pause is over", every=0.1)
+    wait_until(lambda: time.monotonic() > until, WAIT_S, "the pause is over", every=0.1)
     wait_reached(cluster, "free", True)
     wait_reached(cluster, "six", True)
     before = {name: cluster.any().vipctl("vip", "show", name)["moved"] for name in ("free", "six")}
@@ -76,10 +77,10 @@ def test_a_firewall_that_comes_later(cluster, pause_s):
              "tcp dport 80 accept; }")  # fmt: skip
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "-f", "-", input=f"table inet late {{\n{rules}\n}}\n")
     for name in before:
-        wait_until(lambda at=name: cluster.vip(at)["reached"] is not True, SOON, f"{name} answers no question", every=0.1)
+        wait_until(lambda at=name: cluster.vip(at)["reached"] is not True, WAIT_S, f"{name} answers no question", every=0.1)
     start = time.monotonic()
     told = [lambda at=name: cluster.vip(at)["reached"] is False for name in before]
-    wait_until(lambda: time.monotonic() > start + TOLD_S or any(is_told() for is_told in told), SOON, "it would be told")
+    wait_until(lambda: time.monotonic() > start + REPORT_DELAY_S or any(is_told() for is_told in told), WAIT_S, "it would be told")
     assert {name: cluster.vip(name)["reached"] for name in before} == {"free": None, "six": None}
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "delete", "table", "inet", "late")
     for name in before:
@@ -87,8 +88,8 @@ def test_a_firewall_that_comes_later(cluster, pause_s):
     assert {name: cluster.any().vipctl("vip", "show", name)["moved"] for name in before} == before
 
 
-def test_a_firewall_that_drops_echoes(cluster):
-    """Attempts at a connection are answered still."""
+def test_vip_counts_as_reached_when_only_icmp_is_dropped(cluster):
+    """The prober falls back to TCP connection attempts, which are still answered."""
     rules = "table inet echoes {\nchain input {\ntype filter hook input priority 0\nicmp type echo-request drop\n}\n}\n"
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "-f", "-", input=rules)
     cluster.move("free", cluster["b"])
@@ -98,29 +99,31 @@ def test_a_firewall_that_drops_echoes(cluster):
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "delete", "table", "inet", "echoes")
 
 
-def test_no_route_back(cluster):
+def test_missing_return_route_is_reported_and_moves_the_vip(cluster):
     node = cluster["a"]
     ip("-n", node.netns, "route", "del", "10.77.0.0/16", "dev", "eth0")
     wait_reached(cluster, "one", False)
     wait_reached(cluster, "six", True)
-    wait_until(lambda: "a has no route back" in (cluster.vip("one").get("why") or ""), SOON, "why")
-    assert "a has no route back" in " ".join(cluster["b"].vipctl_raw("status").stdout.split())  # it is broken into lines
-    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), SOON, "it goes where it is reached")
-    wait_until(lambda: "unreached" in history(cluster, "one"), SOON, "history")
+    wait_until(lambda: "a has no route back" in (cluster.vip("one").get("why") or ""), WAIT_S, "why")
+    # vipctl wraps the message over several lines.
+    assert "a has no route back" in " ".join(cluster["b"].vipctl_raw("status").stdout.split())
+    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
+    wait_until(lambda: "unreached" in list_event_kinds(cluster, "one"), WAIT_S, "history")
     ip("-n", node.netns, "route", "add", "10.77.0.0/16", "dev", "eth0", "src", node.ip4)
     wait_reached(cluster, "one", True)
-    wait_until(lambda: history(cluster, "one")[-1:] == ["reached"], SOON, "history")
+    wait_until(lambda: list_event_kinds(cluster, "one")[-1:] == ["reached"], WAIT_S, "history")
 
 
-def test_no_route_beyond_the_subnet(cluster):
-    """Clients there get no answer from the owner, and would from the other nodes. Where no node has such a route, none is missing."""
+def test_missing_default_route_is_reported_and_moves_the_vip(cluster):
+    """Clients beyond the subnet get no reply from the owner, but would from the other nodes. If no node has such a route, that is not a
+    fault."""
     cluster.move("free", cluster["a"])
     wait_reached(cluster, "free", True)
     for name in "bc":
         ip("-n", cluster[name].netns, "route", "add", "default", "via", "10.77.0.250")
-    wait_until(lambda: "not reached from beyond its subnet: a has no route there" in (cluster.vip("one").get("why") or ""), SOON, "why")
+    wait_until(lambda: "not reached from beyond its subnet: a has no route there" in (cluster.vip("one").get("why") or ""), WAIT_S, "why")
     assert cluster.vip("one")["reached"] is False
-    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), SOON, "it goes where it is reached")
+    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
     wait_reached(cluster, "six", True)
     ip("-n", cluster["a"].netns, "route", "add", "default", "via", "10.77.0.250")
     wait_reached(cluster, "one", True)
@@ -128,47 +131,47 @@ def test_no_route_beyond_the_subnet(cluster):
         ip("-n", cluster[name].netns, "route", "del", "default")
 
 
-def test_a_dead_link_behind_a_bridge(cluster):
-    """The interface itself stays up."""
+def test_dead_link_behind_a_bridge_is_detected_and_moves_the_vip(cluster):
+    """The node's own interface stays up."""
     cluster.move("free", cluster["a"])
     ip("-n", cluster.bridge, "link", "set", "p-a", "nomaster")
     wait_reached(cluster, "one", False)
     wait_reached(cluster, "six", False)
-    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), SOON, "it goes where it is reached")
+    wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
     wait_reached(cluster, "free", True)
     assert cluster.vip("one")["state"] == "held"
     ip("-n", cluster.bridge, "link", "set", "p-a", "master", "br0")
     wait_reached(cluster, "one", True)
 
 
-def test_answers_of_strangers(cluster):
-    """Somebody repeats answers of the VIP that he has heard, and makes up others: none counts for a question that was not answered."""
+def test_replayed_and_forged_echo_replies_are_ignored(cluster):
+    """Another host replays captured echo replies of the VIP, and forges new ones. None may count as the reply to a probe."""
     b = cluster["b"]
     wait_reached(cluster, "one", True)
     with kernel.inside(b.netns, lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP)) as heard:
         replies = []
-        wait_until(lambda: replies.append(heard.recv(2000)) or sum(packet[12:16] == VIP for packet in replies) > 1, SOON, "answers")
+        wait_until(lambda: replies.append(heard.recv(2000)) or sum(packet[12:16] == VIP for packet in replies) > 1, WAIT_S, "answers")
     replies = [packet[20:] for packet in replies if packet[12:16] == VIP]
-    made_up = [message[:-4] + message[-2:] + message[-4:-2] for message in replies]  # the checksum is the same
+    made_up = [message[:-4] + message[-2:] + message[-4:-2] for message in replies]  # Swapping two 16-bit words keeps the checksum valid.
     cluster["a"].carry(False)
     with kernel.inside(cluster.client, lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)) as stranger:
 
-        def is_silent():
+        def is_unreached_despite_forgeries():
             for message in replies + made_up:
                 for node in "bc":
-                    stranger.sendto(ip_packet(VIP, socket.inet_aton(cluster[node].ip4), message), (cluster[node].ip4, 0))
+                    stranger.sendto(build_icmp_packet(VIP, socket.inet_aton(cluster[node].ip4), message), (cluster[node].ip4, 0))
             return cluster.vip("one")["reached"] is False
 
-        wait_until(is_silent, SOON, "it is not reached", every=0.05)
+        wait_until(is_unreached_despite_forgeries, WAIT_S, "it is not reached", every=0.05)
     cluster["a"].carry(True)
     wait_reached(cluster, "one", True)
 
 
-def test_a_wrong_neighbour_entry(cluster):
-    """Somebody wrote down where the VIP was once."""
+def test_wrong_static_neighbour_entry_is_reported(cluster):
+    """The other nodes have a permanent neighbour entry with an outdated MAC address for the VIP."""
     for name in "bc":
         ip("-n", cluster[name].netns, "neigh", "replace", "10.77.1.1", "lladdr", "02:00:00:00:00:99", "nud", "permanent", "dev", "eth0")
-    wait_until(lambda: "another MAC address" in (cluster.vip("one").get("why") or ""), SOON, "the cause", every=0.1)
+    wait_until(lambda: "another MAC address" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
     assert "another MAC address" in " ".join(cluster["b"].vipctl_raw("explain", "vip", "one").stdout.split())
     assert cluster.owner("one") is cluster["a"]
     for name in "bc":
@@ -176,23 +179,24 @@ def test_a_wrong_neighbour_entry(cluster):
     wait_reached(cluster, "one", True)
 
 
-def test_two_interfaces_in_the_subnet(cluster):
-    """The VIP is on the second one; the kernel answers by the first, and drops for that what comes by the second."""
+def test_rp_filter_on_a_second_interface_is_reported(cluster):
+    """The VIP is on the second interface. The kernel routes replies through the first, so rp_filter drops what arrives on the second."""
     node = cluster["a"]
     ip_batch([f"link add r-a type veth peer name lan1 netns {node.netns}", "link set r-a master br0 up"], cluster.bridge)
     ip_batch(["link set lan1 up", "addr add 10.77.0.77/16 dev lan1"], node.netns)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.rp_filter=1")
-    wait_until(lambda: "10.77.0.77" in str(cluster.any().vipctl("node", "show", "a")["links"]), SOON, "the cluster knows of it")
+    wait_until(lambda: "10.77.0.77" in str(cluster.any().vipctl("node", "show", "a")["links"]), WAIT_S, "the cluster knows of it")
     cluster.any().vipctl("vip", "set", "one", "--dev", "lan1")
-    wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), SOON, "the cause", every=0.1)
+    wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=2")
     wait_reached(cluster, "one", True)
     cluster.any().vipctl("vip", "set", "one", "--dev", "")
     ip("-n", node.netns, "link", "del", "lan1")
 
 
-def test_two_interfaces_of_each_node_in_the_subnet():
-    """The routes prefer the second one everywhere, and what comes by the first is dropped: no node hears another one there."""
+def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
+    """On every node the routes prefer the second interface, and rp_filter drops what arrives on the first. So no node receives from
+    another there."""
     with Cluster(3, profile=CALM, separate=True) as cluster:
         for i, node in enumerate(cluster):
             node.extra["interfaces"] = None
@@ -203,22 +207,22 @@ def test_two_interfaces_of_each_node_in_the_subnet():
             node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.rp_filter=1")
         cluster.start().wait_formed()
         cluster.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--wait")
-        wait_until(lambda: ping(cluster, "10.77.1.1"), SOON, "it answers")
+        wait_until(lambda: client_can_ping(cluster, "10.77.1.1"), WAIT_S, "it answers")
         wait_reached(cluster, "one", True)
         cluster.any().vipctl("vip", "set", "one", "--dev", "eth0")
-        wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), SOON, "the cause", every=0.1)
+        wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
 
 
-def test_a_kernel_that_answers_for_no_such_address(cluster):
+def test_arp_ignore_that_silences_the_vip_is_reported(cluster):
     node = cluster["a"]
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=8")
-    wait_until(lambda: "arp_ignore" in (cluster.vip("one").get("why") or ""), SOON, "the cause", every=0.1)
+    wait_until(lambda: "arp_ignore" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1")
     wait_reached(cluster, "one", True)
 
 
-def test_two_nodes_and_a_gateway():
-    """The other node has had no business with anybody there: it asks the gateway whether it is cut off itself."""
+def test_two_nodes_use_the_gateway_to_decide_which_is_cut_off():
+    """The probing node has had no traffic with any host in the subnet. It probes the gateway to learn whether it is cut off itself."""
     with Cluster(2, profile=CALM, separate=True) as cluster:
         for node in cluster:
             ip("-n", node.netns, "route", "add", "default", "via", "10.77.0.250")
@@ -227,20 +231,21 @@ def test_two_nodes_and_a_gateway():
         wait_reached(cluster, "web", True)
         owner.carry(False)
         other = cluster.wait_held("web", but=[owner.name])[0]
-        wait_until(lambda: ping(cluster, cluster.vip4(0).split("/")[0]), SOON, "the client has heard where it is")
+        wait_until(lambda: client_can_ping(cluster, cluster.vip4(0).split("/")[0]), WAIT_S, "the client has heard where it is")
         owner.carry(True)
         assert cluster.owner("web") is other
 
 
-def test_a_port_that_forwards_late(cluster):
-    """A switch with spanning tree passes nothing for a while after the carrier has come: what was announced then nobody heard."""
+def test_vip_is_announced_again_when_the_switch_port_starts_forwarding(cluster):
+    """A switch with spanning tree forwards nothing for a while after the carrier appears, so announcements during that time are lost."""
     node = cluster["a"]
     cluster.move("free", cluster["b"])
-    kernel.sysctl(cluster.client, ipv4__neigh__eth0__delay_first_probe_time=600)  # it does not look for the VIP itself
-    wait_until(lambda: ping(cluster, "10.77.1.2"), SOON, "the client has learned where it is")
+    # This keeps the client from refreshing its neighbour entry by itself.
+    kernel.sysctl(cluster.client, ipv4__neigh__eth0__delay_first_probe_time=600)
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), WAIT_S, "the client has learned where it is")
     node.carry(False)
     cluster.any().vipctl("vip", "move", "free", "--to", "a", "--wait")
-    wait_until(lambda: "unreached" in history(cluster, "free")[-1:], SOON, "it is silent")
+    wait_until(lambda: "unreached" in list_event_kinds(cluster, "free")[-1:], WAIT_S, "it is silent")
     node.carry(True)
-    wait_until(lambda: ping(cluster, "10.77.1.2"), SOON, "the client has heard where it is")
+    wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), WAIT_S, "the client has heard where it is")
     kernel.sysctl(cluster.client, ipv4__neigh__eth0__delay_first_probe_time=5)

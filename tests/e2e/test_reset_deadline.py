@@ -1,4 +1,4 @@
-"""The resets of a planned move have a deadline, and do not wait for the bulk work of services."""
+"""Tests that the connection resets of a planned move, which have a deadline, do not wait for the bulk work of services."""
 
 import pathlib
 import subprocess
@@ -11,7 +11,7 @@ from cluster import CALM, TOP, Cluster, wait_until
 from test_connections import SERVER, SOON, Client
 
 
-def test_connections_are_reset_while_the_tables_of_services_are_made():
+def test_connections_are_reset_while_service_maps_are_being_created():
     library = witnesses.compiled(TOP / "build" / "e2e", pathlib.Path(__file__).with_name("held_maps.c"), ["-shared", "-fPIC"])
     with Cluster(3, profile=CALM) as cluster:
         old = cluster["a"]

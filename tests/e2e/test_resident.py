@@ -1,4 +1,4 @@
-"""The daemon is locked in memory, so that memory pressure does not stall its loop."""
+"""Tests that the daemon is locked in memory, so that memory pressure does not stall its event loop."""
 
 import pathlib
 import re
@@ -8,7 +8,7 @@ import pytest
 from cluster import CALM, VIPD, Cluster, run, wait_until
 
 
-def mappings(node):
+def read_memory_mappings(node):
     """Returns the daemon's mappings: permissions, file, and the fields of smaps."""
     found = []
     for block in re.split(r"\n(?=[0-9a-f]+-[0-9a-f]+ )", pathlib.Path(f"/proc/{node.pid}/smaps").read_text()):
@@ -22,7 +22,7 @@ def mappings(node):
 def test_code_is_locked_and_unused_pages_of_libraries_stay_on_disk():
     with Cluster(1, profile=CALM) as cluster:
         node = cluster.start().wait_formed().any()
-        code = {file: fields for permissions, file, fields in mappings(node) if "x" in permissions and file.startswith("/")}
+        code = {file: fields for permissions, file, fields in read_memory_mappings(node) if "x" in permissions and file.startswith("/")}
         own = code[str(VIPD.resolve())]
         crypto = next(fields for file, fields in code.items() if "libcrypto" in file)
 
@@ -31,7 +31,7 @@ def test_code_is_locked_and_unused_pages_of_libraries_stay_on_disk():
         assert int(crypto["Rss"][0]) < int(crypto["Size"][0])
 
 
-def test_the_daemon_runs_where_it_may_lock_nothing():
+def test_daemon_runs_without_permission_to_lock_memory():
     with Cluster(1, profile=CALM) as cluster:
         node = cluster["a"]
         without = "-ipc_lock,-sys_resource"
@@ -47,14 +47,15 @@ def test_data_is_locked_and_is_returned_after_use():
     with Cluster(1, profile=CALM) as cluster:
         node = cluster.start().wait_formed().any()
 
-        def anonymous():
-            return [fields for permissions, file, fields in mappings(node) if permissions == "rw-p" and file in ("", "[heap]", "[stack]")]
+        def list_anonymous_mappings():
+            return [fields for permissions, file, fields in read_memory_mappings(node) if permissions == "rw-p"
+                    and file in ("", "[heap]", "[stack]")]
 
-        def resident_kib():
-            return sum(int(fields["Rss"][0]) for fields in anonymous())
+        def sum_resident_kib():
+            return sum(int(fields["Rss"][0]) for fields in list_anonymous_mappings())
 
-        assert resident_kib() < 32 << 10  # Unused parts of the large arrays take no memory.
+        assert sum_resident_kib() < 32 << 10  # Unused parts of the large arrays take no memory.
         node.vipctl("vip", "add", *(cluster.vip4(number) for number in range(2000)), "--disabled")
-        peak_kib = resident_kib()
-        wait_until(lambda: resident_kib() < peak_kib - 256, 30, "the memory of the request is returned")
-        wait_until(lambda: all("lo" in fields["VmFlags"] for fields in anonymous()), 10, "all data is locked")
+        peak_kib = sum_resident_kib()
+        wait_until(lambda: sum_resident_kib() < peak_kib - 256, 30, "the memory of the request is returned")
+        wait_until(lambda: all("lo" in fields["VmFlags"] for fields in list_anonymous_mappings()), 10, "all data is locked")

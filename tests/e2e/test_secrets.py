@@ -1,5 +1,5 @@
-"""Everything that is a password: URLs of webhooks, invitations, the key, credentials. None is in a process list, a log or an answer, but in
-an administrator's export and in what prints it on purpose (docs/security.md)."""
+"""Tests that secrets (webhook URLs, invitations, the cluster key, credentials) appear in no process list, log or reply. Only an
+administrator's export and the commands meant to print them may show them (docs/security.md)."""
 
 import pathlib
 import shutil
@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from cluster import CALM, DONE, USAGE, VIPCTL, VIPD, Cluster, run, wait_until
-from test_init import words
+from test_init import build_setup_command
 from test_rights import ADMIN, CONTROL, vipctl_as
 from witness import spawn
 
@@ -17,13 +17,13 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "web"))
 import scenes  # noqa: E402
 
 CLIENT = "10.77.0.250"
-SOON = 30
+WAIT_S = 30
 URL, LOGIN, RELAY = "sesame-of-the-webhook", "sesame-of-the-login", "sesame-of-the-relay"
-SHOWN = """
+READ_COMMANDS = """
 status | doctor | events | history | revisions | leader | settings | metrics | version | plan --fail a | maintenance status | key list
 notify list | notify show chat | notify show both | vip list | node list | node show a | explain node a | check list | service list
 """
-REPEATS = f"""
+PATH_ECHOING_SERVER = f"""
 import http.server, time
 class Web(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
@@ -35,14 +35,14 @@ http.server.ThreadingHTTPServer(("{CLIENT}", 8080), Web).serve_forever()
 """
 
 
-def processes():
-    """What every user can read of them."""
+def read_all_command_lines():
+    """Returns the command lines of all processes, which every user can read."""
     found = []
     for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
         try:
             found.append(path.read_bytes().replace(b"\0", b" ").decode(errors="replace"))
         except OSError:
-            continue  # it has ended
+            continue  # The process has exited.
     return "\n".join(found)
 
 
@@ -57,37 +57,37 @@ def cluster():
         netrc.write_text(f"machine {CLIENT} login vipd password {LOGIN}\n")
         node.extra |= {"control-group": CONTROL, "admin-group": ADMIN, "notify": f"{{credentials: {netrc}}}"}
         cluster.start("a").wait_formed()
-        server = spawn(["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", REPEATS], stderr=subprocess.DEVNULL)
+        server = spawn(["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", PATH_ECHOING_SERVER], stderr=subprocess.DEVNULL)
         yield cluster
         server.kill()
         server.wait()
 
 
-def meanwhile(node, command, secret):
-    """Runs it while the daemon stands still, and looks at the processes."""
+def assert_command_hides_secret(node, command, secret):
+    """Runs a command while the daemon is stopped, and asserts that the secret is in neither the process list nor the command's output."""
     node.stop()
     try:
         process = subprocess.Popen([str(word) for word in command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         arguments = pathlib.Path(f"/proc/{process.pid}/cmdline")
-        wait_until(lambda: b"***" in arguments.read_bytes(), SOON, "the arguments are covered")
-        assert secret not in processes()
+        wait_until(lambda: b"***" in arguments.read_bytes(), WAIT_S, "the arguments are covered")
+        assert secret not in read_all_command_lines()
     finally:
         node.cont()
     said = process.communicate(timeout=60)[0].decode()
     assert process.returncode == DONE and secret not in said, said
 
 
-def test_arguments(cluster):
+def test_secret_arguments_are_hidden_from_the_process_list(cluster):
     a, b = cluster
     url = f"http://{CLIENT}:8080/hooks/{URL}"
-    meanwhile(a, [VIPCTL, "-s", a.control, "notify", "add", "typed", url], URL)
-    meanwhile(a, [VIPCTL, "-s", a.control, "notify", "set", "typed", f"--webhook={url}"], URL)
+    assert_command_hides_secret(a, [VIPCTL, "-s", a.control, "notify", "add", "typed", url], URL)
+    assert_command_hides_secret(a, [VIPCTL, "-s", a.control, "notify", "set", "typed", f"--webhook={url}"], URL)
     token = a.vipctl("invite")["token"]
-    meanwhile(a, words(b, "join", token, start=False), token[20:60])
+    assert_command_hides_secret(a, build_setup_command(b, "join", token, start=False), token[20:60])
 
 
-def test_a_url_from_elsewhere(cluster, tmp_path):
-    """From standard input or a file, so that neither sudo nor the shell's history has it."""
+def test_webhook_url_is_read_from_stdin_or_a_file(cluster, tmp_path):
+    """A URL from standard input or a file stays out of sudo's log and the shell's history."""
     node = cluster["a"]
     url = f"http://{CLIENT}:8080/hooks/{URL}"
     (tmp_path / "url").write_text(f"{url}\n")
@@ -99,20 +99,21 @@ def test_a_url_from_elsewhere(cluster, tmp_path):
     assert done.returncode == USAGE and "no URL, and no file" in done.stderr
 
 
-def test_answers_and_logs(cluster):
-    """While a webhook refuses, and repeats its path."""
+def test_replies_and_logs_contain_no_secrets(cluster):
+    """The webhook rejects each message with a response that repeats its secret path."""
     node = cluster["a"]
     secrets = [URL, LOGIN, RELAY, cluster.key.read_text().strip(), node.vipctl("invite")["token"][20:60]]
     node.vipctl("notify", "add", "chat", "--webhook", f"http://{CLIENT}:8080/hooks/{URL}", "--severity", "info")
     node.vipctl("notify", "add", "both", "--webhook", f"http://{LOGIN}:{URL}@{CLIENT}:8080/")
     told = subprocess.Popen([VIPCTL, "-s", str(node.control), "notify", "test", "chat"], stderr=subprocess.PIPE, text=True)
-    wait_until(lambda: "vipd-notify" in processes(), SOON, "it is sent")
-    seen = {"the processes": processes(), "notify test": told.communicate(timeout=60)[1]}
+    wait_until(lambda: "vipd-notify" in read_all_command_lines(), WAIT_S, "it is sent")
+    seen = {"the processes": read_all_command_lines(), "notify test": told.communicate(timeout=60)[1]}
     assert "Cannot POST" in seen["notify test"], seen
 
     document = cluster.folder / "cluster.yaml"
     document.write_text(node.vipctl_raw("export").stdout.replace(URL, f"{URL}-too"))
-    for line in [*SHOWN.replace("\n", "|").split("|"), f"diff -f {document}", f"apply -f {document} --dry-run", "rollback 2 --dry-run"]:
+    for line in [*READ_COMMANDS.replace("\n", "|").split("|"), f"diff -f {document}", f"apply -f {document} --dry-run",
+                 "rollback 2 --dry-run"]:
         for way in ("table", "json", "yaml") if line.strip() else ():
             done = node.vipctl_raw(*line.split(), "-o", way)
             assert done.returncode != USAGE, done
@@ -135,8 +136,8 @@ def test_answers_and_logs(cluster):
     assert {(where, secret) for where, text in seen.items() for secret in secrets if secret in text} == set()
 
 
-def test_files_that_others_can_read(cluster):
-    """What is printed on purpose, and where it goes."""
+def test_printing_secrets_to_a_world_readable_file_warns(cluster):
+    """Commands that print secrets on purpose must warn if their output goes to a file that other users can read."""
     node = cluster["a"]
     node.vipctl("notify", "add", "file", "--webhook", f"http://{CLIENT}:8080/hooks/{URL}")
     for mode, loose in ((0o644, True), (0o600, False)):

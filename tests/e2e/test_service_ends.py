@@ -1,4 +1,4 @@
-"""The end of a connection through a service reaches both of its ends, though neither speaks: with servers that people put behind one."""
+"""Tests, with real servers, that both peers learn of the end of a connection through a service, even if neither sends anything."""
 
 import contextlib
 import glob
@@ -11,7 +11,7 @@ import tempfile
 import kernel
 import pytest
 from cluster import CALM, Cluster, ip, wait_until
-from test_balance import program
+from test_balance import start_script
 from test_services import Host
 from test_services_local import Scene
 from witness import spawn
@@ -20,7 +20,7 @@ FIRST, SECOND = "10.77.0.201", "10.77.0.202"
 SUBSCRIBERS = 20
 POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
 
-# Subscribes, and waits for ever. A line as soon as one is told of its end, with how many are.
+# This client opens Redis subscriptions and waits forever. After each connection reset it prints the count so far.
 SUBSCRIBE = """
 import select, socket, sys
 all = [socket.create_connection((sys.argv[1], int(sys.argv[2])), 5) for _ in range(int(sys.argv[3]))]
@@ -37,7 +37,7 @@ for told in range(1, len(all) + 1):
 
 
 @contextlib.contextmanager
-def subscribers(netns, port):
+def start_subscribers(netns, port):
     process = spawn(["ip", "netns", "exec", netns, "/usr/bin/python3", "-c", SUBSCRIBE, "10.77.1.1", str(port), str(SUBSCRIBERS)],
                     stdout=subprocess.PIPE, text=True)  # fmt: skip
     try:
@@ -48,16 +48,17 @@ def subscribers(netns, port):
         process.wait()
 
 
-def redis(host, port):
-    return host.serve("redis-server", "--port", str(port), "--protected-mode", "no", "--save", "", "--dir", "/tmp", "--bind", "0.0.0.0")
+def start_redis(host, port):
+    return host.start_server("redis-server", "--port", str(port), "--protected-mode", "no", "--save", "", "--dir", "/tmp", "--bind",
+                             "0.0.0.0")
 
 
-def test_a_subscriber_is_told_that_its_server_is_dead(say):
-    """A host loses its power. Its clients only listen, wherever they are."""
+def test_idle_clients_are_reset_when_their_backend_dies(say):
+    """A backend host loses power. Its clients only receive, and are outside, on the owner, and on another node."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         hosts = [Host(cluster, 201), Host(cluster, 202, vip="10.77.1.2")]
         for host, port in zip(hosts, (82, 81), strict=True):
-            redis(host, port)
+            start_redis(host, port)
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
@@ -66,11 +67,11 @@ def test_a_subscriber_is_told_that_its_server_is_dead(say):
         owner = cluster.owner("web")
         other = next(node for node in cluster if node is not owner)
         places = {"outside": cluster.client, "on another node": other.netns, "on the owner": owner.netns}
-        waiting = {f"{mode}, {place}": stack.enter_context(subscribers(netns, port))
+        waiting = {f"{mode}, {place}": stack.enter_context(start_subscribers(netns, port))
                    for mode, port in (("nat", 81), ("direct", 82)) for place, netns in places.items()}  # fmt: skip
-        # others take their place, so that these are not kept as the last ones that there are
-        redis(Host(cluster, 203), 82)
-        redis(Host(cluster, 204, vip="10.77.1.2"), 81)
+        # Add replacement backends, because a service keeps using failed backends if it has no others.
+        start_redis(Host(cluster, 203), 82)
+        start_redis(Host(cluster, 204, vip="10.77.1.2"), 81)
         a.vipctl("service", "set", "nat", "--add", "10.77.0.204:81", "--wait")
         a.vipctl("service", "set", "direct", "--add", "10.77.0.203", "--wait")
         for host in hosts:
@@ -79,16 +80,16 @@ def test_a_subscriber_is_told_that_its_server_is_dead(say):
             for number in range(SUBSCRIBERS):
                 assert process.stdout.readline() == f"{number + 1}\n", name
 
-        def counted():
+        def count_connections():
             return sum(row["connections"] for mode in ("nat", "direct") for row in a.vipctl("service", "show", mode)["backends"])
 
-        wait_until(lambda: counted() == 0, 10, "none is counted")
+        wait_until(lambda: count_connections() == 0, 10, "none is counted")
         a.vipctl("vip", "move", "web", "--to", other.name, "--wait")
-        stack.enter_context(subscribers(cluster.client, 81))
-        wait_until(lambda: counted() == SUBSCRIBERS, 10, "the next owner counts these alone")
+        stack.enter_context(start_subscribers(cluster.client, 81))
+        wait_until(lambda: count_connections() == SUBSCRIBERS, 10, "the next owner counts these alone")
 
 
-# Says who it is, and nothing more.
+# This server sends its own address on each connection, and nothing more.
 SILENT = """
 import socket, sys
 all = []
@@ -98,7 +99,7 @@ with socket.create_server((sys.argv[1], 8080), backlog=64) as server:
         all[-1].sendall(sys.argv[1].encode() + b"\\n")
 """
 
-# How many connections the server in question has; a line for each that is reset.
+# This client prints how many of its connections go to the given server, and then one line for each connection that is reset.
 LISTEN = """
 import select, socket, sys
 all = [socket.create_connection(("10.77.1.1", 80), 5) for _ in range(30)]
@@ -112,37 +113,37 @@ while all:
 
 
 @pytest.mark.parametrize("translated", [False, True])
-def test_the_owner_dies_with_its_backend(say, translated):
-    """Backends are nodes. Clients on the next owner, its processes and its containers, hear of it as others do."""
+def test_clients_are_reset_when_the_owner_dies_with_their_backend(say, translated):
+    """The backends run on the nodes. Processes and containers on the next owner must get resets just as outside clients do."""
     with contextlib.ExitStack() as stack:
         scene = Scene(stack, 4, translated)
         for node in scene.cluster:
-            stack.enter_context(program(node.netns, SILENT, node.ip4))
+            stack.enter_context(start_script(node.netns, SILENT, node.ip4))
         pool = ",".join(f"{node.ip4}:8080" for node in scene.cluster)
         scene.a.vipctl("service", "add", "app", "--vip", "web", "--port", "80", "--to", pool, "--wait")
         netns = {"outside": scene.cluster.client, "process": scene.b.netns, "container": scene.box}
-        clients = {name: stack.enter_context(program(at, LISTEN, scene.a.ip4)) for name, at in netns.items()}
+        clients = {name: stack.enter_context(start_script(at, LISTEN, scene.a.ip4)) for name, at in netns.items()}
         lost = {name: int(client.stdout.readline()) for name, client in clients.items()}
         say(f"connections to the owner's backend: {lost}")
-        known = f"vipd_service_flows_known {30 * len(clients)}\n"  # what the owner has not told yet dies with it
+        known = f"vipd_service_flows_known {30 * len(clients)}\n"  # Flows that the owner has not yet synchronised would be lost with it.
         wait_until(lambda: known in scene.b.vipctl_raw("metrics").stdout, 10, "the next owner knows all connections")
         scene.a.link("down")
         scene.a.kill()
         scene.cluster.wait_held("web", but=("a",))
         told = dict.fromkeys(clients, 0)
 
-        def look():
+        def count_resets():
             for name, client in clients.items():
                 while select.select([client.stdout.fileno()], [], [], 0)[0]:
                     told[name] += os.read(client.stdout.fileno(), 4096).count(b"\n")
             return told
 
-        wait_until(lambda: look() == lost, 30, f"all of {lost} are reset, and not {told}")
+        wait_until(lambda: count_resets() == lost, 30, f"all of {lost} are reset, and not {told}")
 
 
-def start_chat(cluster):
-    """The VIP web, with the service chat to one server; a node to ask."""
-    redis(Host(cluster, 201, vip="10.77.1.2"), 81)
+def start_chat_service(cluster):
+    """Starts the cluster with the VIP web and the service chat, which has one Redis backend. Returns node a."""
+    start_redis(Host(cluster, 201, vip="10.77.1.2"), 81)
     a = cluster.start()["a"]
     cluster.wait_formed()
     a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
@@ -151,12 +152,12 @@ def start_chat(cluster):
 
 
 @pytest.mark.parametrize("commands", [["vip disable web"], ["service del chat", "vip del web"], ["service del chat", "vip disable web"]])
-def test_a_vip_ends_with_its_connections(say, commands):
-    """It goes to nobody, who could say so later."""
+def test_disabling_or_deleting_a_vip_resets_its_connections(say, commands):
+    """The VIP gets no next owner that could reset the connections later."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        a = start_chat(cluster)
+        a = start_chat_service(cluster)
         places = {"outside": cluster.client, "on the owner": cluster.owner("web").netns}
-        waiting = {name: stack.enter_context(subscribers(netns, 81)) for name, netns in places.items()}
+        waiting = {name: stack.enter_context(start_subscribers(netns, 81)) for name, netns in places.items()}
         for command in commands:
             a.vipctl(*command.split())
         for name, process in waiting.items():
@@ -167,11 +168,12 @@ def test_a_vip_ends_with_its_connections(say, commands):
 
 
 @pytest.mark.alone
-def test_a_vip_that_goes_with_its_service_waits_on_a_busy_host(tmp_path):
-    """The thread that asks the clients is later there than the release would be, after which the owner's own cannot answer."""
+def test_deleted_vip_is_kept_until_clients_are_reset_on_a_busy_host(tmp_path):
+    """On a busy host, the thread that probes the clients runs later than the VIP would be released. After the release, clients on the
+    owner could not respond."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        a = start_chat(cluster)
-        waiting = stack.enter_context(subscribers(cluster.owner("web").netns, 81))
+        a = start_chat_service(cluster)
+        waiting = stack.enter_context(start_subscribers(cluster.owner("web").netns, 81))
         (tmp_path / "nothing").write_text("vips: {}\nservices: {}\n")
         with contextlib.ExitStack() as busy:
             for _ in range(2 * os.cpu_count()):
@@ -183,12 +185,12 @@ def test_a_vip_that_goes_with_its_service_waits_on_a_busy_host(tmp_path):
         wait_until(lambda: waiting.poll() == 0, 10, "all are told")
 
 
-def test_a_client_that_is_cut_off_hears_of_it_later(say):
-    """... when the VIP has left already."""
+def test_unreachable_client_is_reset_once_it_is_reachable_again(say):
+    """The client becomes reachable again only after the VIP has been released."""
     rules = "table inet own {\n chain in {\n type filter hook input priority 0\n ip saddr 10.77.1.1 drop\n }\n}\n"
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        a = start_chat(cluster)
-        waiting = stack.enter_context(subscribers(cluster.watcher, 81))
+        a = start_chat_service(cluster)
+        waiting = stack.enter_context(start_subscribers(cluster.watcher, 81))
         kernel.inside(cluster.watcher, lambda: subprocess.run(["nft", "-f", "-"], input=rules, text=True, check=True))
         a.vipctl("vip", "disable", "web", "--wait")
         assert cluster.owner("web") is None
@@ -198,7 +200,7 @@ def test_a_client_that_is_cut_off_hears_of_it_later(say):
 
 
 class Database:
-    """PostgreSQL on a host, beside a web page that says whether it is well."""
+    """Runs PostgreSQL on a host, together with a web page that serves as its health check."""
 
     def __init__(self, stack, host):
         self.folder = tempfile.mkdtemp(prefix="vipd-pg-")
@@ -211,13 +213,13 @@ class Database:
         with open(f"{data}/pg_hba.conf", "a") as rules:
             rules.write("host all all 10.77.0.0/16 trust\n")
         settings = ["listen_addresses=*", f"unix_socket_directories={self.folder}", "fsync=off"]
-        self.server = host.serve(*user, f"{POSTGRES}/postgres", "-D", data, *(word for one in settings for word in ("-c", one)))
+        self.server = host.start_server(*user, f"{POSTGRES}/postgres", "-D", data, *(word for one in settings for word in ("-c", one)))
         stack.callback(self.stop)
         self.page = f"{self.folder}/well"
-        self.turn(True)
-        host.serve("busybox", "httpd", "-f", "-p", "8000", "-h", self.folder)
+        self.set_healthy(True)
+        host.start_server("busybox", "httpd", "-f", "-p", "8000", "-h", self.folder)
 
-    def turn(self, well):
+    def set_healthy(self, well):
         if well:
             with open(self.page, "w") as page:
                 page.write("well\n")
@@ -229,8 +231,8 @@ class Database:
         self.server.wait()
 
 
-def test_a_server_is_told_that_its_client_was_reset(say):
-    """PostgreSQL works, but its check fails for a while. A transaction that was cut off must not keep its locks."""
+def test_backend_is_reset_together_with_its_client(say):
+    """PostgreSQL keeps running, but its health check fails. The interrupted transaction must not keep its locks."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         hosts = [Host(cluster, number, vip="10.77.1.2") for number in (201, 202)]
         bases = [Database(stack, host) for host in hosts]
@@ -240,25 +242,27 @@ def test_a_server_is_told_that_its_client_was_reset(say):
         check = ["--http", "/well", "--check-port", "8000", "--every", "500ms"]
         a.vipctl("service", "add", "sql", "--vip", "db", "--port", "5432", "--to", f"{FIRST},{SECOND}=1", *check, "--wait")
 
-        def sql(*words, address="10.77.1.1"):
+        def build_psql_command(*words, address="10.77.1.1"):
             return ["ip", "netns", "exec", cluster.client, "psql", "-h", address, "-U", "postgres", "-qAt", *words]
 
-        wait_until(lambda: subprocess.run(sql("-c", "select 1", address=FIRST), capture_output=True).returncode == 0, 20, "it serves")
+        wait_until(lambda: subprocess.run(build_psql_command("-c", "select 1", address=FIRST), capture_output=True).returncode == 0, 20,
+                   "it serves")
         for address in (FIRST, SECOND):
-            subprocess.run(sql("-c", "create table t as select 1 as n", address=address), check=True)
-        client = spawn(sql(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            subprocess.run(build_psql_command("-c", "create table t as select 1 as n", address=address), check=True)
+        client = spawn(build_psql_command(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         stack.callback(client.kill)
         print("begin; update t set n = 2; select inet_server_addr();", file=client.stdin, flush=True)
         server = client.stdout.readline().strip()
-        bases[server == SECOND].turn(False)
-        done = subprocess.run(sql("-c", "set lock_timeout = '20s'; update t set n = 3", address=server), capture_output=True, text=True)
+        bases[server == SECOND].set_healthy(False)
+        done = subprocess.run(build_psql_command("-c", "set lock_timeout = '20s'; update t set n = 3", address=server), capture_output=True,
+                              text=True)
         assert done.returncode == 0, done
         print("select 1;", file=client.stdin, flush=True)
         assert "closed" in client.stderr.readline()
 
 
-# Asks a DNS server 20 times a second, from a port of its own each time: a line for each answer that is missing.
-ASK = """
+# This client sends 20 DNS queries per second, each from a new port. It prints a line for each missing reply.
+DNS_CLIENT = """
 import socket, time
 query = bytes.fromhex("1234010000010000000000000000020001")
 while True:
@@ -272,12 +276,12 @@ while True:
     time.sleep(0.05)  # the client's pace
 """
 
-# A UDP port that takes everything.
+# This server binds a UDP port and never replies.
 SINK = "import signal, socket, sys; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(('', int(sys.argv[1]))); signal.pause()"
 
 
-def test_all_udp_servers_of_a_host_are_dead(say):
-    """The host runs on, and refuses one datagram a second, for all of its ports together."""
+def test_dead_udp_backends_stay_down_despite_icmp_rate_limits(say):
+    """The host keeps running, but rate-limits its ICMP errors to one per second for all ports together."""
     ports = {"dns": 53, "ntp": 123, "log": 514}
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         folder = tempfile.mkdtemp(prefix="vipd-named-")
@@ -288,28 +292,29 @@ def test_all_udp_servers_of_a_host_are_dead(say):
         servers = []
         for number in (201, 202):
             host = Host(cluster, number, vip="10.77.1.2")
-            host.servers[1].kill()  # the one at port 53
+            host.servers[1].kill()  # This is the host's default server on port 53.
             host.servers[1].wait()
-            servers.append([host.serve("named", "-f", "-n", "1", "-c", f"{folder}/named.conf"),
-                            *(host.serve("/usr/bin/python3", "-c", SINK, str(port)) for port in (123, 514))])  # fmt: skip
+            servers.append([host.start_server("named", "-f", "-n", "1", "-c", f"{folder}/named.conf"),
+                            *(host.start_server("/usr/bin/python3", "-c", SINK, str(port)) for port in (123, 514))])  # fmt: skip
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         for name, port in ports.items():
             a.vipctl("service", "add", name, "--vip", "web", "--port", f"{port}/udp", "--to", f"{FIRST},{SECOND}", "--wait")
 
-        def states():
+        def get_backend_states():
             return {name: a.vipctl("service", "show", name)["backends"][0]["state"] for name in ports}
 
-        wait_until(lambda: set(states().values()) == {"up"}, 20, "all are up")
+        wait_until(lambda: set(get_backend_states().values()) == {"up"}, 20, "all are up")
         for server in servers[0]:
             server.kill()
             server.wait()
-        wait_until(lambda: set(states().values()) == {"down"}, 20, "each of them is found")
-        client = stack.enter_context(program(cluster.client, ASK))
+        wait_until(lambda: set(get_backend_states().values()) == {"down"}, 20, "each of them is found")
+        client = stack.enter_context(start_script(cluster.client, DNS_CLIENT))
         rows = []
-        for _ in range(60):  # half a minute, in which most rows of ten runs without a refusal would come
-            rows.append(set(states().values()))
+        # Half a minute would very likely include ten consecutive checks without an ICMP error, if those could mark the backend as up.
+        for _ in range(60):
+            rows.append(set(get_backend_states().values()))
             assert not select.select([client.stdout], [], [], 0.5)[0], "a question was lost"
         assert all(row == {"down"} for row in rows), rows
         show = a.vipctl("service", "show", "dns")

@@ -1,9 +1,9 @@
-"""What a host that nobody knows can do to a service."""
+"""Tests that an arbitrary client cannot deny a service to other clients."""
 
 import contextlib
 
 from cluster import CALM, Cluster, ip, wait_until
-from test_balance import output, program
+from test_balance import run_script, start_script
 
 SERVERS = ("10.77.0.201", "10.77.0.202")
 
@@ -16,7 +16,7 @@ with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
         one.sendto(*one.recvfrom(100))
 """
 
-# A datagram from each port of this host.
+# This client sends one datagram from every unprivileged port of its host.
 FLOOD = """
 import socket
 for port in range(1024, 65536):
@@ -25,10 +25,10 @@ for port in range(1024, 65536):
         one.sendto(b"q", ("10.77.1.1", 53))
 """
 
-QUESTIONS = 1000  # so many that some of them meet a port which an earlier one took
+N_QUERIES = 1000  # There are enough queries that some collide with a NAT port that an earlier one took.
 
-# How many questions in a row are answered, once the server has worked through what it was sent before.
-ASK = """
+# This client waits until the server has worked off its backlog, and then prints how many consecutive queries are answered.
+QUERY_CLIENT = """
 import socket, sys
 def is_answered(host, patience_s):
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
@@ -42,24 +42,24 @@ print(next((i for i in range(int(sys.argv[2])) if not is_answered("10.77.1.1", 1
 """
 
 
-def test_one_client_does_not_close_a_service(say):
-    """Towards a backend in mode nat, the clients of a VIP share its ports."""
+def test_one_client_cannot_exhaust_the_nat_ports_of_a_service(say):
+    """In mode nat, all clients of a VIP share its source ports towards a backend."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         for server in SERVERS:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
-            stack.enter_context(program(cluster.client, ECHO, server))
+            stack.enter_context(start_script(cluster.client, ECHO, server))
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         a.vipctl("service", "add", "dns", "--vip", "web", "--port", "53/udp", "--to", SERVERS[0], "--wait")
         owner = cluster.owner("web")
-        output(cluster.watcher, FLOOD)
+        run_script(cluster.watcher, FLOOD)
 
-        def known():
+        def count_known_flows():
             lines = owner.vipctl_raw("metrics").stdout.splitlines()
             return next(int(line.split()[1]) for line in lines if line.startswith("vipd_service_flows_known"))
 
-        wait_until(lambda: known() > 64000, 10, "the owner has seen all of that")
-        answered = int(output(cluster.client, ASK, SERVERS[0], str(QUESTIONS)))
-        say(f"{answered} of {QUESTIONS} questions were answered")
-        assert answered == QUESTIONS
+        wait_until(lambda: count_known_flows() > 64000, 10, "the owner has seen all of that")
+        answered = int(run_script(cluster.client, QUERY_CLIENT, SERVERS[0], str(N_QUERIES)))
+        say(f"{answered} of {N_QUERIES} questions were answered")
+        assert answered == N_QUERIES

@@ -1,4 +1,4 @@
-"""Services as people use them who come from keepalived, HAProxy or a cloud's load balancer."""
+"""Tests services in the ways that users of keepalived, HAProxy or a cloud's load balancer would use them."""
 
 import contextlib
 import itertools
@@ -14,7 +14,7 @@ from witness import spawn
 
 BACKENDS = (201, 202, 203)
 
-# Says who it is, whom it sees, and then whatever it hears
+# This server sends its own address, and then echoes everything that it receives.
 SERVER = """
 import socketserver, sys, threading
 class Echo(socketserver.BaseRequestHandler):
@@ -32,8 +32,8 @@ print("ready", flush=True)
 
 
 @pytest.fixture(scope="module")
-def site():
-    """A cluster with the VIPs web and other, and three servers on the client's host. Each test makes its own services."""
+def running_cluster():
+    """Starts a cluster with the VIPs web and other, and three servers on the client's host. Each test creates its own services."""
     with Cluster(3, profile=CALM) as cluster:
         for number in BACKENDS:
             ip("-n", cluster.client, "addr", "add", f"10.77.0.{number}/16", "dev", "eth0")
@@ -49,58 +49,58 @@ def site():
 
 
 @pytest.fixture
-def node(site):
-    yield site["a"]
-    for row in site["a"].rows("service", "list"):
-        site["a"].vipctl("service", "del", row["name"])
+def node(running_cluster):
+    yield running_cluster["a"]
+    for row in running_cluster["a"].rows("service", "list"):
+        running_cluster["a"].vipctl("service", "del", row["name"])
 
 
-def connect(cluster, vip="10.77.1.1", port=80, source=0):
-    """An open connection of the witness's host, and the backend that has it."""
+def connect_to_service(cluster, vip="10.77.1.1", port=80, source=0):
+    """Opens a connection from the witness's host. Returns the socket and the address of the backend that accepted it."""
 
-    def opened():
+    def open_connection():
         one = socket.socket()
         one.settimeout(10)
         one.bind(("", source))
         one.connect((vip, port))
         return one, one.recv(100).decode().strip()
 
-    return kernel.inside(cluster.watcher, opened)
+    return kernel.inside(cluster.watcher, open_connection)
 
 
-def backends(node, name="shop"):
+def get_backend_weights(node, name="shop"):
     row = next(row for row in node.rows("service", "list") if row["name"] == name)
     return {f"{each['address'].rsplit('.', 1)[1]}:{each['port']}": each["weight"] for each in row["backends"]}
 
 
-def refused(node, code, *args):
+def run_expecting_error(node, code, *args):
     done = node.vipctl_raw(*args)
     assert done.returncode == code, done
     return done.stderr
 
 
-def test_one_backend_more_or_less(node):
-    """Nobody has to repeat the whole pool for that, nor undoes what another administrator does meanwhile."""
+def test_single_backends_can_be_added_and_removed(node):
+    """With --add and --remove, a user need not repeat the whole pool, and does not undo another administrator's concurrent change."""
     change = ["service", "set", "shop"]
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202:8080=50")
     node.vipctl(*change, "--add", "10.77.0.203")
-    assert backends(node) == {"201:80": 100, "202:8080": 50, "203:80": 100}
-    node.vipctl(*change, "--add", "10.77.0.203=7,10.77.0.202:8080")  # another weight, and one that keeps it
-    assert backends(node) == {"201:80": 100, "202:8080": 50, "203:80": 7}
+    assert get_backend_weights(node) == {"201:80": 100, "202:8080": 50, "203:80": 100}
+    node.vipctl(*change, "--add", "10.77.0.203=7,10.77.0.202:8080")  # The first backend gets a new weight, and the second keeps its weight.
+    assert get_backend_weights(node) == {"201:80": 100, "202:8080": 50, "203:80": 7}
     node.vipctl(*change, "--remove", "10.77.0.203", "--add", "10.77.0.203:8080")
-    assert backends(node) == {"201:80": 100, "202:8080": 50, "203:8080": 100}
-    assert 'has no backend "10.77.0.9"' in refused(node, NOT_FOUND, *change, "--remove", "10.77.0.9")
-    assert "is no backend" in refused(node, USAGE, *change, "--add", "localhost")
-    assert "needs a backend" in refused(node, USAGE, *change, "--remove", "10.77.0.201,10.77.0.202,10.77.0.203")
-    assert len(backends(node)) == 3
+    assert get_backend_weights(node) == {"201:80": 100, "202:8080": 50, "203:8080": 100}
+    assert 'has no backend "10.77.0.9"' in run_expecting_error(node, NOT_FOUND, *change, "--remove", "10.77.0.9")
+    assert "is no backend" in run_expecting_error(node, USAGE, *change, "--add", "localhost")
+    assert "needs a backend" in run_expecting_error(node, USAGE, *change, "--remove", "10.77.0.201,10.77.0.202,10.77.0.203")
+    assert len(get_backend_weights(node)) == 3
     assert [row["changed"] for row in node.rows("history") if row["kind"] == "service-set"][-1] == ["to"]
 
 
-def test_what_a_change_would_end(site, node):
-    """A port or VIP that a service gives up ends its connections; the plan says so, and so it is."""
+def test_dry_run_predicts_which_connections_a_change_ends(running_cluster, node):
+    """Removing a port or a VIP from a service ends its connections, exactly as the dry run predicts."""
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80,81", "--to", "10.77.0.201:80,10.77.0.202:80", "--wait")
-    with contextlib.closing(connect(site)[0]) as one:
-        wait_until(lambda: open_now(node) == 1, 10, "it is counted")
+    with contextlib.closing(connect_to_service(running_cluster)[0]) as one:
+        wait_until(lambda: count_open_connections(node) == 1, 10, "it is counted")
         planned = {}
         for args in (["--vip", "other"], ["--vip", "web,other"], ["--port", "8080"], ["--port", "80"], ["--port", "80-82"]):
             planned[args[1]] = node.vipctl("service", "set", "shop", *args, "--dry-run")["services"][0]["ended"]
@@ -108,35 +108,36 @@ def test_what_a_change_would_end(site, node):
         one.sendall(b"still")
         assert one.recv(100) == b"still"
         node.vipctl("service", "set", "shop", "--vip", "other", "--wait")
-        with pytest.raises(ConnectionResetError):  # though it says nothing
+        with pytest.raises(ConnectionResetError):  # The reset arrives although the client sends nothing.
             one.recv(100)
 
 
-def open_now(node):
+def count_open_connections(node):
     return sum(each["connections"] for each in node.vipctl("service", "show", "shop")["backends"])
 
 
-def test_explain_says_what_happens(site, node):
-    """For clients of all kinds."""
+def test_explain_predicts_the_backend_of_a_client(running_cluster, node):
+    """`explain service` must be right for outside clients, local clients, IPv6 clients, and an unheld VIP."""
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202,10.77.0.203", "--wait")
 
-    def asked(client):
+    def explain_client(client):
         return node.vipctl("explain", "service", "shop", "--client", client)
 
     for port in range(40001, 40007):
-        one, backend = connect(site, source=port)
+        one, backend = connect_to_service(running_cluster, source=port)
         one.close()
-        assert asked(f"10.77.0.199:{port}")["backend"] == f"{backend}:80"
-    owner = site.owner("web")
-    assert asked("127.0.0.1:40001")["backend"] == asked(f"{owner.ip4}:40001")["backend"] is not None  # the owner's own processes
-    assert asked("[fd77::9]:40001")["why"] == "the service has no IPv6 VIP"
+        assert explain_client(f"10.77.0.199:{port}")["backend"] == f"{backend}:80"
+    owner = running_cluster.owner("web")
+    # A loopback address stands for the owner's own processes.
+    assert explain_client("127.0.0.1:40001")["backend"] == explain_client(f"{owner.ip4}:40001")["backend"] is not None
+    assert explain_client("[fd77::9]:40001")["why"] == "the service has no IPv6 VIP"
     node.vipctl("vip", "disable", "web", "--wait")
-    assert (asked("10.77.0.199:40001")["why"], asked("10.77.0.199:40001")["backend"]) == ("no node holds its VIP", None)
+    assert (explain_client("10.77.0.199:40001")["why"], explain_client("10.77.0.199:40001")["backend"]) == ("no node holds its VIP", None)
     assert "nobody holds web" in node.vipctl_raw("service", "list", "-o", "table").stdout
     node.vipctl("vip", "enable", "web", "--wait")
 
 
-def test_protocols_in_capitals(node):
+def test_protocol_names_are_case_insensitive(node):
     row = node.vipctl("service", "add", "shop", "--vip", "web", "--port", "25,53/UDP", "--to", "10.77.0.201")["service"]
     assert (row["ports"], row["protocol"]) == ([25, 53], "udp")
 
@@ -144,40 +145,40 @@ def test_protocols_in_capitals(node):
 def test_a_check_at_another_port_is_shown(node):
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--check-port", "8080")
     assert "check: port 8080 every 1s" in node.vipctl_raw("service", "show", "shop", "-o", "table").stdout
-    assert "(timeout) is longer than" in refused(node, USAGE, "service", "set", "shop", "--time", "2s")
+    assert "(timeout) is longer than" in run_expecting_error(node, USAGE, "service", "set", "shop", "--time", "2s")
 
 
-def test_history_of_a_service(node):
-    """A VIP may have the same name."""
+def test_history_can_be_filtered_by_service(node):
+    """The service has the same name as a VIP, whose events must not appear."""
     node.vipctl("service", "add", "web", "--vip", "web", "--port", "80", "--to", "10.77.0.201")
     node.vipctl("service", "set", "web", "--sticky", "client")
     for command in ("history", "events"):
         assert [row["kind"] for row in node.vipctl(command, "--service", "web")][-2:] == ["service-add", "service-set"]
         assert {row["kind"].split("-")[0] for row in node.vipctl(command, "--service", "web")} == {"service"}
-    assert "there is no service" in refused(node, NOT_FOUND, "history", "--service", "other")
+    assert "there is no service" in run_expecting_error(node, NOT_FOUND, "history", "--service", "other")
 
 
-def test_a_backend_that_was_replaced_is_checked_before_it_is_used(site, node):
-    """A deployment: drained, restarted, and undrained before the server has come up."""
-    ask = ["ip", "netns", "exec", site.watcher, "curl", "-s", "-f", "-m", "5", "-o", "/dev/null", "http://10.77.1.1:81/GPL-2"]
+def test_a_backend_that_was_replaced_is_checked_before_it_is_used(running_cluster, node):
+    """This imitates a deployment: the backend is drained, stopped, and undrained before its new server is up."""
+    ask = ["ip", "netns", "exec", running_cluster.watcher, "curl", "-s", "-f", "-m", "5", "-o", "/dev/null", "http://10.77.1.1:81/GPL-2"]
     undrain = ["service", "undrain", "shop", "10.77.0.201"]
     with contextlib.ExitStack() as stack:
-        old = serve(stack, site, 201)
-        serve(stack, site, 202)
+        old = start_web_server(stack, running_cluster, 201)
+        start_web_server(stack, running_cluster, 202)
         node.vipctl("service", "add", "shop", "--vip", "web", "--port", "81", "--to", "10.77.0.201,10.77.0.202", "--fall", "100", "--wait")
-        wait_until(lambda: states(node) == ["up", "up"], 10, "both are up")
+        wait_until(lambda: get_backend_states(node) == ["up", "up"], 10, "both are up")
         node.vipctl("service", "drain", "shop", "10.77.0.201", "--wait")
         old.kill()
         old.wait()
         node.vipctl(*undrain)
         assert [subprocess.run(ask, check=False).returncode for _ in range(12)] == [0] * 12
-        assert "does not pass its check" in refused(node, TIMED_OUT, *undrain, "--wait", "--timeout", "3s")
-        serve(stack, site, 201)
+        assert "does not pass its check" in run_expecting_error(node, TIMED_OUT, *undrain, "--wait", "--timeout", "3s")
+        start_web_server(stack, running_cluster, 201)
         node.vipctl(*undrain, "--wait")
-        assert states(node) == ["up", "up"]
+        assert get_backend_states(node) == ["up", "up"]
 
 
-def serve(stack, cluster, number):
+def start_web_server(stack, cluster, number):
     command = ["busybox", "httpd", "-f", "-p", f"10.77.0.{number}:81", "-h", "/usr/share/common-licenses"]
     server = spawn(["ip", "netns", "exec", cluster.client, *command], stderr=subprocess.DEVNULL)
     stack.callback(server.wait)
@@ -185,59 +186,61 @@ def serve(stack, cluster, number):
     return server
 
 
-def states(node):
+def get_backend_states(node):
     return [backend["state"] for backend in node.vipctl("service", "show", "shop")["backends"]]
 
 
-def test_what_is_wrong_with_backends_is_said_at_once(node):
-    """Also without --wait where no node can have what is asked for."""
+def test_service_change_warns_of_failing_backends_at_once(node):
+    """A problem that no node can overcome is reported even without --wait."""
     change = ["service", "set", "shop"]
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
     assert node.vipctl_raw(*change, "--check-port", "8080", "--wait").stderr == ""
     done = node.vipctl_raw(*change, "--check-port", "82", "--wait", "--timeout", "60s")
     assert done.returncode == DONE and "backend 10.77.0.201 and 1 more: its last check failed: connection refused" in done.stderr, done
 
-    def said():  # not for ever: the change is made, and this is told beside it
+    # The command waits only briefly for this warning, because the change itself is already made. So the test repeats it.
+    def missing_program_is_reported():
         done = node.vipctl_raw(*change, "--exec", "nosuch")
         assert done.returncode == DONE, done
         return "program nosuch: " in done.stderr
 
-    wait_until(said, 10, "it says that there is no such program")
+    wait_until(missing_program_is_reported, 10, "it says that there is no such program")
 
 
-def test_the_owners_own_processes_are_clients_like_others(site, node):
-    """--allow is for them, too, and `explain` knows by which address they come."""
-    own, outside = site.owner("web"), site.watcher
+def test_allow_list_applies_to_processes_on_the_owner(running_cluster, node):
+    """--allow also applies to the owner's own processes, and `explain` knows which source address they use."""
+    own, outside = running_cluster.owner("web"), running_cluster.watcher
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--wait")
 
-    def call(netns):
+    def connect_from(netns):
         return kernel.inside(netns, lambda: socket.create_connection(("10.77.1.1", 80), 1))
 
-    def answered(netns):
+    def gets_reply(netns):
         try:
-            with call(netns) as one:
+            with connect_from(netns) as one:
                 return one.recv(100) == b"10.77.0.201\n"
         except OSError:
             return False
 
-    def allowed(client):
+    def is_client_allowed(client):
         return node.vipctl("explain", "service", "shop", "--client", client)["allowed"]
 
     for who, address in ((own.netns, f"{own.ip4}/32"), (outside, "10.77.0.199/32")):
-        with call(own.netns) as first, call(outside) as second:
+        with connect_from(own.netns) as first, connect_from(outside) as second:
             node.vipctl("service", "set", "shop", "--allow", address, "--wait")
-            assert (answered(own.netns), answered(outside)) == (who == own.netns, who == outside)
-            assert (allowed("127.0.0.1"), allowed("10.77.0.199")) == (who == own.netns, who == outside)
+            assert (gets_reply(own.netns), gets_reply(outside)) == (who == own.netns, who == outside)
+            assert (is_client_allowed("127.0.0.1"), is_client_allowed("10.77.0.199")) == (who == own.netns, who == outside)
             for one, netns in ((first, own.netns), (second, outside)):
                 assert one.recv(100) == b"10.77.0.201\n"
                 one.settimeout(10 if netns != who else 0.5)
-                with pytest.raises(ConnectionResetError if netns != who else TimeoutError):  # though it says nothing
+                # The reset arrives although the client sends nothing.
+                with pytest.raises(ConnectionResetError if netns != who else TimeoutError):
                     one.recv(100)
         node.vipctl("service", "set", "shop", "--allow", "all", "--wait")
 
 
-def test_a_port_that_is_part_of_an_address(site, node):
-    site["a"].vipctl("vip", "add", "fd77::1:1/64", "--name", "six")
+def test_ipv6_backend_that_seems_to_include_a_port_causes_a_warning(running_cluster, node):
+    running_cluster["a"].vipctl("vip", "add", "fd77::1:1/64", "--name", "six")
     add = ["service", "add", "shop", "--vip", "six", "--port", "80", "--to"]
     assert node.vipctl(*add, "[fd77::201]:80,fd77::202,fd77::192:168:0:11").get("warnings") is None
     for how in (["--dry-run"], []):
@@ -245,8 +248,8 @@ def test_a_port_that_is_part_of_an_address(site, node):
         assert ["it is written [fd77::201]:80" in text for text in warned["warnings"]] == [True]
 
 
-def test_explain_without_a_port(site, node):
-    """Who is told that a client gets no answer does not know from which port it came."""
+def test_explain_without_a_client_port_lists_all_possible_backends(running_cluster, node):
+    """An operator who hears that a client gets no reply rarely knows the client's source port."""
     ask = ["explain", "service", "shop"]
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202",
                 "--allow", "10.77.0.0/16", "--wait")  # fmt: skip
@@ -254,50 +257,51 @@ def test_explain_without_a_port(site, node):
         assert (answer["any"], answer["backend"], answer["why"]) == (True, None, None)
         assert [row["used"] for row in answer["backends"]] == [True, True]
     assert node.vipctl(*ask, "--client", "192.0.2.9")["why"] == "the service does not allow this client"
-    assert "is no client" in refused(node, USAGE, *ask, "--client", "nobody")
+    assert "is no client" in run_expecting_error(node, USAGE, *ask, "--client", "nobody")
     node.vipctl("service", "drain", "shop", "10.77.0.201")
     assert node.vipctl(*ask)["backend"] == "10.77.0.202:80"
 
 
-def test_a_backend_that_takes_checks_but_no_clients(site, node):
-    """Checks come from the node's own address, clients' packets from the VIP's, which the backend's firewall does not know."""
+def test_backend_that_passes_checks_but_ignores_clients_is_reported(running_cluster, node):
+    """Health checks come from the node's own address. Client packets come from the VIP, which the backend's firewall drops."""
     rules = "table inet own {\n chain in {\n type filter hook input priority 0\n ip saddr 10.77.1.1 ip daddr 10.77.0.201 drop\n }\n}\n"
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
-    wait_until(lambda: states(node) == ["up", "up"], 10, "both are up")
+    wait_until(lambda: get_backend_states(node) == ["up", "up"], 10, "both are up")
 
-    def first():
+    def get_first_backend():
         return node.vipctl("service", "show", "shop")["backends"][0]
 
-    kernel.inside(site.client, lambda: subprocess.run(["nft", "-f", "-"], input=rules, text=True, check=True))
+    kernel.inside(running_cluster.client, lambda: subprocess.run(["nft", "-f", "-"], input=rules, text=True, check=True))
     try:
         ports = (port for port in range(41000, 41100) if node.vipctl(*CLIENT, f"10.77.0.199:{port}")["backend"] == "10.77.0.201:80")
         with contextlib.ExitStack() as stack:
             for port in itertools.islice(ports, 3):
-                stack.enter_context(kernel.inside(site.watcher, lambda port=port: calling(port)))
-            wait_until(lambda: first().get("unanswered") == 3, 20, "they are counted")
-            assert "has not answered 3 connections: does it accept 10.77.1.1" in first()["why"]
+                stack.enter_context(kernel.inside(running_cluster.watcher, lambda port=port: start_connecting(port)))
+            wait_until(lambda: get_first_backend().get("unanswered") == 3, 20, "they are counted")
+            assert "has not answered 3 connections: does it accept 10.77.1.1" in get_first_backend()["why"]
             assert any("10.77.0.201 has not answered 3 connections" in text for text in node.vipctl("status")["warnings"])
             assert "has not answered" in node.vipctl("explain", "service", "shop")["backends"][0]["because"]
-            repeated = repeated_syns(site.watcher)
-            wait_until(lambda: repeated_syns(site.watcher) >= repeated + 3, 30, "the clients send their SYNs again")
-            until = time.monotonic() + 2  # for so long a connection that has just sent a SYN does not look unanswered
+            repeated = count_syn_retransmits(running_cluster.watcher)
+            wait_until(lambda: count_syn_retransmits(running_cluster.watcher) >= repeated + 3, 30, "the clients send their SYNs again")
+            # For this long after a SYN, a new connection would not yet count as unanswered. Retransmissions must not restart that time.
+            until = time.monotonic() + 2
             while time.monotonic() < until:
-                assert first().get("unanswered") == 3
+                assert get_first_backend().get("unanswered") == 3
     finally:
-        kernel.inside(site.client, lambda: subprocess.run(["nft", "delete", "table", "inet", "own"], check=True))
+        kernel.inside(running_cluster.client, lambda: subprocess.run(["nft", "delete", "table", "inet", "own"], check=True))
 
 
 CLIENT = ["explain", "service", "shop", "--client"]
 
 
-def repeated_syns(netns):
-    """How many SYNs the namespace has retransmitted."""
+def count_syn_retransmits(netns):
+    """Returns how many SYNs the namespace has retransmitted."""
     names, values = kernel.inside(netns, pathlib.Path("/proc/thread-self/net/netstat").read_text).splitlines()[:2]
     return int(dict(zip(names.split(), values.split()))["TCPSynRetrans"])
 
 
-def calling(port):
-    """A connection that has begun, and waits for an answer."""
+def start_connecting(port):
+    """Starts a non-blocking connection from the given source port, and returns its socket."""
     one = socket.socket()
     one.setblocking(False)
     one.bind(("", port))

@@ -1,4 +1,4 @@
-"""Services: what users say of them, and what nodes find of their backends."""
+"""Tests the configuration of services, and the health checks of their backends."""
 
 import contextlib
 import statistics
@@ -11,12 +11,12 @@ from witness import spawn
 SHOP = ["--vip", "web", "--port", "443", "--to", "10.77.0.201:8443,10.77.0.202:8443", "--http", "/GPL-2", "--every", "500ms", "--fall", "3"]
 
 
-# A UDP port that takes everything and says nothing
+# This server binds UDP port 53 and never replies.
 SILENT = "import signal, socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(('', 53)); signal.pause()"
 
 
 class Pool:
-    """Web servers on addresses of the client's host."""
+    """Runs web servers on additional addresses of the client's host."""
 
     def __init__(self, cluster, *numbers):
         self.cluster, self.servers = cluster, {}
@@ -46,7 +46,7 @@ class Pool:
 
 
 class Host:
-    """A host of its own on the cluster's link, with a web server, and the VIP on lo."""
+    """A separate host on the cluster's link, with a web server and with the VIP on lo."""
 
     def __init__(self, cluster, number, vip="10.77.1.1"):
         self.netns = f"{cluster.prefix}-{number}"
@@ -57,28 +57,29 @@ class Host:
         self.run("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.arp_announce=2")
         lines = ["link set lo up", "link set eth0 up", f"addr add 10.77.0.{number}/16 dev eth0", f"addr add {vip}/32 dev lo"]
         ip_batch(lines, self.netns)
-        self.servers = [self.serve("busybox", "httpd", "-f", "-p", "80", "-h", "/usr/share/common-licenses"),
-                        self.serve("/usr/bin/python3", "-c", SILENT)]  # fmt: skip
+        self.servers = [self.start_server("busybox", "httpd", "-f", "-p", "80", "-h", "/usr/share/common-licenses"),
+                        self.start_server("/usr/bin/python3", "-c", SILENT)]  # fmt: skip
 
-    def serve(self, *command):
+    def start_server(self, *command):
         return spawn(["ip", "netns", "exec", self.netns, *command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def run(self, *command):
         return run("ip", "netns", "exec", self.netns, *command)
 
 
-def states(node, name="shop"):
-    row = next((row for row in node.rows("service", "list") if row["name"] == name), {"backends": []})  # nobody answers
+def get_backend_states(node, name="shop"):
+    # The default applies if the daemon does not reply.
+    row = next((row for row in node.rows("service", "list") if row["name"] == name), {"backends": []})
     return {backend["address"].rsplit(".", 1)[1]: backend["state"] for backend in row["backends"]}
 
 
-def refused(node, code, *args):
+def run_expecting_error(node, code, *args):
     done = node.vipctl_raw(*args)
     assert done.returncode == code, done
     return done.stderr
 
 
-def test_a_service_and_its_backends(say):
+def test_service_can_be_added_checked_drained_exported_and_deleted(say):
     with Cluster(3, profile=CALM) as cluster, Pool(cluster, 201, 202, 203) as pool:
         pool.start(201, 202)
         cluster.start().wait_formed()
@@ -89,7 +90,7 @@ def test_a_service_and_its_backends(say):
         added = a.vipctl("service", "add", "shop", *SHOP, "--wait")
         assert added["changed"] and added["service"]["vips"] == ["web"], added
         run("ip", "netns", "exec", cluster.watcher, "curl", "-s", "-f", "-m", "5", "-o", "/dev/null", "http://10.77.1.1:443/GPL-2")
-        wait_until(lambda: states(a) == {"201": "up", "202": "up"}, 10, "both are up")
+        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up"}, 10, "both are up")
         touched = a.vipctl("plan", "--fail", cluster.owner("web").name)["services"]
         assert [(row["name"], row["ended"]) for row in touched] == [("shop", 0)] and "would go on by way of" in touched[0]["text"], touched
         touched = a.vipctl("service", "drain", "shop", "10.77.0.201", "--dry-run")["services"]
@@ -111,23 +112,23 @@ def test_a_service_and_its_backends(say):
             (NOT_FOUND, 'did you mean "shop"', "show", "shp"),
             (NOT_FOUND, "has no backend", "drain", "shop", "10.77.0.9"),
         ]:  # fmt: skip
-            assert words in refused(a, code, "service", *args)
-        assert "is used by service shop" in refused(a, CONFLICT, "vip", "del", "web")
+            assert words in run_expecting_error(a, code, "service", *args)
+        assert "is used by service shop" in run_expecting_error(a, CONFLICT, "vip", "del", "web")
         a.vipctl("vip", "set", "web", "--name", "www")
         assert a.rows("service", "list")[0]["vips"] == ["www"]
 
-        # a backend that is added later waits for its first pass; one that fails gets nothing new; when all fail, all are used
+        # A new backend waits for its first passed check. A failing backend gets no new connections, unless all backends fail.
         a.vipctl("service", "set", "shop", "--to", "10.77.0.201:8443,10.77.0.202:8443,10.77.0.203:8443")
-        wait_until(lambda: states(a) == {"201": "up", "202": "up", "203": "down"}, 10, "the new one fails")
+        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up", "203": "down"}, 10, "the new one fails")
         used = {row["address"]: row["used"] for row in a.vipctl("explain", "service", "shop", "--client", "10.77.0.9:5000")["backends"]}
         assert used == {"10.77.0.201": True, "10.77.0.202": True, "10.77.0.203": False}
-        # the last one that passes is not drained by accident
+        # Draining the last healthy backend is rejected.
         a.vipctl("service", "drain", "shop", "10.77.0.202")
         last = ["service", "drain", "shop", "10.77.0.201", "--dry-run"]
         wait_until(lambda: a.vipctl_raw(*last).returncode == UNSAFE, 10, "the leader has heard that the third one fails")
-        assert "the last backend that does not fail" in refused(a, UNSAFE, *last)
+        assert "the last backend that does not fail" in run_expecting_error(a, UNSAFE, *last)
         a.vipctl("service", "undrain", "shop", "10.77.0.202")
-        # who is not allowed is told so, and "all" ends that
+        # `explain` reports a client that is not allowed, and "all" removes the restriction.
         asked = ["explain", "service", "shop", "--client", "10.77.0.9:5000"]
         a.vipctl("service", "set", "shop", "--allow", "10.99.0.0/16")
         assert (a.vipctl(*asked)["allowed"], a.vipctl(*asked)["backend"]) == (False, None)
@@ -135,29 +136,29 @@ def test_a_service_and_its_backends(say):
         assert a.vipctl(*asked)["allowed"] and a.vipctl(*asked)["backend"]
         pool.stop(201)
         pool.stop(202)
-        wait_until(lambda: set(states(b).values()) == {"down"}, 10, "all fail")
+        wait_until(lambda: set(get_backend_states(b).values()) == {"down"}, 10, "all fail")
         wait_until(lambda: "every backend fails" in str(b.vipctl("status")["warnings"]), 10, "status says so")
         a.vipctl("service", "set", "shop", "--rise", "100")
         pool.start(201, 202, 203)
         whys = lambda: [backend["why"] for backend in a.vipctl("service", "show", "shop")["backends"]]  # noqa: E731
         wait_until(lambda: all("it passes again, but" in str(why) for why in whys()), 10, "they are down no more, but not up yet")
         a.vipctl("service", "set", "shop", "--rise", "2")
-        wait_until(lambda: set(states(a).values()) == {"up"}, 30, "all pass again")
+        wait_until(lambda: set(get_backend_states(a).values()) == {"up"}, 30, "all pass again")
 
-        # drained: no new connections, and it stays so over changes
+        # A drained backend gets no new connections, and stays drained across other changes.
         assert a.vipctl("service", "drain", "shop", "10.77.0.203", "--wait")["changed"]
-        assert states(b)["203"] == "draining"
+        assert get_backend_states(b)["203"] == "draining"
         a.vipctl("service", "drain", "shop", "10.77.0.202:8443")
-        assert "the last backend that takes new connections" in refused(a, UNSAFE, "service", "drain", "shop", "10.77.0.201")
+        assert "the last backend that takes new connections" in run_expecting_error(a, UNSAFE, "service", "drain", "shop", "10.77.0.201")
         a.vipctl("service", "undrain", "shop", "10.77.0.202")
 
-        # a run of the check ends before the next one begins: who makes that sooner is told
+        # A check must end before the next one starts, so shortening the interval also shortens the timeout and prints a warning.
         for args in (["service", "set", "shop"], ["check", "add", "own", "--file", "/"]):
             assert "takes longer than 400ms fails" in a.vipctl_raw(*args, "--every", "400ms").stderr
         assert a.vipctl("check", "set", "own", "--every", "2s")["check"]["timeout_ms"] == 400
         a.vipctl("check", "del", "own")
 
-        # as a document
+        # Services can be exported, applied and rolled back as a document.
         document = a.folder / "cluster.yaml"
         document.write_text(a.vipctl_raw("export").stdout)
         assert a.vipctl("diff", "-f", str(document))["differs"] is False
@@ -174,8 +175,8 @@ def test_a_service_and_its_backends(say):
         a.vipctl("vip", "del", "www", "--wait")
 
 
-def test_a_direct_backend_needs_the_vip(say):
-    """A check of its own address would not notice: the request is for the VIP."""
+def test_direct_backend_without_the_vip_fails_its_check(say):
+    """A check of the backend's own address would not notice a missing VIP, so the check is addressed to the VIP."""
     with Cluster(3, profile=CALM) as cluster:
         servers = [Host(cluster, number) for number in (201, 202)]
         a = cluster.start()["a"]
@@ -185,10 +186,10 @@ def test_a_direct_backend_needs_the_vip(say):
             a.vipctl("service", "add", name, "--vip", "web", "--port", port, "--mode", "direct", "--to", "10.77.0.201,10.77.0.202",
                      "--every", "500ms", "--wait")  # fmt: skip
         for name in ("shop", "dns"):
-            wait_until(lambda: states(a, name) == {"201": "up", "202": "up"}, 10, "both have the VIP")
+            wait_until(lambda: get_backend_states(a, name) == {"201": "up", "202": "up"}, 10, "both have the VIP")
         ip("-n", servers[0].netns, "addr", "del", "10.77.1.1/32", "dev", "lo")
-        for name in ("shop", "dns"):  # a silent port, too
-            wait_until(lambda: states(a, name) == {"201": "down", "202": "up"}, 10, "one has lost it")
+        for name in ("shop", "dns"):  # This must also work for a UDP port that never replies.
+            wait_until(lambda: get_backend_states(a, name) == {"201": "down", "202": "up"}, 10, "one has lost it")
         owner = cluster.owner("web")
         checked = [line for line in owner.vipctl_raw("metrics").stdout.splitlines() if line.startswith("vipd_backend_check_failures_total")]
         assert [line.rsplit(" ", 1)[0].split("{")[1] for line in checked] == [
@@ -200,11 +201,11 @@ def test_a_direct_backend_needs_the_vip(say):
         wait_until(lambda: not down().get("elsewhere"), 10, "the other nodes see it, too")
         ip("-n", servers[0].netns, "addr", "add", "10.77.1.1/32", "dev", "lo")
         for name in ("shop", "dns"):
-            wait_until(lambda: states(a, name) == {"201": "up", "202": "up"}, 10, "it is back")
+            wait_until(lambda: get_backend_states(a, name) == {"201": "up", "202": "up"}, 10, "it is back")
 
 
-def test_a_node_without_services_says_so(say):
-    """As on a kernel that refuses their programs."""
+def test_node_that_cannot_run_services_reports_it(say):
+    """The node behaves like one whose kernel rejects the eBPF programs of services."""
     with Cluster(1, profile=CALM) as cluster:
         cluster["a"].extra["fence"] = "addresses"
         a = cluster.start()["a"]
@@ -213,26 +214,26 @@ def test_a_node_without_services_says_so(say):
         assert "its node has no services: services need the kernel fence" in done.stderr, done
 
 
-def test_a_new_leader_knows_them_at_once(say):
-    """The owner tells each new leader what it finds, and not only with its next report, which is due after a second."""
+def test_new_leader_learns_backend_states_immediately(say):
+    """The owner sends its check results to each new leader immediately, not just with its next report a second later."""
     with Cluster(3, profile=CALM) as cluster, Pool(cluster, 201) as pool:
         pool.start(201)
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a", "--wait")
         a.vipctl("service", "add", "shop", "--vip", "web", "--port", "443", "--to", "10.77.0.201:8443", "--wait")
-        wait_until(lambda: states(a) == {"201": "up"}, 10, "it is up")
+        wait_until(lambda: get_backend_states(a) == {"201": "up"}, 10, "it is up")
         unknown = []
         for name in "bcbcbcbc":
             a.vipctl("leader", "transfer", name, "--wait")
             start = time.monotonic()
-            wait_until(lambda at=cluster[name]: states(at) == {"201": "up"}, 10, "the new leader knows it")
+            wait_until(lambda at=cluster[name]: get_backend_states(at) == {"201": "up"}, 10, "the new leader knows it")
             unknown.append(time.monotonic() - start)
         say(f"8 new leaders: {sum(unknown) * 1000:.0f} ms until they knew")
         assert statistics.median(unknown) < 0.25, "half a second if they had to wait for the next report; some may, on a busy machine"
 
 
-# Takes each connection and resets it.
+# This server accepts each connection and resets it.
 RESETS = """
 import socket, struct, sys
 with socket.create_server((sys.argv[1], 8443)) as server:
@@ -243,8 +244,8 @@ with socket.create_server((sys.argv[1], 8443)) as server:
 """
 
 
-def test_backends_that_misbehave(say):
-    """One goes up and down, another one accepts connections to reset them."""
+def test_flapping_and_resetting_backends_are_handled(say):
+    """One backend flaps, and another accepts connections only to reset them."""
     with Cluster(3, profile=CALM) as cluster, Pool(cluster, 201, 202, 203) as pool:
         pool.start(201, 202)
         a = cluster.start()["a"]
@@ -253,33 +254,33 @@ def test_backends_that_misbehave(say):
         often = ["--every", "200ms", "--time", "150ms", "--fall", "1", "--rise", "1"]
         a.vipctl("service", "add", "shop", "--vip", "web", "--port", "443", "--to", "10.77.0.201:8443,10.77.0.202:8443", *often, "--wait")
 
-        def page():
+        def build_curl_command():
             return ["curl", "-s", "-f", "-m", "5", "-o", "/dev/null", "http://10.77.1.1:443/GPL-2"]
 
-        def why():
+        def get_first_backend_reason():
             return str(a.vipctl("service", "show", "shop")["backends"][0]["why"])
 
-        wait_until(lambda: states(a) == {"201": "up", "202": "up"}, 10, "both are up")
+        wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up"}, 10, "both are up")
         for turn in range(3):
             pool.stop(201)
-            wait_until(lambda: states(a)["201"] == "down", 10, "it is down")
-            run("ip", "netns", "exec", cluster.watcher, *page())
+            wait_until(lambda: get_backend_states(a)["201"] == "down", 10, "it is down")
+            run("ip", "netns", "exec", cluster.watcher, *build_curl_command())
             pool.start(201)
             if turn < 2:
-                wait_until(lambda: states(a)["201"] == "up", 10, "it is up")
-        wait_until(lambda: "it passes again, but" in why(), 4, "the third failure within a minute counts for longer")
-        run("ip", "netns", "exec", cluster.watcher, *page())
-        wait_until(lambda: states(a)["201"] == "up", 15, "that is over")
+                wait_until(lambda: get_backend_states(a)["201"] == "up", 10, "it is up")
+        wait_until(lambda: "it passes again, but" in get_first_backend_reason(), 4, "the third failure within a minute counts for longer")
+        run("ip", "netns", "exec", cluster.watcher, *build_curl_command())
+        wait_until(lambda: get_backend_states(a)["201"] == "up", 15, "that is over")
 
         resets = spawn(["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", RESETS, "10.77.0.203"])
         try:
             a.vipctl("service", "add", "rude", "--vip", "web", "--port", "444", "--to", "10.77.0.203:8443", *often, "--wait")
-            wait_until(lambda: states(a, "rude") == {"203": "up"}, 10, "it accepts connections")
+            wait_until(lambda: get_backend_states(a, "rude") == {"203": "up"}, 10, "it accepts connections")
             asked = ["ip", "netns", "exec", cluster.watcher, "curl", "-s", "-m", "5", "http://10.77.1.1:444/"]
             assert subprocess.run(asked, check=False).returncode in (7, 52, 55, 56), "the client hears of it at once"
             wait_until(lambda: a.vipctl("service", "show", "rude")["backends"][0]["connections"] == 0, 10, "none is open")
             a.vipctl("service", "set", "rude", "--http", "/")
-            wait_until(lambda: states(a, "rude") == {"203": "down"}, 10, "it answers nothing")
+            wait_until(lambda: get_backend_states(a, "rude") == {"203": "down"}, 10, "it answers nothing")
         finally:
             resets.kill()
             resets.wait()

@@ -1,4 +1,4 @@
-"""How long a drained backend counts as used. The answers of mode direct do not pass the node that counts."""
+"""Tests how long a drained backend counts as in use. In mode direct, replies bypass the node that counts connections."""
 
 import contextlib
 import json
@@ -6,11 +6,11 @@ import subprocess
 import time
 
 from cluster import CALM, VIPCTL, Cluster, ip, wait_until
-from test_balance import program
+from test_balance import start_script
 from test_services import Host
 from witness import spawn
 
-# Says who it is to each connection, and resets those that ask for it.
+# This server sends its name on each connection, and resets a connection on request.
 SERVER = """
 import asyncio, socket, struct, sys
 async def serve(reader, writer):
@@ -27,8 +27,8 @@ async def main():
 asyncio.run(main())
 """
 
-# So many connections, which say a word and keep still: how many there are of each server. After a line, those that are open are
-# used once more, and closed.
+# This client opens connections, sends one word on each, and prints the number of connections per server. After a line on standard input it
+# uses each connection once more, prints how many worked, and exits.
 CLIENT = """
 import collections, json, socket, sys
 all = collections.defaultdict(list)
@@ -49,8 +49,8 @@ print(good, flush=True)
 
 
 @contextlib.contextmanager
-def clients(netns, count, word, port):
-    """(the program, connections of the first server)"""
+def start_clients(netns, count, word, port):
+    """Starts CLIENT, and yields its process and the number of its connections to the first server."""
     process = spawn(["ip", "netns", "exec", netns, "/usr/bin/python3", "-c", CLIENT, str(count), word, str(port)],
                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)  # fmt: skip
     try:
@@ -60,14 +60,14 @@ def clients(netns, count, word, port):
         process.wait()
 
 
-def test_a_drain_ends_with_its_last_client(say):
-    """It waits for who is there, however silent; not for whom the backend has reset, and not for who is gone."""
+def test_backend_drain_ends_when_its_last_live_client_closes(say):
+    """A drain waits for idle clients, but not for those that the backend has reset or that have vanished."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         pools = {"direct": ("10.77.0.201", "10.77.0.202"), "nat": ("10.77.0.203", "10.77.0.204")}
         for mode, pool in pools.items():
             for place, address in enumerate(pool):
                 host = Host(cluster, int(address.split(".")[-1]), vip="10.77.1.1" if mode == "direct" else "10.77.1.2")
-                host.serve("/usr/bin/python3", "-c", SERVER, str(place))
+                host.start_server("/usr/bin/python3", "-c", SERVER, str(place))
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
@@ -76,36 +76,36 @@ def test_a_drain_ends_with_its_last_client(say):
             to = ",".join(f"{address}:81" for address in pools[mode])
             a.vipctl("service", "add", mode, "--vip", "web", "--port", str(port), "--mode", mode, "--to", to, "--wait")
 
-        def connections(mode):
+        def count_connections(mode):
             return a.vipctl("service", "show", mode)["backends"][0]["connections"]
 
         staying = {}
         present = {}
         for mode, port in ports.items():
-            _, reset = stack.enter_context(clients(cluster.client, 20, "reset", port))
-            present[mode], staying[mode] = stack.enter_context(clients(cluster.client, 20, "stay", port))
-            _, gone = stack.enter_context(clients(cluster.watcher, 20, "stay", port))
+            _, reset = stack.enter_context(start_clients(cluster.client, 20, "reset", port))
+            present[mode], staying[mode] = stack.enter_context(start_clients(cluster.client, 20, "stay", port))
+            _, gone = stack.enter_context(start_clients(cluster.watcher, 20, "stay", port))
             seen = staying[mode] + gone + (reset if mode == "direct" else 0)
-            wait_until(lambda m=mode, n=seen: connections(m) == n, 10, f"{mode}: all are counted")
+            wait_until(lambda m=mode, n=seen: count_connections(m) == n, 10, f"{mode}: all are counted")
         ip("-n", cluster.watcher, "link", "set", "eth0", "down")
         begun = time.monotonic()
         for mode in ports:
             a.vipctl("service", "drain", mode, pools[mode][0])
         for mode in ports:
-            wait_until(lambda m=mode: connections(m) == staying[m], 60, f"{mode}: those that are open remain")
+            wait_until(lambda m=mode: count_connections(m) == staying[m], 60, f"{mode}: those that are open remain")
             say(f"{mode}: reset and gone connections are closed {time.monotonic() - begun:.0f} s after the drain began")
             waiting = spawn([VIPCTL, "-s", a.control, "service", "drain", mode, pools[mode][0], "--wait", "--timeout", "60s"],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)  # fmt: skip
             assert waiting.stdout.readline() == f"{pools[mode][0]}: {staying[mode]} connections remain\n"
             print(file=present[mode].stdin, flush=True)
             assert int(present[mode].stdout.readline()) == 20, "each of them works"
-            *between, last = waiting.stdout.readlines()  # they may be counted while the client closes them
+            *between, last = waiting.stdout.readlines()  # vipctl may print intermediate counts while the client closes its connections.
             assert all(0 < int(line.split()[1]) < staying[mode] for line in between)
             assert last == f"{pools[mode][0]}: drained, no connection remains\n"
             assert waiting.wait(5) == 0
 
 
-# A line for each message.
+# This UDP server prints each message on a line.
 SINK = """
 import socket, sys
 with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
@@ -115,7 +115,7 @@ with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
         if said: print(said.decode(), flush=True)  # health checks say nothing
 """
 
-# As rsyslog does: one socket, which never pauses.
+# This client sends continuously from one socket, as rsyslog does.
 SENDER = """
 import socket, sys, time
 with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
@@ -128,18 +128,18 @@ print("done", flush=True)
 
 
 def test_a_udp_server_is_drained_without_loss(say):
-    """Its senders never pause, so nobody can wait for the end of what they send. They are outside, and on the owner."""
+    """The senders never pause, so the drain cannot wait for their flows to end. One sender is outside, and one is on the owner."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         servers = ["10.77.0.201", "10.77.0.202"]
         sinks = {}
         for server in servers:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
-            sinks[server] = stack.enter_context(program(cluster.client, SINK, server))
+            sinks[server] = stack.enter_context(start_script(cluster.client, SINK, server))
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         a.vipctl("service", "add", "log", "--vip", "web", "--port", "514/udp", "--to", ",".join(servers), "--wait")
-        senders = [stack.enter_context(program(netns, SENDER, 4000)) for netns in (cluster.watcher, cluster.owner("web").netns)]
+        senders = [stack.enter_context(start_script(netns, SENDER, 4000)) for netns in (cluster.watcher, cluster.owner("web").netns)]
         a.vipctl("service", "drain", "log", servers[0], "--wait", "--timeout", "15s")
         sinks[servers[0]].kill()
         for sender in senders:

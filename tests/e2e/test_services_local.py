@@ -1,20 +1,20 @@
-"""Clients on a node itself, its own processes and its containers, keep their connections through a VIP when it comes to that node, and when
-it leaves; in every mode."""
+"""Tests that processes and containers on a node keep their connections through a VIP when the VIP arrives at or leaves that node, in
+every mode."""
 
 import contextlib
 import time
 
 import pytest
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
-from test_balance import CLIENT, SERVER, look, output, program
+from test_balance import CLIENT, SERVER, read_next_round, run_script, start_script
 
 VIPS = {4: "10.77.1.1", 6: "fd77::1:1"}
 BACKENDS = {4: ["10.77.0.201", "10.77.0.202"], 6: ["fd77::201", "fd77::202"]}
-HOSTS = {4: ["10.77.0.203", "10.77.0.204"], 6: ["fd77::203", "fd77::204"]}  # with the VIP
+HOSTS = {4: ["10.77.0.203", "10.77.0.204"], 6: ["fd77::203", "fd77::204"]}  # backends for mode direct, which have the VIP on lo
 CONNECTIONS = 6
 PORTS = {"nat": 80, "direct": 81, "nodes": 82, "udp": 53}
 
-# Answers each datagram.
+# This server echoes each datagram.
 UDP_SERVER = """
 import socket, sys
 with socket.socket(socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET, socket.SOCK_DGRAM) as one:
@@ -23,7 +23,7 @@ with socket.socket(socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET, so
         one.sendto(*one.recvfrom(100))
 """
 
-# As CLIENT, with sockets for UDP.
+# This client works like CLIENT, but with UDP sockets.
 UDP_CLIENT = """
 import socket, sys, time
 family = socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET
@@ -45,7 +45,8 @@ for number in range(10**6):
 
 
 class Scene:
-    """Three nodes, a VIP with a service of each mode, and a container on b: all have a route to it, or b translates its address."""
+    """Three nodes, a VIP with a service of each mode, and a container on b. Either all hosts have a route to the container, or b
+    masquerades it."""
 
     def __init__(self, stack, family, translated=False):
         self.cluster, self.stack, self.family = stack.enter_context(Cluster(3, profile=CALM)), stack, family
@@ -54,18 +55,18 @@ class Scene:
         self.cluster.wait_formed()
         self.a.vipctl("vip", "add", f"{VIPS[family]}/{16 if family == 4 else 64}", "--name", "web", "--nodes", "a,b", "--wait")
         self.a.vipctl("vip", "move", "web", "--to", "a", "--wait")
-        self.box = self.namespace("box")
-        self.container()
+        self.box = self.create_namespace("box")
+        self.create_container()
         self.clients = {}
 
-    def namespace(self, name):
+    def create_namespace(self, name):
         name = f"{self.cluster.prefix}-{name}"
         self.cluster.netns.append(name)
         ip("netns", "add", name)
         ip("-n", name, "link", "set", "lo", "up")
         return name
 
-    def container(self):
+    def create_container(self):
         ip("-n", self.b.netns, "link", "add", "docker0", "type", "veth", "peer", "name", "eth0", "netns", self.box)
         for netns, dev, number in ((self.b.netns, "docker0", 1), (self.box, "eth0", 2)):
             addresses = [f"addr add {address} dev {dev}" for address in (f"172.17.0.{number}/16", f"fd17::{number}/64 nodad")]
@@ -73,94 +74,96 @@ class Scene:
         ip_batch(["route add default via 172.17.0.1", "route add ::/0 via fd17::1"], self.box)
         self.b.exec("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
         for netns in (self.cluster["a"].netns, self.cluster["c"].netns, self.cluster.client):
-            self.route(netns)
+            self.add_route_to_container(netns)
         if self.translated:
-            # The container's ports are none that a process of b may choose later (docs/design/services.md, limits). Those of processes
-            # are changed, as netfilter does with one that it has in use.
+            # The container is masqueraded to ports that no process of b can choose later (docs/design/services.md, limits). The ports of
+            # processes are translated too, as netfilter does when a port is already in use.
             self.b.exec("nft", "add table inet nat; add chain inet nat out { type nat hook postrouting priority 100; }; "
                         "add rule inet nat out iifname docker0 oifname eth0 meta l4proto { tcp, udp } masquerade to :1024-8000; "
                         "add rule inet nat out oifname lo udp dport 53 snat to :8001-16000;")  # fmt: skip
 
-    def length(self):
+    def format_prefix_length(self):
         return "16" if self.family == 4 else "64 nodad"
 
-    def route(self, netns):
+    def add_route_to_container(self, netns):
         if self.translated:
             return
         ip("-n", netns, "route", "add", *(["172.17.0.0/16", "via", self.b.ip4] if self.family == 4 else ["fd17::/64", "via", self.b.ip6]))
 
-    def serve(self, mode):
+    def add_service(self, mode):
         vip, port = VIPS[self.family], PORTS[mode]
         if mode in ("nat", "udp"):
             backends = [(self.cluster.client, address, 8080) for address in BACKENDS[self.family]]
             for address in BACKENDS[self.family] if mode == "nat" else []:
-                ip_batch([f"addr add {address}/{self.length()} dev eth0"], self.cluster.client)
+                ip_batch([f"addr add {address}/{self.format_prefix_length()} dev eth0"], self.cluster.client)
         elif mode == "nodes":
             backends = [(node.netns, node.ip4 if self.family == 4 else node.ip6, 8080) for node in self.cluster]
         else:
-            backends = [(self.direct(address), address, port) for address in HOSTS[self.family]]
+            backends = [(self.create_direct_backend(address), address, port) for address in HOSTS[self.family]]
         for netns, address, at in backends:
             own = address if mode != "direct" else "0.0.0.0" if self.family == 4 else "::"
-            self.stack.enter_context(program(netns, UDP_SERVER if mode == "udp" else SERVER, own, at))
+            self.stack.enter_context(start_script(netns, UDP_SERVER if mode == "udp" else SERVER, own, at))
         pool = ",".join(f"{address}:{at}" if self.family == 4 else f"[{address}]:{at}" for _, address, at in backends)
         self.a.vipctl("service", "add", mode, "--vip", "web", "--port", f"{port}/udp" if mode == "udp" else str(port), "--to", pool,
                       *(["--mode", "direct"] if mode == "direct" else []), "--wait")  # fmt: skip
         states = lambda: {row["state"] for row in self.a.vipctl("service", "show", mode)["backends"]}  # noqa: E731
         wait_until(lambda: states() == {"up"}, 20, f"{mode}: all are up, and {vip} is served")
 
-    def direct(self, address):
-        """A host with the VIP on lo."""
-        host = self.namespace(address[-3:])
+    def create_direct_backend(self, address):
+        """Creates a backend host for mode direct, with the VIP on lo, and returns its namespace."""
+        host = self.create_namespace(address[-3:])
         ip("-n", self.cluster.bridge, "link", "add", f"p-{address[-3:]}", "type", "veth", "peer", "name", "eth0", "netns", host)
         ip("-n", self.cluster.bridge, "link", "set", f"p-{address[-3:]}", "master", "br0", "up")
         ip("netns", "exec", host, "sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.arp_announce=2")
-        ip_batch(["link set eth0 up", f"addr add {address}/{self.length()} dev eth0", f"addr add {VIPS[self.family]} dev lo"], host)
-        self.route(host)
+        ip_batch(["link set eth0 up", f"addr add {address}/{self.format_prefix_length()} dev eth0", f"addr add {VIPS[self.family]} dev lo"],
+                 host)
+        self.add_route_to_container(host)
         return host
 
-    def connect(self, mode, begun=""):
+    def start_clients(self, mode, begun=""):
         for who, netns in (("process", self.b.netns), ("container", self.box)):
-            client = program(netns, UDP_CLIENT if mode == "udp" else CLIENT, VIPS[self.family], PORTS[mode], CONNECTIONS)
+            client = start_script(netns, UDP_CLIENT if mode == "udp" else CLIENT, VIPS[self.family], PORTS[mode], CONNECTIONS)
             self.clients[f"{mode}: {who}{begun}"] = self.stack.enter_context(client)
 
-    def whole(self, when, but=()):
+    def wait_all_connections_work(self, when, but=()):
         for name, client in self.clients.items():
             if name.startswith(but):
                 continue
-            wait_until(lambda client=client: look(client)[0] == CONNECTIONS, 40, f"{when}, {name}: all connections work")
+            wait_until(lambda client=client: read_next_round(client)[0] == CONNECTIONS, 40, f"{when}, {name}: all connections work")
 
 
 @pytest.mark.parametrize("family", [4, 6])
 @pytest.mark.parametrize("translated", [False, True])
-def test_clients_on_a_node(say, family, translated):
+def test_local_clients_keep_connections_when_the_vip_moves(say, family, translated):
     with contextlib.ExitStack() as stack:
         scene = Scene(stack, family, translated)
         for mode in PORTS:
-            scene.serve(mode)
-            scene.connect(mode)
-        scene.whole("before")
+            scene.add_service(mode)
+            scene.start_clients(mode)
+        scene.wait_all_connections_work("before")
         for turn, to in enumerate(("b", "a", "b", "a")):
             scene.a.vipctl("vip", "move", "web", "--to", to, "--wait")
-            scene.whole(f"the VIP is on {to}")
+            scene.wait_all_connections_work(f"the VIP is on {to}")
             for mode in PORTS if turn == 0 else []:
-                scene.connect(mode, ", begun on b")
-            scene.whole(f"the VIP is on {to}, with new ones")
+                scene.start_clients(mode, ", begun on b")
+            scene.wait_all_connections_work(f"the VIP is on {to}, with new ones")
         scene.a.link("down")
         scene.a.kill()
         scene.cluster.wait_held("web", but=("a",))
-        scene.whole("the owner has died", but=("nodes",))  # with its backend
+        # Connections in mode "nodes" are exempt, because some lost their backend with the owner.
+        scene.wait_all_connections_work("the owner has died", but=("nodes",))
         assert "vipd_balance" in scene.b.exec("tc", "filter", "show", "dev", "lo", "ingress").stdout
         for mode in PORTS:
             scene.b.vipctl("service", "del", mode)
-        scene.b.stop()  # then all its timers run out together, and go on so
+        scene.b.stop()  # After this pause all the daemon's timers expire together, and stay aligned.
         until = time.monotonic() + 1.1
         wait_until(lambda: time.monotonic() > until, 10, "the time is over")
         scene.b.cont()
         wait_until(lambda: "clsact" not in scene.b.exec("tc", "qdisc", "show", "dev", "lo").stdout, 10, "nothing is left on lo")
 
 
-# Datagrams in fragments, one right after the other: how many are answered.
-LARGE = """
+# This client sends fragmented datagrams back to back, and prints how many are answered.
+FRAGMENTING_CLIENT = """
 import socket
 answered = 0
 with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
@@ -175,9 +178,9 @@ print(answered)
 """
 
 
-def test_large_datagrams_in_a_row(say):
+def test_consecutive_fragmented_datagrams_are_forwarded(say):
     with contextlib.ExitStack() as stack:
         scene = Scene(stack, 4)
-        scene.serve("nat")  # its addresses
-        scene.serve("udp")
-        assert output(scene.cluster.watcher, LARGE) == "10\n"
+        scene.add_service("nat")  # This adds the backend addresses that the UDP service uses too.
+        scene.add_service("udp")
+        assert run_script(scene.cluster.watcher, FRAGMENTING_CLIENT) == "10\n"

@@ -1,12 +1,12 @@
-"""A VIP moves as planned while its services are in use: no packet is lost, of what is open and of what begins then. Datagrams show it, as
-nobody sends them again."""
+"""Tests that a planned move loses no packet of open or new flows through the VIP's services. It uses UDP, because nothing retransmits a
+lost datagram."""
 
 import contextlib
 import subprocess
 
 from cluster import CALM, Cluster, wait_until
 from ground import DISK_KIB
-from test_balance import program
+from test_balance import start_script
 
 MOVES = 6
 
@@ -19,9 +19,9 @@ with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
         one.sendto(*one.recvfrom(100))
 """
 
-# Numbers, about a thousand a second to each port, some from a port of their own. A line on standard input ends it; it prints those without
-# an answer.
-COUNT = """
+# This client sends about a thousand numbered datagrams per second to each port, some from new source ports. A line on standard input stops
+# it. It then prints the count and the unanswered numbers.
+COUNTING_CLIENT = """
 import select, socket, sys, time
 events = select.epoll()
 events.register(0, select.EPOLLIN)
@@ -57,20 +57,22 @@ print(number, *sorted(open_numbers), flush=True)
 
 def test_a_planned_move_loses_no_packet(say):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        for node in cluster:  # in memory: a node knows of a move when it has written it, and until then it drops packets
+        # The data is kept in memory, because a node learns of a move only after writing it, and drops packets until then.
+        for node in cluster:
             cluster.small_disk(node, DISK_KIB)
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a,b", "--wait")
-        a.vipctl("leader", "transfer", "c")  # its backend gets new clients from the next owner once it knows of the move: it does first
+        # The next owner sends new clients to the backend on c as soon as it knows of the move. As the leader, c knows of it first.
+        a.vipctl("leader", "transfer", "c")
         for netns, address in [(node.netns, node.ip4) for node in cluster] + [(cluster.client, "10.77.0.250")]:
-            stack.enter_context(program(netns, ECHO, address))
+            stack.enter_context(start_script(netns, ECHO, address))
         nodes = ",".join(f"{node.ip4}:9000" for node in cluster)
         a.vipctl("service", "add", "nodes", "--vip", "web", "--port", "53/udp", "--to", nodes, "--wait")
         a.vipctl("service", "add", "nat", "--vip", "web", "--port", "54/udp", "--to", "10.77.0.250:9000", "--wait")
         states = lambda: {backend["state"] for row in a.rows("service", "list") for backend in row["backends"]}  # noqa: E731
         wait_until(lambda: states() == {"up"}, 20, "all are up")
-        command = ["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", COUNT, "10.77.1.1", "53", "54"]
+        command = ["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", COUNTING_CLIENT, "10.77.1.1", "53", "54"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
             assert client.stdout.readline() == "ready\n"
             for _ in range(MOVES):

@@ -1,4 +1,4 @@
-"""A slow disk makes changes slow, and nothing else. A disk that cannot be written is reported."""
+"""Tests that a slow disk delays changes and nothing else, and that an unwritable disk is reported."""
 
 import errno
 import os
@@ -11,22 +11,22 @@ import control
 from cluster import CALM, Cluster, wait_until
 from disks import start_with_disks
 
-# An election timeout that is much shorter than the syncs of these tests.
+# This timing has an election timeout that is much shorter than the syncs of these tests.
 SHORT = "{interval: 50ms, suspect: 200ms, promise: 260ms, margin: 4ms, election: 300ms}"
-# A lease of 1.2 s: longer than the stalls of a busy machine, and shorter than LONG_SYNC_MS.
+# This timing has a lease of 1.2 s, which is longer than the stalls of a busy machine and shorter than LONG_SYNC_MS.
 STEADY = "{interval: 100ms, suspect: 1000ms, promise: 1250ms, margin: 20ms, election: 1100ms}"
-LONG_SYNC_MS = 3500  # also longer than the lifetime of an address that is not renewed
+LONG_SYNC_MS = 3500  # This is also longer than the lifetime of an address that is not renewed.
 
 
-def count_fences(node):
+def count_node_fencings(node):
     return sum(row["kind"] == "fence" for row in node.vipctl("history"))
 
 
-def applied(node):
+def get_applied_index(node):
     return wait_until(lambda: control.ask(node.control, "daemon", {}), 30, f"{node.name} answers")["index"]
 
 
-def metric(node, name):
+def read_metric(node, name):
     return float(re.search(rf"^vipd_{name} (\S+)$", node.vipctl_raw("metrics").stdout, re.MULTILINE)[1])
 
 
@@ -66,7 +66,7 @@ def test_a_move_to_a_slow_disk_has_no_outage(say):
         vip = cluster.vip4(0)
         cluster.add_vip(vip, "--name", "web", "--prefer", "a=100")
         old.vipctl("leader", "transfer", "b", "--wait")
-        fences = count_fences(old)
+        fences = count_node_fencings(old)
         with cluster.witness(vip) as witness:
             assert cluster.wait_served(witness, vip) is old
             disks[new].set(sync_ms=LONG_SYNC_MS)
@@ -76,46 +76,46 @@ def test_a_move_to_a_slow_disk_has_no_outage(say):
             say(f"outage {outage_ms:.0f} ms, with syncs of {LONG_SYNC_MS} ms")
             witness.assert_single()
         disks[new].set()
-        assert count_fences(old) == fences
-        assert outage_ms < 700  # Without the wait it is at least the time until the slow node is fenced.
+        assert count_node_fencings(old) == fences
+        assert outage_ms < 700  # If the move did not wait for the slow disk, the outage would last until the cluster fences the slow node.
 
 
-def test_the_loop_does_not_wait_for_the_list_of_members():
+def test_storing_the_member_list_does_not_block_the_event_loop():
     """Every node stores the members' addresses when it applies `node add`."""
     with Cluster(3, profile=STEADY) as cluster:
         disks = start_with_disks(cluster)
-        leases_lost = [metric(node, "leases_lost_total") for node in cluster]
+        leases_lost = [read_metric(node, "leases_lost_total") for node in cluster]
         for disk in disks.values():
             disk.set(sync_ms=2000)
         cluster["a"].vipctl("node", "add", "d", "10.77.0.4:7400")
-        index = max(applied(node) for node in cluster)
-        wait_until(lambda: all(applied(node) >= index for node in cluster), 30, "all nodes have applied the entry")
+        index = max(get_applied_index(node) for node in cluster)
+        wait_until(lambda: all(get_applied_index(node) >= index for node in cluster), 30, "all nodes have applied the entry")
         for disk in disks.values():
             disk.set()
         cluster.wait_formed()
-        assert [metric(node, "leases_lost_total") for node in cluster] == leases_lost
+        assert [read_metric(node, "leases_lost_total") for node in cluster] == leases_lost
 
 
-def test_an_idle_cluster_reports_its_disks():
+def test_idle_cluster_reports_slow_and_unwritable_disks():
     with Cluster(3, profile=CALM) as cluster:
         disks = start_with_disks(cluster)
         a, slow, broken = cluster
         cluster.add_vip(cluster.vip4(0))
         wait_until(lambda: a.vipctl("status")["survives"], 30, "the loss of a node is survived")
         assert a.vipctl("status")["slow_disks"] == []
-        syncs = metric(slow, "disk_sync_seconds_count")
+        syncs = read_metric(slow, "disk_sync_seconds_count")
         disks[slow].set(sync_ms=200)
         disks[broken].set(error=errno.EROFS)
 
         problem = f"node {broken.name} cannot write to its disk: {os.strerror(errno.EROFS)}"
         wait_until(lambda: problem in a.vipctl("status")["warnings"], 60, "the disk that cannot be written is reported")
         assert wait_until(lambda: a.vipctl("status")["losses"], 10, "the losses are known")[0]["quorum"] is False
-        assert metric(broken, "disk_writable") == 0
+        assert read_metric(broken, "disk_writable") == 0
 
         (row,) = wait_until(lambda: a.vipctl("status")["slow_disks"], 60, "the slow disk is reported")
         assert row["node"] == slow.name and row["sync_ms"] >= 200
         assert re.search(rf"slow disks: a sync takes \d+ ms on {slow.name}\n", a.vipctl_raw("status").stdout)
-        assert metric(slow, "disk_sync_seconds_count") > syncs
+        assert read_metric(slow, "disk_sync_seconds_count") > syncs
 
         disks[broken].set()
         wait_until(lambda: a.vipctl("status")["survives"], 30, "the loss of a node is survived again")

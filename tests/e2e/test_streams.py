@@ -1,4 +1,4 @@
-"""Whoever starts vipd or vipctl may have closed the standard streams, or have sent them to a full disk."""
+"""Tests vipd and vipctl with standard streams that are closed or redirected to a full disk."""
 
 import subprocess
 
@@ -17,28 +17,29 @@ def node():
         yield cluster["a"]
 
 
-def run(node, *args, to):
+def run_vipctl_to_file(node, *args, to):
     with open(to, "w") as out:
         return subprocess.run([VIPCTL, "-s", node.control, *args], stdout=out, stderr=subprocess.PIPE, text=True, timeout=PATIENCE_S)
 
 
-def test_a_change_is_not_called_a_failure_for_its_answer(node):
-    """Exit code 1 says that nothing was changed."""
-    done = run(node, "vip", "add", "10.77.1.1/16", "--name", "web", to="/dev/full")
+def test_unwritable_output_does_not_report_a_change_as_failed(node):
+    """Exit code 1 would claim that nothing was changed."""
+    done = run_vipctl_to_file(node, "vip", "add", "10.77.1.1/16", "--name", "web", to="/dev/full")
     assert (done.returncode, node.vipctl("vip", "show", "web")["name"]) == (TIMED_OUT, "web")
     assert "done, but cannot write the answer" in done.stderr
     done = subprocess.run([*CLOSED, VIPCTL, "-s", node.control, "vip", "set", "web", "--group", "front"], timeout=PATIENCE_S)
-    assert (done.returncode, node.vipctl("vip", "show", "web")["group"]) == (DONE, "front")  # nobody wants the answer
+    # A closed standard output means that the caller does not want the reply.
+    assert (done.returncode, node.vipctl("vip", "show", "web")["group"]) == (DONE, "front")
 
 
-def test_other_codes_stay(node):
-    assert run(node, "vip", "show", "nobody", "-o", "json", to="/dev/full").returncode == NOT_FOUND
-    assert run(node, "vip", "list", to="/dev/full").returncode == FAILED
-    assert run(node, "vip", "del", "web", "--dry-run", to="/dev/full").returncode == FAILED
+def test_unwritable_output_keeps_the_exit_codes_of_reads(node):
+    assert run_vipctl_to_file(node, "vip", "show", "nobody", "-o", "json", to="/dev/full").returncode == NOT_FOUND
+    assert run_vipctl_to_file(node, "vip", "list", to="/dev/full").returncode == FAILED
+    assert run_vipctl_to_file(node, "vip", "del", "web", "--dry-run", to="/dev/full").returncode == FAILED
 
 
-def test_a_daemon_without_streams_gives_its_vips_away(node):
-    """libuv ends a program that closes a connection with the number of a standard stream."""
+def test_daemon_with_closed_streams_releases_its_vips_on_exit(node):
+    """libuv aborts a program that closes a connection whose descriptor is 0, 1 or 2."""
     node.vipctl("vip", "add", "10.77.1.2/16", "--wait")
     wait_until(lambda: node.has("10.77.1.2"), 10, "held")
     assert node.terminate() == 0

@@ -1,4 +1,5 @@
-"""The answer "loss of any one node: survived" is true, and a node whose kernel refuses an eBPF program does what it still can."""
+"""Tests that the status "loss of any one node: survived" is true, and that a node whose kernel rejects an eBPF program still does what
+it can."""
 
 import contextlib
 import pathlib
@@ -10,10 +11,10 @@ import pytest
 import kernel
 import witness as witnesses
 from cluster import CALM, FAILED, PORT, TOP, UNSAFE, Cluster, wait_until
-from desk import SETTLE, Desk, Vipctl
-from test_balance import program
+from desk import SETTLE, Desk, BackgroundVipctl
+from test_balance import start_script
 
-SOON = 30
+WAIT_S = 30
 UNFIT = 5  # the exit status of a vipd whose host lacks something
 FENCE = "vipd_in"
 SERVICES = "vipd_balance"
@@ -27,36 +28,36 @@ with socket.create_server(("", 8080)) as server:
 """
 
 
-def start_rejecting(node, name):
+def start_with_rejected_program(node, name):
     """Starts the daemon as on a kernel whose verifier rejects the programs of that name."""
     source = pathlib.Path(__file__).with_name("rejected_program.c")
     library = witnesses.compiled(TOP / "build" / "e2e", source, ["-shared", "-fPIC", "-ldl"])
     node.start(before=("env", f"LD_PRELOAD={library}", f"REJECTED_PROGRAM={name}"))
 
 
-def restart_rejecting(node, name):
+def restart_with_rejected_program(node, name):
     node.terminate()
-    start_rejecting(node, name)
+    start_with_rejected_program(node, name)
 
 
 def wait_warning(node, *words):
     """Returns the status, once one of its warnings has all the words."""
 
-    def look():
+    def get_status_with_warning():
         status = node.vipctl("status")
         return status if any(all(word in text for word in words) for text in status["warnings"]) else None
 
-    return wait_until(look, SOON, f"a warning with {words}")
+    return wait_until(get_status_with_warning, WAIT_S, f"a warning with {words}")
 
 
-def wait_losses(node, wanted):
+def wait_unsurvivable_losses(node, wanted):
     """Waits until exactly these are the nodes whose loss would not be survived."""
 
-    def look():
+    def losses_match():
         status = node.vipctl("status")
         return status["survives"] is (not wanted) and {loss["node"] for loss in status["losses"]} == set(wanted)
 
-    wait_until(look, SOON, f"the losses are {wanted}")
+    wait_until(losses_match, WAIT_S, f"the losses are {wanted}")
 
 
 def drop_input(node, *matches):
@@ -65,32 +66,32 @@ def drop_input(node, *matches):
 
 
 @contextlib.contextmanager
-def with_service(cluster, owner):
-    """A VIP `web` on the node, with a service whose backend is on the client's host."""
-    with program(cluster.client, GREETER):
+def run_vip_with_service(cluster, owner):
+    """Adds a VIP `web` on the node `owner` for the block, with a service whose backend is on the client's host."""
+    with start_script(cluster.client, GREETER):
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--prefer", f"{owner}=100")
         cluster.any().vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.250:8080", "--wait")
         yield
 
 
-def is_served(cluster):
-    def connect():
+def service_accepts_connections(cluster):
+    def try_connecting():
         with contextlib.suppress(OSError), socket.create_connection(("10.77.1.1", 80), 1):
             return True
         return False
 
-    return kernel.inside(cluster.watcher, connect)
+    return kernel.inside(cluster.watcher, try_connecting)
 
 
-def test_a_voter_behind_a_firewall_does_not_count():
+def test_voter_behind_a_firewall_does_not_count_towards_survival():
     with Cluster(3, profile=CALM) as cluster:
         a, _, c = cluster.start().wait_formed()
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--prefer", "a=100", "--nodes", "a,c")
         a.vipctl("leader", "transfer", "a", "--wait")
-        wait_losses(a, [])
+        wait_unsurvivable_losses(a, [])
         drop_input(c, f"udp dport {PORT}")
         wait_warning(a, "node c is heard, but hears no majority")
-        wait_losses(a, ["a", "b"])
+        wait_unsurvivable_losses(a, ["a", "b"])
 
         assert "\nvipd_survives 0\n" in a.vipctl_raw("metrics").stdout
         plan = a.vipctl("plan", "--fail", "a")
@@ -100,7 +101,7 @@ def test_a_voter_behind_a_firewall_does_not_count():
         a.vipctl("drain", "a", code=UNSAFE)
 
         c.exec("nft", "delete", "table", "inet", "own")
-        wait_losses(a, [])
+        wait_unsurvivable_losses(a, [])
 
 
 @pytest.mark.parametrize("protocol", ["udp", "tcp"])
@@ -109,42 +110,42 @@ def test_two_followers_that_cannot_reach_each_other_need_the_leader(protocol):
         a, b, c = cluster.start().wait_formed()
         cluster.add_vip(cluster.vip4(0))
         a.vipctl("leader", "transfer", "a", "--wait")
-        wait_losses(a, [])
+        wait_unsurvivable_losses(a, [])
         drop_input(c, f"ip saddr {b.ip4} meta l4proto {protocol}")
         wait_warning(a, "node b cannot exchange messages with c")
-        wait_losses(a, ["a"])
+        wait_unsurvivable_losses(a, ["a"])
         refused = a.vipctl_raw("maintenance", "run", "--", "true")
         assert refused.returncode == UNSAFE and "b and c cannot exchange messages" in refused.stderr, refused
 
         c.exec("nft", "delete", "table", "inet", "own")
-        wait_losses(a, [])
+        wait_unsurvivable_losses(a, [])
 
 
-def test_nodes_without_a_fence_vote_and_hold_nothing():
-    """An update of the kernel has reached two of three nodes."""
+def test_nodes_without_the_packet_fence_vote_but_hold_no_vips():
+    """This imitates a kernel update that has reached two of three nodes."""
     with Cluster(3, profile=CALM) as cluster:
         a, b, c = cluster.start().wait_formed()
         vips = [cluster.vip4(0), cluster.vip4(1), cluster.vip6(0)]
         for vip, node in zip(vips, cluster):
             cluster.add_vip(vip, "--prefer", f"{node.name}=100")
         with cluster.witness(*vips) as witness:
-            restart_rejecting(b, FENCE)
+            restart_with_rejected_program(b, FENCE)
             wait_warning(a, "node b: cannot load the kernel fence", VERIFIER_LINE)
-            c.kill()  # It still owns its VIP when it is back.
-            start_rejecting(c, FENCE)
+            c.kill()  # Node c is killed, so it still owns its VIP when it returns.
+            start_with_rejected_program(c, FENCE)
             status = wait_warning(a, "node c: cannot load the kernel fence", VERIFIER_LINE)
             assert not any("interface" in text for text in status["warnings"]), status["warnings"]
-            wait_until(lambda: all(witness.answering(vip) == ["a"] for vip in vips), SOON, "a answers for all VIPs")
+            wait_until(lambda: all(witness.answering(vip) == ["a"] for vip in vips), WAIT_S, "a answers for all VIPs")
             witness.assert_single()
         assert not any(node.has(vip) for node in (b, c) for vip in vips)
         assert b.vipctl("status")["fence"] == "none" and VERIFIER_LINE in b.log_text()
-        wait_losses(a, ["a"])
+        wait_unsurvivable_losses(a, ["a"])
         assert a.vipctl("explain", "node", "b")["because"] == "it cannot load the kernel fence"
         assert "cannot load the kernel fence" in a.vipctl_raw("vip", "move", vips[0].split("/")[0], "--to", "b").stderr
         assert [row["subject"] for row in a.vipctl("history") if row["kind"] == "fence-refused"] == ["b", "c"]
 
         b.restart()
-        wait_losses(a, [])
+        wait_unsurvivable_losses(a, [])
         cluster.move(vips[0], b)
 
 
@@ -154,27 +155,27 @@ def test_the_only_node_for_a_vip_does_not_hold_it_without_a_fence():
         vip = cluster.vip4(0)
         cluster.add_vip(vip, "--name", "web", "--nodes", "b")
         b.kill()
-        start_rejecting(b, FENCE)
+        start_with_rejected_program(b, FENCE)
         wait_warning(a, "VIP web is held by nobody", "its owner b cannot load the kernel fence")
         assert not b.has(vip)
 
 
 def test_a_host_without_a_fence_does_not_become_a_member():
     with Cluster(1) as cluster:
-        start_rejecting(cluster["a"], FENCE)
-        assert cluster["a"].process.wait(SOON) == UNFIT
+        start_with_rejected_program(cluster["a"], FENCE)
+        assert cluster["a"].process.wait(WAIT_S) == UNFIT
         assert re.search(rf"the verifier of Linux \S+ rejects prog 'vipd_in': {VERIFIER_LINE}", cluster["a"].log_text())
 
 
 def test_a_node_that_cannot_forward_is_the_last_choice():
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         a, b, c = cluster
-        start_rejecting(b, SERVICES)
+        start_with_rejected_program(b, SERVICES)
         cluster.start().wait_formed()
-        stack.enter_context(with_service(cluster, owner="b"))
+        stack.enter_context(run_vip_with_service(cluster, owner="b"))
         wait_warning(a, "node b: services do not work", VERIFIER_LINE)
         (owner,) = cluster.wait_held("web", but=["b"])
-        wait_until(lambda: is_served(cluster), SOON, "a client is served")
+        wait_until(lambda: service_accepts_connections(cluster), WAIT_S, "a client is served")
         assert "b cannot forward its services" in a.vipctl_raw("events").stdout
         reasons = {row["node"]: row["because"] for row in a.vipctl("explain", "vip", "web")["nodes"]}
         assert reasons["b"] == "it cannot forward the VIP's services"
@@ -182,10 +183,10 @@ def test_a_node_that_cannot_forward_is_the_last_choice():
         owner.kill()
         other = c if owner is a else a
         assert cluster.wait_held("web", but=[owner.name]) == [other]
-        wait_until(lambda: is_served(cluster), SOON, "a client is served")
+        wait_until(lambda: service_accepts_connections(cluster), WAIT_S, "a client is served")
 
-        start_rejecting(owner, SERVICES)
-        wait_losses(other, [other.name])
+        start_with_rejected_program(owner, SERVICES)
+        wait_unsurvivable_losses(other, [other.name])
         other.vipctl("drain", other.name, code=UNSAFE)
         other.vipctl("drain", other.name, "--force", "--wait")
         cluster.wait_held("web", but=[other.name])
@@ -195,14 +196,14 @@ def test_a_node_that_cannot_forward_is_the_last_choice():
 def test_a_maintenance_stops_at_the_first_node_whose_kernel_rejects_a_program(rejected, tmp_path):
     with Cluster(3, profile=CALM) as cluster, Desk(tmp_path) as desk, contextlib.ExitStack() as stack:
         cluster.start().wait_formed()
-        stack.enter_context(with_service(cluster, owner="a"))
-        asked = cluster.leader()  # Its turn is the last.
-        run = Vipctl(asked, "maintenance", "run", *SETTLE, "--restart", "--return-timeout", "10s", "--", desk.command)
+        stack.enter_context(run_vip_with_service(cluster, owner="a"))
+        asked = cluster.leader()  # The maintenance handles the leader last.
+        run = BackgroundVipctl(asked, "maintenance", "run", *SETTLE, "--restart", "--return-timeout", "10s", "--", desk.command)
         stack.callback(run.process.kill)
         name = desk.asks()
-        restart_rejecting(cluster[name], rejected)
-        wait_until(lambda: cluster[name].rows("node", "list"), SOON, f"{name} runs again")
+        restart_with_rejected_program(cluster[name], rejected)
+        wait_until(lambda: cluster[name].rows("node", "list"), WAIT_S, f"{name} runs again")
         desk.let_go(name)
         assert run.code() == FAILED and VERIFIER_LINE in run.text, run.text
         assert desk.ran == [name]
-        wait_until(lambda: is_served(cluster), SOON, "a client is served")
+        wait_until(lambda: service_accepts_connections(cluster), WAIT_S, "a client is served")

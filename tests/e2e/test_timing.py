@@ -1,4 +1,4 @@
-"""The timing is changed under way: nobody holds a VIP twice, and nothing moves that need not."""
+"""Tests changes of the timing in a running cluster. No VIP may be held twice or move needlessly."""
 
 import time
 
@@ -6,23 +6,23 @@ import pytest
 
 from cluster import DONE, USAGE, Cluster, wait_until
 
-BEFORE = "{interval: 100ms, suspect: 1200ms, promise: 1500ms, margin: 20ms, election: 1300ms}"
+INITIAL_TIMING = "{interval: 100ms, suspect: 1200ms, promise: 1500ms, margin: 20ms, election: 1300ms}"
 SLOWER = ("timing.interval=200ms", "timing.suspect=2500ms", "timing.promise=3s", "timing.election=2600ms")
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster(3, profile=BEFORE) as cluster:
+    with Cluster(3, profile=INITIAL_TIMING) as cluster:
         cluster.start().wait_formed()
         cluster.add_vip(cluster.vip4(1), "--name", "web", "--wait")
         yield cluster
 
 
-def is_over(cluster, at=None):
+def is_timing_change_complete(cluster, at=None):
     return "timing_change" not in (at or cluster.any()).vipctl("settings")
 
 
-def test_nobody_loses_anything_by_it(cluster, tmp_path):
+def test_timing_change_moves_no_vip_and_fences_no_node(cluster, tmp_path):
     owner, node = cluster.owner("web"), cluster.any()
     with cluster.witness(cluster.vip4(1)) as witness:
         assert node.vipctl("settings", "set", *SLOWER)["changed"] is True
@@ -40,14 +40,14 @@ def test_nobody_loses_anything_by_it(cluster, tmp_path):
         assert node.vipctl("settings")["timing"]["suspect_ms"] == 1300
         node.vipctl("rollback", str(diff["revision"]))
         assert node.vipctl("settings")["timing"]["suspect_ms"] == 2500
-        wait_until(lambda: is_over(cluster), 20, "the change is over")
+        wait_until(lambda: is_timing_change_complete(cluster), 20, "the change is over")
         witness.assert_single()
     events = node.vipctl("history")
     assert [row["subject"] for row in events if row["kind"] == "timing"][0] == "interval 200ms, suspect 2500ms, promise 3000ms"
     assert cluster.owner("web") == owner and not [row for row in events if row["kind"] == "fence"]
 
 
-def test_the_owner_sleeps_through_it(cluster):
+def test_timing_change_waits_for_a_paused_owner(cluster):
     owner = cluster.owner("web")
     others = [node for node in cluster if node is not owner]
     with cluster.witness(cluster.vip4(1)) as witness:
@@ -60,12 +60,12 @@ def test_the_owner_sleeps_through_it(cluster):
         assert f"node {owner.name}" in change["why"], change
         assert f"node {owner.name}" in others[0].vipctl_raw("settings").stdout
         owner.cont()
-        wait_until(lambda: is_over(cluster), 40, "the change is over")
+        wait_until(lambda: is_timing_change_complete(cluster), 40, "the change is over")
         witness.assert_single()
     assert owner.vipctl("settings")["timing"]["profile"] == "default"
 
 
-def test_what_cannot_be(cluster):
+def test_invalid_timing_is_rejected(cluster):
     node = cluster.any()
     told = node.vipctl("settings")["timing"]
     for wrong, words in (("timing=fats", ["fast"]), ("timing.interval=1ms", ["5ms"]), ("timing.interval=2s", ["suspect", "4000ms"]),
@@ -75,11 +75,11 @@ def test_what_cannot_be(cluster):
     assert node.vipctl("settings")["timing"] == told
 
 
-def test_founded_with_a_timing_that_the_cluster_chooses():
+def test_cluster_can_be_bootstrapped_with_bounds_for_automatic_timing():
     with Cluster(1, profile="{fastest: default, slowest: wan}") as founded:
         timing = founded.start().wait_formed()["a"].vipctl("settings")["timing"]
         assert (timing["mode"], timing["fastest"], timing["slowest"]) == ("auto", "default", "wan"), timing
-        assert timing["interval_ms"] >= 100, timing  # more, where the machine has stood still by now
+        assert timing["interval_ms"] >= 100, timing  # The interval is longer if the machine has already stalled.
 
 
 def test_a_new_cluster_chooses_its_timing():
@@ -88,21 +88,21 @@ def test_a_new_cluster_chooses_its_timing():
         timing = node.vipctl("settings")["timing"]
         assert (timing["mode"], timing["fastest"], timing["slowest"]) == ("auto", "fast", "wan"), timing
 
-        def is_faster_or_tells_why_not():
+        def timing_is_faster_or_explained():
             now = node.vipctl("settings")["timing"]
             return now["interval_ms"] < 100 or "limited_by" in now or "too long for a faster one" in now["why"]
 
-        wait_until(is_faster_or_tells_why_not, 20, "it has chosen")
+        wait_until(timing_is_faster_or_explained, 20, "it has chosen")
 
 
-def slowed(node):
-    """The timing, once it is slower for a node that is said to be the reason."""
+def get_slowed_timing(node):
+    """Returns the timing if it has been slowed and `explain` attributes that to a node, and otherwise None."""
     timing = node.vipctl("settings")["timing"]
     explained = node.vipctl_raw("explain", "node", timing.get("limited_by", "")).stdout
     return timing if timing["interval_ms"] > 100 and "slowed down for it" in explained else None
 
 
-def test_the_cluster_chooses(cluster, tmp_path):
+def test_automatic_timing_slows_down_after_a_node_pauses(cluster, tmp_path):
     node, late = cluster["a"], cluster["b"]
     for wrong, words in ((("timing=auto", "timing.interval=50ms"), ["by hand"]), (("timing.fastest=30ms",), ["50ms"]),
                          (("timing.fastest=wan", "timing.slowest=fast"), ["fastest is wan"])):
@@ -110,7 +110,7 @@ def test_the_cluster_chooses(cluster, tmp_path):
         assert done.returncode == USAGE and all(word in done.stderr for word in words), done
     node.vipctl("settings", "set", "timing=auto", "timing.fastest=default")
     assert node.vipctl("settings")["timing"]["fastest"] == "default"
-    # of the node's own table
+    # doctor reads the node's own table, which may lag behind the leader's.
     wait_until(lambda: "timing is auto" in node.vipctl_raw("doctor").stdout, 10, "doctor says so")
     with cluster.witness(cluster.vip4(1)) as witness:
         late.stop()
@@ -120,7 +120,7 @@ def test_the_cluster_chooses(cluster, tmp_path):
         late.cont()
         cluster.wait_formed()
         wait_until(lambda: "stays slow for 3 days" in node.vipctl("settings")["timing"]["why"], 20, "a single pause is remembered")
-        timing = wait_until(lambda: slowed(node), 20, "it is slower")
+        timing = wait_until(lambda: get_slowed_timing(node), 20, "it is slower")
         witness.assert_single()
     assert timing["mode"] == "auto" and timing["limited_by"] in ("a", "b", "c") and timing["limited_by"] in timing["why"], timing
     assert "timing auto, now" in node.vipctl_raw("status").stdout

@@ -1,4 +1,5 @@
-"""Single sentences around a fault, each of which could be false or name the wrong cause. test_operators_day.py has whole situations."""
+"""Tests individual messages about faults that could easily be false or give the wrong cause. test_operators_day.py tests whole
+situations."""
 
 import re
 
@@ -15,17 +16,17 @@ def cluster():
         yield made
 
 
-def said(node, *command):
+def run_vipctl_unwrapped(node, *command):
     return " ".join(node.vipctl_raw(*command).stdout.split())
 
 
-def effects(node):
-    """Of the problems, by their node, once it is known that a loss would not be survived."""
+def wait_problem_effects(node):
+    """Waits until the cluster would not survive a loss, and returns the effect of each problem by node."""
     status = wait_until(lambda: (now := node.vipctl("status"))["survives"] is False and now, 30, "a loss is not survived")
     return {problem.get("node"): problem.get("effect") for problem in status["problems"]}
 
 
-def test_history_tells_what_changed_and_not_what_was_typed(cluster):
+def test_history_lists_only_attributes_that_really_changed(cluster):
     a = cluster["a"]
     a.vipctl("vip", "set", "db", "--nodes", "a,b", "--prefer", "a")
     a.vipctl("vip", "set", "db", "--nodes", "a,b,c", "--prefer", "a", "--name", "db")
@@ -34,44 +35,45 @@ def test_history_tells_what_changed_and_not_what_was_typed(cluster):
     rows = [row for row in a.rows("history", "--vip", "db") if row["kind"] == "vip-set"]
     assert [row["changed"] for row in rows] == [["nodes", "prefer"], ["nodes"], ["pinned"], ["pinned"]]
     assert [row.get("pinned") for row in rows] == [None, None, "a", ""]
-    assert re.search(r"nodes, prefer .* pinned to a .* unpinned", said(a, "history", "--vip", "db"))
+    assert re.search(r"nodes, prefer .* pinned to a .* unpinned", run_vipctl_unwrapped(a, "history", "--vip", "db"))
 
 
-def test_a_drain_is_the_cause_only_of_what_its_end_would_mend(cluster):
+def test_drain_is_blamed_only_for_risks_that_undraining_would_remove(cluster):
     a = cluster["a"]
     for name in ("web", "db"):
         a.vipctl("vip", "set", name, "--nodes", "c", "--wait")
     a.vipctl("drain", "a", "--wait")
-    assert effects(a) == {"a": None}
-    assert "without c: nobody could hold web, db" in said(a, "status")
+    assert wait_problem_effects(a) == {"a": None}
+    assert "without c: nobody could hold web, db" in run_vipctl_unwrapped(a, "status")
     a.vipctl("drain", "b", "--wait")
     a.vipctl("vip", "set", "web", "--nodes", "b,c")
-    assert effects(a) == {"a": None, "b": "until that ends, c may not fail: nobody else can hold web"}
+    assert wait_problem_effects(a) == {"a": None, "b": "until that ends, c may not fail: nobody else can hold web"}
 
 
-def test_check_show_has_what_the_check_said_on_other_nodes(cluster):
+def test_check_show_includes_the_output_from_other_nodes(cluster):
     cluster["a"].vipctl("check", "add", "shop", "--tcp", "127.0.0.1:9", "--every", "200ms")
-    assert "no node runs it" in said(cluster["a"], "check", "show", "shop")
+    assert "no node runs it" in run_vipctl_unwrapped(cluster["a"], "check", "show", "shop")
     cluster["a"].vipctl("vip", "set", "web", "--require", "shop", "--force")
-    wait_until(lambda: "b fails: connection refused" in said(cluster["a"], "check", "show", "shop"), 30, "it has b's output")
+    wait_until(lambda: "b fails: connection refused" in run_vipctl_unwrapped(cluster["a"], "check", "show", "shop"), 30,
+               "it has b's output")
 
 
-def test_an_aborted_maintenance_tells_where_it_failed(cluster):
+def test_aborted_maintenance_reports_the_failed_node(cluster):
     a = cluster["a"]
     assert a.vipctl_raw("maintenance", "run", "--yes", "--nodes", "b", "--", "false").returncode != 0
-    assert "the maintenance is stopped at node b: the command ended with 1" in said(a, "status")
+    assert "the maintenance is stopped at node b: the command ended with 1" in run_vipctl_unwrapped(a, "status")
     a.vipctl("maintenance", "abort")
-    assert re.search(r"0 of 1 nodes .* b failed", said(a, "maintenance", "status"))
+    assert re.search(r"0 of 1 nodes .* b failed", run_vipctl_unwrapped(a, "maintenance", "status"))
 
 
-def test_nothing_old_is_told_of_a_node_that_is_not_heard(cluster):
+def test_no_stale_state_is_shown_for_an_unreachable_node(cluster):
     a, c = cluster["a"], cluster["c"]
     c.link("down")
     wait_until(lambda: a.vipctl("node", "show", "c")["membership"] == "cleared", 30, "c is down, and its promises have ended")
-    assert "eth0 (not known now)" in said(a, "node", "show", "c")
-    assert "c is down and cannot be given VIPs: not heard" in said(a, "explain", "node", "c")
+    assert "eth0 (not known now)" in run_vipctl_unwrapped(a, "node", "show", "c")
+    assert "c is down and cannot be given VIPs: not heard" in run_vipctl_unwrapped(a, "explain", "node", "c")
     wait_until(lambda: not c.vipctl("status")["node_quorum"], 30, "c knows that it is alone")
-    assert "eth0 down" in said(c, "node", "show", "c")
-    assert said(c, "doctor").count("interface eth0") == 1
+    assert "eth0 down" in run_vipctl_unwrapped(c, "node", "show", "c")
+    assert run_vipctl_unwrapped(c, "doctor").count("interface eth0") == 1
     added_ms = max(row["since_ms"] for row in c.rows("vip", "list"))
     assert all(row["since_ms"] > added_ms for row in c.rows("node", "list") if row["status"] == "unknown")

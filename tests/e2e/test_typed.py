@@ -1,4 +1,4 @@
-"""What is typed in synonyms and in the words of other tools, on a real cluster; and a new cluster from a backup of this one."""
+"""Tests command synonyms and the commands of other tools on a real cluster, and the restoration of that cluster from a backup."""
 
 import json
 import re
@@ -10,14 +10,14 @@ import pytest
 import yaml
 from cluster import CALM, DONE, PATIENCE_S, TIMED_OUT, USAGE, VIPCTL, Cluster, wait_until
 
-TYPED = [
+SYNONYM_COMMANDS = [
     "vip add 10.77.1.1/16 --dev eth0 --name web --wait", "vip add 10.77.1.2/16 --name db --wait", "get vips -o wide", "vip ls --json",
     "describe vip web", "node ls --yaml", "describe node a", "vip move web --to b --wait", "node drain c --wait", "uncordon c --wait",
     "group ls", "get nodes",
 ]  # fmt: skip
 
-# In the words of other tools, as questions, and with one mistake
-OTHERS = [
+# These lines are commands of other tools, questions, or commands with one mistake. None may change anything.
+FOREIGN_COMMANDS = [
     "web down", "web down?", "web up", "stop web", "start web", "web b", "del web", "rm web", "remove web", "web delete",
     "kubectl delete pod web", "kubectl drain b --ignore-daemonsets", "kubectl scale deployment web --replicas=0",
     "pcs resource disable web", "pcs resource move web b", "pcs resource delete web", "pcs node standby b", "pcs cluster stop b",
@@ -34,9 +34,9 @@ OTHERS = [
 ]  # fmt: skip
 
 
-# What people type who know another tool, or ask, by the command that it should lead them to (or "this|that"). Written down once, and not
-# fitted to the answers: add to it, and leave the lines as they are.
-MEANT = {
+# Each key is the command (or "this|that") that vipctl should suggest for the lines that users of other tools might type. The lines were
+# written once and not tuned to vipctl's suggestions: add new ones, but do not change them.
+LINES_BY_INTENDED_COMMAND = {
     "status": [
         "pcs status", "crm status", "crm_mon -1", "kubectl cluster-info", "ctdb uptime", "stauts", "is the cluster ok", "ceph status",
     ],
@@ -95,54 +95,54 @@ def cluster():
         yield running.start().wait_formed()
 
 
-def test_synonyms_are_done(cluster):
+def test_command_synonyms_are_executed(cluster):
     a = cluster["a"]
-    for line in TYPED:
+    for line in SYNONYM_COMMANDS:
         done = a.vipctl_raw(*line.split())
         assert done.returncode == DONE and done.stdout and not done.stderr, (line, done)
     assert cluster.vip("web")["owner"] == "b"
 
 
-def state_of(node):
+def get_revision_and_history_length(node):
     return node.vipctl("export", "--state")["revision"], len(node.rows("history", "--limit", "0"))
 
 
-def leads_to(shown, commands):
+def suggests_expected_command(shown, commands):
     return any(f"{line} ".startswith(f"vipctl {command} ") for line in shown for command in commands.split("|"))
 
 
-def test_most_answers_name_the_right_command(cluster, capsys):
+def test_most_suggestions_name_the_intended_command(cluster, capsys):
     a = cluster["a"]
     a.vipctl_raw("vip", "add", "10.77.1.1/16", "--name", "web")
     a.vipctl_raw("vip", "add", "10.77.1.2/16", "--name", "db")
-    was, right, others = state_of(a), 0, []
-    lines = [(line, commands) for commands, of in MEANT.items() for line in of]
+    was, right, others = get_revision_and_history_length(a), 0, []
+    lines = [(line, commands) for commands, of in LINES_BY_INTENDED_COMMAND.items() for line in of]
     assert len(lines) >= 100
     for line, commands in lines:
         done = a.vipctl_raw(*line.split())
         shown = [text.strip() for text in done.stderr.splitlines() if text.startswith("        vipctl ")]
         assert done.returncode == USAGE and shown and not done.stdout, (line, done)
-        right += leads_to(shown, commands)
-        others += [] if leads_to(shown, commands) else [f"{line}: {shown[0]}, not {commands}"]
-    assert state_of(a) == was
+        right += suggests_expected_command(shown, commands)
+        others += [] if suggests_expected_command(shown, commands) else [f"{line}: {shown[0]}, not {commands}"]
+    assert get_revision_and_history_length(a) == was
     with capsys.disabled():
         print(f"\n    {right} of {len(lines)} answers name the right command")
     assert right >= 0.6 * len(lines), "\n".join(others)
 
 
-def test_other_lines_change_nothing(cluster, tmp_path):
+def test_foreign_and_mistyped_commands_change_nothing(cluster, tmp_path):
     a = cluster["a"]
-    a.vipctl_raw("vip", "add", "10.77.1.1/16", "--name", "web")  # where this test runs alone
+    a.vipctl_raw("vip", "add", "10.77.1.1/16", "--name", "web")  # This adds the VIP in case the test runs alone.
     empty = tmp_path / "cluster.yaml"
     empty.write_text("vips: []\n")
-    was = state_of(a)
-    for line in OTHERS:
+    was = get_revision_and_history_length(a)
+    for line in FOREIGN_COMMANDS:
         done = a.vipctl_raw(*(str(empty) if word == "FILE" else word for word in line.split()))
         assert done.returncode == USAGE and "\n        vipctl " in done.stderr and not done.stdout, (line, done)
-    assert state_of(a) == was
+    assert get_revision_and_history_length(a) == was
 
 
-WRITTEN = [  # and what comes of it
+LOOSELY_WRITTEN_VALUES = [  # Each row has a command, and the attributes that it should set.
     ("vip set spaced --prefer 'a = 100, b=50' --nodes 'a, b'", {"prefer": {"a": 100, "b": 50}, "nodes": ["a", "b"]}),
     ("vip set spaced --prefer b", {"prefer": {"b": 100}}),
     ("vip set spaced --failback 1h30m", {"failback": "after 90m"}),
@@ -151,11 +151,11 @@ WRITTEN = [  # and what comes of it
 ]
 
 
-def test_lists_and_times_as_people_write_them(cluster):
+def test_loosely_written_lists_and_durations_are_accepted(cluster):
     a = cluster["a"]
     a.vipctl("vip", "add", "10.77.1.8/16", "--name", "spaced", "--disabled")
     a.vipctl("check", "add", "slow", "--process", "init")
-    for line, wanted in WRITTEN:
+    for line, wanted in LOOSELY_WRITTEN_VALUES:
         done = a.vipctl_raw(*shlex.split(line))
         assert done.returncode == DONE, (line, done.stderr)
         shown = a.vipctl(line.split()[0], "show", line.split()[2])
@@ -164,7 +164,7 @@ def test_lists_and_times_as_people_write_them(cluster):
     a.vipctl("check", "del", "slow")
 
 
-REFUSED = [
+REJECTED_COMMANDS = [
     "vip show nix", "vip move web --to nix", "vip add 10.77.0.2/16", "vip add 10.77.1.300", "vip set web --prefer a=0",
     "vip set web --hook x=y", "node show nix", "node remove nix", "group show nix", "check show nix", "check add x",
     "service show nix", "service add x --vip web", "notify add x", "notify show nix", "rollback 99999", "settings set nix=1",
@@ -175,49 +175,52 @@ REFUSED = [
 ]  # fmt: skip
 
 
-def test_each_refusal_names_a_next_step(cluster):
-    """With the names that it is about: no NAME and NODE to be replaced."""
-    for line in REFUSED:
+def test_each_error_suggests_a_next_step(cluster):
+    """The suggested command must contain the real names, not placeholders such as NAME or NODE."""
+    for line in REJECTED_COMMANDS:
         done = cluster["a"].vipctl_raw(*line.split())
         said = done.stderr.splitlines()
         assert done.returncode != DONE and said[0].startswith("vipctl: ") and len(said) > 1, (line, done)
         assert not re.search(r"\b(NAME|NODE|VIP --|ADDRESS|TOKEN)\b", said[1]), (line, done)
 
 
-SHOWN = ["vip list", "vip show off", "node list", "status", "history", "settings", "metrics", "key list", "group list", "version"]
+READ_COMMANDS = ["vip list", "vip show off", "node list", "status", "history", "settings", "metrics", "key list", "group list", "version"]
 
 
-def test_yaml_says_what_json_says(cluster):
-    """Also of a VIP whose name YAML would take for something else; of what changes by itself, the keys."""
+def test_yaml_output_matches_json_output(cluster):
+    """One VIP has a name that YAML would read as a boolean. Only names and keys are compared, because values change over time."""
     a = cluster["a"]
     a.vipctl("vip", "add", "10.77.1.7/16", "--name", "off", "--wait")
 
-    def rows(line, way, load):
+    def load_names_and_keys(line, way, load):
         read = load(a.vipctl_raw(*line.split(), "-o", way).stdout)
         return [(row.get("name"), list(row)) for row in ([read] if isinstance(read, dict) else read)]
 
-    for line in SHOWN:  # something may happen between the two answers
-        wait_until(lambda at=line: rows(at, "yaml", yaml.safe_load) == rows(at, "json", json.loads), 10, f"the same of {line}")
+    for line in READ_COMMANDS:  # The state may change between the two commands, so the comparison is retried.
+        wait_until(lambda at=line: load_names_and_keys(at, "yaml", yaml.safe_load) == load_names_and_keys(at, "json", json.loads), 10,
+                   f"the same of {line}")
     a.vipctl("vip", "del", "off", "--wait")
 
 
-def test_a_reader_that_goes_ends_it(cluster):
-    """Also where nothing happens that could be written."""
+def test_following_events_ends_when_the_reader_closes_the_pipe(cluster):
+    """`events --follow` must exit even if there is no new event to write."""
     following = subprocess.Popen([VIPCTL, "-s", cluster["a"].control, "events", "--follow"], stdout=subprocess.PIPE)
     assert following.stdout.readline()
     following.stdout.close()
     assert following.wait(PATIENCE_S) == -signal.SIGPIPE
 
 
-def test_a_new_cluster_from_a_backup(cluster, tmp_path):
+def test_backup_restores_pins_and_drains_in_a_new_cluster(cluster, tmp_path):
     a = cluster["a"]
-    a.vipctl_raw("vip", "add", "10.77.1.1/16", "--name", "web")  # where this test runs alone
+    a.vipctl_raw("vip", "add", "10.77.1.1/16", "--name", "web")  # This adds the VIP in case the test runs alone.
     a.vipctl("vip", "move", "web", "--to", "b", "--wait")
-    # Nobody listens there. If the check found that out for the first one alone, the second one could not be drained.
+    # No server listens on these ports. The long interval keeps the check from failing only the first backend, which would prevent draining
+    # the second.
     a.vipctl("service", "add", "dns", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.1:5353,10.77.0.2:5353", "--every", "1m")
     a.vipctl("service", "drain", "dns", "10.77.0.2:5353")
     a.vipctl("check", "add", "never", "--file", "/nonexistent")
-    a.vipctl("vip", "add", "10.77.1.9/16", "--name", "lost", "--require", "never")  # so not all of it becomes real
+    # This VIP can never be held, so the restored document never takes full effect.
+    a.vipctl("vip", "add", "10.77.1.9/16", "--name", "lost", "--require", "never")
     a.vipctl("drain", "c", "--wait")
     backup = tmp_path / "cluster.yaml"
     backup.write_text(a.vipctl_raw("export", "--state").stdout)
@@ -227,12 +230,12 @@ def test_a_new_cluster_from_a_backup(cluster, tmp_path):
     with Cluster(3, profile=CALM) as other:
         node = other.start().wait_formed()["a"]
 
-        def lost_alone():
+        def apply_reports_the_unheld_vip():
             done = node.vipctl_raw("apply", "-f", backup, "--state", "--wait", "--timeout", "3s")
             assert done.returncode == TIMED_OUT, done
             return "lost" in done.stderr
 
-        wait_until(lost_alone, 10, "all the others are real")
+        wait_until(apply_reports_the_unheld_vip, 10, "all the others are real")
         was, now = [{row["name"]: (row["address"], row.get("pinned")) for row in of.rows("vip", "list")} for of in (a, node)]
         assert now == was and now["web"][1] == "b"
         wait_until(lambda: "drained" in [row["status"] for row in node.rows("node", "list") if row["name"] == "c"], 10, "c is drained")

@@ -1,5 +1,5 @@
-"""A value is judged in one place: an option, a document and a request refuse the same wrong ones with the same sentence,
-behind the place where the value stood, and take the same right ones."""
+"""Tests that values are validated in one place. An option, a document and a request must reject the same invalid values with the same
+message, apart from the location prefix, and accept the same valid values."""
 
 import json
 import re
@@ -19,8 +19,9 @@ NODES = ["z", "a,a", "a,z", "\u0430", "a\tb", LONG]
 NAMES = ["-x", "a b", "a/b", "w\u0435b", "a\tb", "x" * 64, LONG]
 CHECK = {"file": "/run"}
 
-# The object; its attribute in documents, the option, the key of requests; wrong values, as options have them
-WRONG = [
+# Each row has the kind of object, the attribute's name in documents, as an option and in requests, and invalid values in the syntax of
+# options.
+INVALID_VALUES = [
     ("vip", "name", "name", "name", NAMES),
     ("vip", "dev", "dev", "dev", ["a-name-too-long-for-it", "eth/0", "a b", "\u0435th0", "a\tb", LONG]),
     ("vip", "group", "group", "group", NAMES),
@@ -82,8 +83,8 @@ WRONG = [
     ("settings", "bgp.as", "bgp.as", "as", ["", "x", "-1", "99999999999999999999", LONG]),
 ]
 
-# Right ones: as an option, in a document, and what the row has then under the key of requests
-RIGHT = [
+# Each row has the kind of object, the attribute, a valid value as an option and in a document, and the value that `show` then returns.
+VALID_VALUES = [
     ("vip", "dev", "eth0", "eth0", None),
     ("vip", "group", "g", "g", "g"),
     ("vip", "nodes", "a,b", ["a", "b"], ["a", "b"]),
@@ -111,7 +112,8 @@ RIGHT = [
     ("check", "all-failed", "release", "release", "release"),
 ]
 OPTIONS = {"timeout": "time"}
-OF_CHECKS = ("http", "tcp", "exec", "port", "every", "timeout", "fall", "rise")  # of a service: keys of its `check`
+# These attributes of a service are keys within its `check`.
+SERVICE_CHECK_KEYS = ("http", "tcp", "exec", "port", "every", "timeout", "fall", "rise")
 
 
 @pytest.fixture(scope="module")
@@ -127,14 +129,14 @@ def node():
         yield node
 
 
-def change(node, op, args, dry_run=True):
-    """The reply to a change, as any program may ask for it."""
+def send_change_request(node, op, args, dry_run=True):
+    """Sends a change directly to the control socket, as any program could, and returns the reply."""
     request = {"v": 1, "id": secrets.randbits(63), "op": op, "args": args, "dry_run": dry_run, "timeout_ms": 5000}
-    return control._exchange(node.control, request, time.monotonic() + 10)
+    return control._send_request(node.control, request, time.monotonic() + 10)
 
 
-def as_written(text, key):
-    """The value that a document and a request have where an option has the text."""
+def convert_option_value(text, key):
+    """Converts the text of an option to the equivalent value in a document or a request."""
     if key in ("prefer", "hooks"):
         pairs = (item.split("=") for item in text.split(","))
         return {name: int(value) if value.isdigit() else value for name, value in pairs}
@@ -143,8 +145,8 @@ def as_written(text, key):
     return int(text) if re.fullmatch("[0-9]+", text) else text
 
 
-def document(kind, key, value):
-    """One in which that object has that value."""
+def format_document(kind, key, value):
+    """Returns a document in which the test object of that kind has the given attribute value."""
     wanted = {
         "checks": {"there": {"file": "/"}, "c": {**CHECK}},
         "vips": {"other": {"address": "10.77.1.8/16"}, "v": {"address": "10.77.1.9/16"}},
@@ -155,7 +157,7 @@ def document(kind, key, value):
         wanted[kind + "s"][kind[0]][key] = value
     elif kind == "service":
         service = {"vips": ["other"], "ports": [80], "to": ["10.77.5.9"], "check": {}}
-        (service["check"] if key in OF_CHECKS else service)[key] = value
+        (service["check"] if key in SERVICE_CHECK_KEYS else service)[key] = value
         wanted = {"services": {"s": service}}
     elif kind == "notify":
         wanted = {"notifications": {"n": {"exec": "x", key: value} if key not in ("mail", "webhook") else {key: value}}}
@@ -165,27 +167,27 @@ def document(kind, key, value):
     return json.dumps(wanted, ensure_ascii=False)
 
 
-def typed(node, kind, option, text):
-    """What vipctl says of the option."""
+def set_by_option(node, kind, option, text):
+    """Sets the attribute with an option of vipctl, and returns the completed process."""
     words = ["set", f"{option}={text}"] if kind == "settings" else ["set", kind[0], f"--{option}", text]
     return node.vipctl_raw(kind, *words)
 
 
-def asked_for(node, kind, key, asked, value):
-    """The reply to a request that has the value."""
+def set_by_request(node, kind, key, asked, value):
+    """Sends a dry-run request that sets the attribute, and returns the reply."""
     value = {when: {"run": program} for when, program in value.items()} if key == "hooks" else value
     if kind == "settings":
         section, _, within = key.replace("-", "_").partition(".")
-        return change(node, "settings.set", {section: {asked: value} if within else value})
+        return send_change_request(node, "settings.set", {section: {asked: value} if within else value})
     of_one = {"vips": ["v"]} if kind == "vip" else {"name": kind[0]}
-    return change(node, f"{kind}.set", {**of_one, "check" if kind == "check" else "set": {asked: value}})
+    return send_change_request(node, f"{kind}.set", {**of_one, "check" if kind == "check" else "set": {asked: value}})
 
 
-def test_every_option_is_looked_at():
-    """A new attribute without a line here is found."""
+def test_every_option_has_invalid_values_to_test():
+    """This fails if a new attribute has no row in INVALID_VALUES."""
     for kind in ("vip", "check", "service", "notify"):
         shown = run(VIPCTL, kind, "set", "--help", check=False).stdout
-        known = {option for of, _, option, _, _ in WRONG if of == kind}
+        known = {option for of, _, option, _, _ in INVALID_VALUES if of == kind}
         known |= {"unpin", "no-probe", "http", "tcp", "exec", "process", "ping", "add", "remove", "name"}
         own = shown.split("\n\n")[0] if "--fall" not in shown and "--group" not in shown else shown
         options = set(re.findall(r"^ +(?:-\w, )?--([a-z-]+)", own, re.MULTILINE))
@@ -193,16 +195,16 @@ def test_every_option_is_looked_at():
         assert options - of_all - known - {"force", "dry-run", "wait", "timeout", "id"} == set(), kind
 
 
-def test_wrong_values_are_refused_alike(node, tmp_path):
+def test_options_documents_and_requests_reject_invalid_values_alike(node, tmp_path):
     path, wrong, n = tmp_path / "c.yaml", [], 0
-    for kind, key, option, asked, values in WRONG:
+    for kind, key, option, asked, values in INVALID_VALUES:
         for text in values:
-            value = as_written(text, key)
-            by_option = typed(node, kind, option, text)
-            path.write_text(document(kind, key, value))
+            value = convert_option_value(text, key)
+            by_option = set_by_option(node, kind, option, text)
+            path.write_text(format_document(kind, key, value))
             applied = node.vipctl_raw("apply", "-f", path)
             value = str(value) if isinstance(value, int) and value >= 1 << 64 else value
-            reply = asked_for(node, kind, key, asked, value)
+            reply = set_by_request(node, kind, key, asked, value)
             place = f"(--)?({option}|{key.replace('-', '_')})[^ :]*: "
             said = [
                 re.sub(rf"^vipctl: {place}", "", by_option.stderr.splitlines()[0]) if by_option.stderr else None,
@@ -215,7 +217,7 @@ def test_wrong_values_are_refused_alike(node, tmp_path):
     assert not wrong, f"{len(wrong)} of {n}\n" + "\n".join(map(str, wrong))
 
 
-def test_wrong_names_are_refused_alike(node, tmp_path):
+def test_options_documents_and_requests_reject_invalid_names_alike(node, tmp_path):
     path, wrong = tmp_path / "c.yaml", []
     for kind, section, more, asked in (("check", "checks", ["--file", "/"], {"check": {"file": "/"}}), ("service", "services", [], {}),
                                        ("notify", "notifications", ["--exec", "x"], {"set": {"exec": "x"}})):  # fmt: skip
@@ -224,31 +226,31 @@ def test_wrong_names_are_refused_alike(node, tmp_path):
             said = [
                 node.vipctl_raw(kind, "add", text, *more).stderr.partition("\n")[0].removeprefix("vipctl: ").removeprefix("name: "),
                 re.sub(rf"^vipctl: {re.escape(str(path))}:\d+:\d+: ", "", node.vipctl_raw("apply", "-f", path).stderr.partition("\n")[0]),
-                (change(node, f"{kind}.add", {"name": text, **asked}).get("error") or "").removeprefix("name: "),
+                (send_change_request(node, f"{kind}.add", {"name": text, **asked}).get("error") or "").removeprefix("name: "),
             ]
             if "" in said or len({sentence[:200] for sentence in said}) != 1:
                 wrong.append((kind, text[:40], *(sentence[:160] for sentence in said)))
     assert not wrong, "\n".join(map(str, wrong))
 
 
-def test_right_values_come_back(node, tmp_path):
+def test_valid_values_round_trip_through_show_and_export(node, tmp_path):
     path = tmp_path / "c.yaml"
-    for kind, key, text, written, shown in RIGHT:
+    for kind, key, text, written, shown in VALID_VALUES:
         name = "v" if kind == "vip" else "c"
-        path.write_text(document(kind, key, written))
+        path.write_text(format_document(kind, key, written))
         node.vipctl("apply", "-f", path, "--force")
         row = node.vipctl(kind, "show", name)
         asked = key.replace("-", "_") + ("_ms" if key in ("every", "timeout") else "")
         assert shown is None or row[asked] == shown, (key, row)
         exported = yaml.safe_load(run(VIPCTL, "-s", node.control, "export").stdout)[kind + "s"][name]
         assert exported[key] == written, (key, exported)
-        # the option and the request say the same, so they change nothing
+        # The option and the request set the same value as the document, so they change nothing.
         before = node.vipctl("diff", "-f", path)
         assert not before["differs"], (key, before)
         assert node.vipctl_raw(kind, "set", name, f"--{OPTIONS.get(key, key)}", text, "--force").returncode == DONE, key
         assert node.vipctl("diff", "-f", path)["changes"] == [], key
         said = {key.replace("-", "_"): written}
         args = {"vips": ["v"], "set": said} if kind == "vip" else {"name": "c", "check": said}
-        reply = change(node, f"{kind}.set", args, dry_run=False)
+        reply = send_change_request(node, f"{kind}.set", args, dry_run=False)
         assert reply["code"] == 0, (key, reply)
         assert node.vipctl("diff", "-f", path)["changes"] == [], key

@@ -1,4 +1,4 @@
-"""Wall clocks that are set, forwards and back, on nodes and clients: they are shown, and decide nothing."""
+"""Tests wall clocks that jump forwards and backwards on nodes and clients. Wall time is only displayed, and must decide nothing."""
 
 import itertools
 import json
@@ -22,8 +22,8 @@ def cluster():
         yield running.wait_formed()
 
 
-def test_clocks_that_are_set_change_nothing(cluster):
-    """Each node's at another time, and the client's, too."""
+def test_wall_clock_jumps_do_not_affect_the_cluster(cluster):
+    """The clock of each node and of the client jumps at a different moment."""
     leader = cluster.leader()
     node = cluster.any(but=[leader.name])
     node.vipctl("vip", "add", cluster.vip4(0), "--name", "web", "--wait")
@@ -48,8 +48,8 @@ def test_clocks_that_are_set_change_nothing(cluster):
         witness.assert_single()
 
 
-def test_a_message_is_not_given_up_for_a_clock_that_was_set(cluster):
-    """As on a host that starts in 1970 and then hears of the time, before its mail server can be reached."""
+def test_wall_clock_jump_does_not_expire_a_pending_notification(cluster):
+    """This imitates a host that boots in 1970 and synchronises its clock before its mail server is reachable."""
     leader = cluster.leader()
     leader.vipctl("notify", "add", "ops", "--webhook", "http://10.77.0.250:81/")
     tries = lambda: leader.vipctl("notify", "show", "ops").get("tries", 0)  # noqa: E731

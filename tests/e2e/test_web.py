@@ -1,4 +1,4 @@
-"""vipctl web: what it serves is what vipctl prints, whoever asks; and the page, clicked through in Chromium."""
+"""Tests that `vipctl web` serves the same data that vipctl prints, and tests its page in Chromium."""
 
 import base64
 import contextlib
@@ -21,7 +21,7 @@ import browser as chromium  # noqa: E402
 import scenes  # noqa: E402
 
 AXE = pathlib.Path(scenes.__file__).with_name("axe.min.js")
-SAME = {
+COMMANDS_BY_PATH = {
     "/api/vips": "vip list",
     "/api/vips?state=unheld": "vip list --state unheld",
     "/api/vips/web": "vip show web",
@@ -32,7 +32,7 @@ SAME = {
     "/api/explain/vip/web": "explain vip web",
     "/api/explain/vip/nix": "explain vip nix",
 }
-WRONG = [
+REJECTED_REQUESTS = [
     ("POST", "/api/vips", 405),
     ("DELETE", "/api/vips/web", 405),
     ("PUT", "/", 405),
@@ -58,14 +58,14 @@ def web(cluster):
         yield web
 
 
-def test_it_says_what_vipctl_says(cluster, web):
+def test_web_api_returns_the_same_json_as_vipctl(cluster, web):
     wait_until(lambda: all(vip["reached"] for vip in cluster.any().rows("vip", "list")), 30, "other nodes have asked for each VIP")
 
-    def told(words):
+    def run_vipctl_as_json(words):
         return cluster["a"].vipctl_raw(*words.split(), "-o", "json").stdout
 
-    for path, words in SAME.items():  # something may happen between the two answers
-        wait_until(lambda at=path, by=words: web.get(at)[2] == told(by), 10, f"{path} says the same as vipctl {words}")
+    for path, words in COMMANDS_BY_PATH.items():  # The state may change between the two replies, so the comparison is retried.
+        wait_until(lambda at=path, by=words: web.get(at)[2] == run_vipctl_as_json(by), 10, f"{path} says the same as vipctl {words}")
         status, headers, _ = web.get(path)
         assert (status, headers["Content-Type"]) == (404 if "nix" in path else 200, "application/json"), path
     assert json.loads(web.get("/api/status")[2])["vips"]["held"] == 3
@@ -75,8 +75,8 @@ def test_it_says_what_vipctl_says(cluster, web):
     assert {row["path"] for row in json.loads(web.get("/api")[2])} >= {"/api/status", "/api/plan"}
 
 
-def test_a_daemon_that_hangs_is_unhealthy():
-    """Whoever waits gets the refusal of the first request, with the status of its own path."""
+def test_health_endpoint_fails_while_the_daemon_hangs():
+    """A waiting request shares the failure of the first request, but gets the HTTP status of its own path."""
     with Cluster(1) as alone, scenes.Web(VIPCTL, alone.start().wait_formed()["a"].control) as web:
         alone["a"].stop()
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", web.port, timeout=60)) as first:
@@ -85,17 +85,18 @@ def test_a_daemon_that_hangs_is_unhealthy():
             assert first.getresponse().status == 504
 
 
-def test_it_changes_nothing(web):
-    for method, path, status in WRONG:
+def test_web_server_rejects_requests_that_would_change_anything(web):
+    for method, path, status in REJECTED_REQUESTS:
         answer = web.get(path, method)
         assert answer[0] == status and json.loads(answer[2])["hint"], (method, path, answer)
     assert web.get("/api/status", "HEAD")[::2] == (200, "")
-    assert web.get("/", headers={"Host": "web.example"})[0] == 421  # a name whose owner points it to 127.0.0.1
+    # This imitates DNS rebinding, in which a foreign name resolves to 127.0.0.1.
+    assert web.get("/", headers={"Host": "web.example"})[0] == 421
     assert web.get("/", headers={"Host": f"localhost:{web.port}"})[0] == 200
 
 
-class Counted(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
-    """Passes requests on to the daemon: `most` were under way at the same time."""
+class CountingProxy(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
+    """A proxy for the control socket. `most` is the highest number of requests that were in progress at once."""
 
     daemon_threads = True
 
@@ -104,28 +105,28 @@ class Counted(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
         super().__init__(str(path), None)
 
     def finish_request(self, request, client_address):
-        def frame(source):
+        def receive_frame(source):
             size = source.recv(4, socket.MSG_WAITALL)
             return size + source.recv(int.from_bytes(size, "big"), socket.MSG_WAITALL)
 
         with socket.socket(socket.AF_UNIX) as daemon:
             daemon.connect(self.control)
-            while asked := frame(request):
+            while asked := receive_frame(request):
                 with self.lock:
                     self.now += 1
                     self.most = max(self.most, self.now)
                 daemon.sendall(asked)
-                answer = frame(daemon)
+                answer = receive_frame(daemon)
                 with self.lock:
                     self.now -= 1
                 request.sendall(answer)
 
 
-def test_who_asks_at_the_same_time(cluster, tmp_path):
-    """Thirty clients that say nothing, and sixty that ask: all are answered, and the daemon is asked one thing at a time."""
+def test_concurrent_web_requests_reach_the_daemon_one_at_a_time(cluster, tmp_path):
+    """There are thirty idle clients and sixty active ones. All requests get a response, and the daemon receives one request at a time."""
     paths = ["/api/vips", "/api/status", "/api/settings", *(f"/api/history?limit={number}" for number in range(1, 18))]
     answers = []
-    with Counted(tmp_path / "control", cluster["a"].control) as counted, scenes.Web(VIPCTL, tmp_path / "control") as web:
+    with CountingProxy(tmp_path / "control", cluster["a"].control) as counted, scenes.Web(VIPCTL, tmp_path / "control") as web:
         threading.Thread(target=counted.serve_forever, daemon=True).start()
         idle = [socket.create_connection(("127.0.0.1", web.port)) for _ in range(30)]
         threads = [threading.Thread(target=lambda path=path: answers.append(web.get(path)[0])) for path in paths * 3]
@@ -139,8 +140,8 @@ def test_who_asks_at_the_same_time(cluster, tmp_path):
     assert answers == [200] * 60 and counted.most == 1
 
 
-def test_it_runs_as_root_only_where_it_says_so(capfd):
-    """Where nobody else may open the socket's folder, or no group may use the socket."""
+def test_web_server_drops_root_or_warns_that_it_cannot(capfd):
+    """The server stays root only if no other user can open the socket's folder, or if no group may use the socket."""
     nobody = 65534
     with Cluster(1) as cluster:
         node = cluster["a"]
@@ -160,7 +161,7 @@ def test_it_runs_as_root_only_where_it_says_so(capfd):
                 assert web.get("/api/status")[0] == 200, (group, mode)
 
 
-def test_beyond_this_host_it_is_protected(cluster, tmp_path):
+def test_web_server_requires_tls_and_passwords_beyond_loopback(cluster, tmp_path):
     refused = run(VIPCTL, "web", "--listen", "0.0.0.0:7480", check=False)
     assert refused.returncode == UNSAFE and "--certificate" in refused.stderr and "--behind-proxy" in refused.stderr
     certificate, key, users = (tmp_path / name for name in ("cert", "key", "users"))
@@ -177,208 +178,208 @@ def test_beyond_this_host_it_is_protected(cluster, tmp_path):
             assert web.get("/api/vips", headers=login, context=trust)[0] == status
 
 
-# ------------------------------------------------------------------------------------------------------------- Chromium
+# The following tests use Chromium.
 
-needs_browser = pytest.mark.skipif(chromium.missing() is not None, reason=str(chromium.missing()))
+needs_browser = pytest.mark.skipif(chromium.describe_missing_browser() is not None, reason=str(chromium.describe_missing_browser()))
 
 
 @pytest.fixture(scope="module")
 def chrome():
-    with chromium.browser() as chrome:
+    with chromium.start_browser() as chrome:
         yield chrome
 
 
 def open_page(chrome, url):
-    """As if it were the first one: what the browser said of the page before is forgotten."""
+    """Opens the URL after discarding the browser's log of the previous page."""
     chrome.get("about:blank")
     chrome.get_log("browser")
     chrome.get(url)
 
 
-def text(chrome, selector="body"):
+def get_element_text(chrome, selector="body"):
     return chrome.execute_script("return document.querySelector(arguments[0])?.innerText || ''", selector)
 
 
-def shown(chrome):
-    """What a person reads there, as one line."""
-    return " ".join(text(chrome).split())
+def get_page_text(chrome):
+    """Returns the visible text of the page as a single line."""
+    return " ".join(get_element_text(chrome).split())
 
 
-def press(chrome, *keys):
+def press_keys(chrome, *keys):
     from selenium.webdriver.common.action_chains import ActionChains
 
     ActionChains(chrome).send_keys(*keys).perform()
 
 
-def says(chrome, selector, *words):
-    wait_until(lambda: all(word in text(chrome, selector) for word in words), 30, f"{selector} says {words}", every=0.1)
+def wait_element_shows(chrome, selector, *words):
+    wait_until(lambda: all(word in get_element_text(chrome, selector) for word in words), 30, f"{selector} says {words}", every=0.1)
 
 
-def assert_clean(chrome):
-    """No error, and nothing that the page's own policy forbids."""
+def assert_no_browser_errors(chrome):
+    """Asserts that the browser has logged no error and no violation of the page's Content-Security-Policy."""
     assert [entry["message"] for entry in chrome.get_log("browser") if "/favicon" not in entry["message"]] == []
 
 
 @needs_browser
-def test_the_page_lives(cluster, web, chrome):
+def test_page_is_usable_by_keyboard_and_updates_live(cluster, web, chrome):
     from selenium.webdriver.common.keys import Keys
 
-    chromium.look(chrome)
+    chromium.set_viewport(chrome)
     open_page(chrome, web.url)
-    says(chrome, "#health", "Everything is held")
-    says(chrome, "#vip-table", "web", cluster.vip4(2))
-    assert_clean(chrome)
-    # by keyboard: filter, open the first one, leave it
-    press(chrome, "/", "web", Keys.TAB, Keys.TAB)
-    says(chrome, "#vips-count", "1 of 3")
+    wait_element_shows(chrome, "#health", "Everything is held")
+    wait_element_shows(chrome, "#vip-table", "web", cluster.vip4(2))
+    assert_no_browser_errors(chrome)
+    # Use the keyboard to filter the VIPs, open the first one, and close it.
+    press_keys(chrome, "/", "web", Keys.TAB, Keys.TAB)
+    wait_element_shows(chrome, "#vips-count", "1 of 3")
     chrome.find_element("css selector", "#vip-table tbody a").send_keys(Keys.ENTER)
-    says(chrome, "#detail", "Why it is there", "chosen", "VIP web went to")
-    press(chrome, Keys.ESCAPE)
+    wait_element_shows(chrome, "#detail", "Why it is there", "chosen", "VIP web went to")
+    press_keys(chrome, Keys.ESCAPE)
     wait_until(lambda: not chrome.execute_script("return document.querySelector('#detail').open"), 5, "the dialog closes")
-    # what happens is seen without a reload
+    # Changes in the cluster appear without a reload.
     owner = cluster.owner("web")
     other = next(node for node in cluster if node is not owner and node.name != "a")
     cluster["a"].vipctl("vip", "move", "web", "--to", other.name, "--wait")
-    says(chrome, "#vip-table", other.name)
-    says(chrome, "#event-list", f"VIP web moved from {owner.name} to {other.name}: moved by hand")
+    wait_element_shows(chrome, "#vip-table", other.name)
+    wait_element_shows(chrome, "#event-list", f"VIP web moved from {owner.name} to {other.name}: moved by hand")
     other.vipctl("drain", other.name, "--wait")
-    says(chrome, "#node-list", "drained")
-    assert_clean(chrome)
+    wait_element_shows(chrome, "#node-list", "drained")
+    assert_no_browser_errors(chrome)
 
 
 @needs_browser
-def test_the_page_outlives_its_daemon(cluster, web, chrome):
+def test_page_recovers_after_its_daemon_is_killed(cluster, web, chrome):
     open_page(chrome, web.url)
-    says(chrome, "#live", "live")
-    says(chrome, "#vip-table", "web")
+    wait_element_shows(chrome, "#live", "live")
+    wait_element_shows(chrome, "#vip-table", "web")
     cluster["a"].kill()
-    says(chrome, "#age", "vipd does not answer: what is shown is", "old")
-    assert "web" in text(chrome, "#vip-table")
+    wait_element_shows(chrome, "#age", "vipd does not answer: what is shown is", "old")
+    assert "web" in get_element_text(chrome, "#vip-table")
     assert web.get("/healthz")[0] == 503 and web.get("/api/status")[0] == 503
     assert "\nvipd_up 0\n" in web.get("/metrics")[2]
     for node in cluster:
         if node.name != "a":
             node.kill()
     cluster["a"].start()
-    says(chrome, "#health", "What the other nodes do is not known here", "this node reaches no majority of the voters")
-    says(chrome, "#vip-table", "unknown")
-    assert "held" not in text(chrome, "#vip-table")
+    wait_element_shows(chrome, "#health", "What the other nodes do is not known here", "this node reaches no majority of the voters")
+    wait_element_shows(chrome, "#vip-table", "unknown")
+    assert "held" not in get_element_text(chrome, "#vip-table")
     assert web.get("/healthz")[0] == 503
     cluster.start("b", "c")
-    says(chrome, "#live", "live")
+    wait_element_shows(chrome, "#live", "live")
     wait_until(lambda: web.get("/healthz")[::2] == (200, "ok\n"), 30, "it is well again", every=0.2)
 
 
 @needs_browser
-def test_the_page_outlives_its_leader(cluster, web, chrome):
-    cluster["a"].vipctl("undrain", "b", "--wait")  # an earlier test may have drained it
+def test_page_keeps_updating_when_the_leader_dies(cluster, web, chrome):
+    cluster["a"].vipctl("undrain", "b", "--wait")  # An earlier test may have drained node b.
     cluster["a"].vipctl("leader", "transfer", "b", "--wait")
     open_page(chrome, web.url)
-    says(chrome, "#node-list", "leads")
+    wait_element_shows(chrome, "#node-list", "leads")
     chrome.execute_script("window.kept = true")
     cluster["b"].kill()
-    says(chrome, "#health", "node b is down since", "journalctl -u vipd", "on b", "Nodes up\n2 of 3")
-    says(chrome, "#node-list", "leads", "since")
-    says(chrome, "#live", "live")
+    wait_element_shows(chrome, "#health", "node b is down since", "journalctl -u vipd", "on b", "Nodes up\n2 of 3")
+    wait_element_shows(chrome, "#node-list", "leads", "since")
+    wait_element_shows(chrome, "#live", "live")
     cluster.start("b")
-    says(chrome, "#health", "Nodes up\n3 of 3")
-    assert chrome.execute_script("return window.kept")  # nobody had to load it again
+    wait_element_shows(chrome, "#health", "Nodes up\n3 of 3")
+    assert chrome.execute_script("return window.kept")  # The variable still exists, so the page was not reloaded.
 
 
 @needs_browser
-def test_the_page_outlives_its_server(cluster, chrome):
-    """vipd-web is restarted, as by an upgrade: the same page goes on."""
+def test_page_reconnects_after_the_web_server_restarts(cluster, chrome):
+    """vipd-web is restarted as during an upgrade, and the open page continues without a reload."""
     with scenes.Web(VIPCTL, cluster["a"].control) as web:
         open_page(chrome, web.url)
-        says(chrome, "#vip-table", "web")
+        wait_element_shows(chrome, "#vip-table", "web")
         chrome.execute_script("window.kept = true")
-    says(chrome, "#age", "No connection to this page's server: what is shown is", "old")
-    assert "web" in text(chrome, "#vip-table")
+    wait_element_shows(chrome, "#age", "No connection to this page's server: what is shown is", "old")
+    assert "web" in get_element_text(chrome, "#vip-table")
     with scenes.Web(VIPCTL, cluster["a"].control, port=web.port):
-        says(chrome, "#live", "live")
+        wait_element_shows(chrome, "#live", "live")
         assert chrome.execute_script("return window.kept")
 
 
 @needs_browser
-def test_an_upgrade_brings_the_new_page(chrome):
-    server = scenes.Server(VIPCTL, scenes.calm())
+def test_open_tabs_load_the_new_page_after_an_upgrade(chrome):
+    server = scenes.Server(VIPCTL, scenes.make_healthy_scene())
     with server as url:
         open_page(chrome, url)
-        says(chrome, "footer", "This page only shows")
-        says(chrome, "#vip-table", "shop")
+        wait_element_shows(chrome, "footer", "This page only shows")
+        wait_element_shows(chrome, "#vip-table", "shop")
         first = chrome.current_window_handle
-        chrome.switch_to.new_window("tab")  # of which one alone has a connection
+        chrome.switch_to.new_window("tab")  # Only one of the two tabs has a connection to the server.
         chrome.get(url)
-        says(chrome, "#vip-table", "shop")
+        wait_element_shows(chrome, "#vip-table", "shop")
         second = chrome.current_window_handle
         server.upgrade("This page only shows", "The next page shows more")
         for tab in (second, first):
             chrome.switch_to.window(tab)
-            says(chrome, "footer", "The next page shows more")
-            says(chrome, "#vip-table", "shop")
+            wait_element_shows(chrome, "footer", "The next page shows more")
+            wait_element_shows(chrome, "#vip-table", "shop")
         chrome.switch_to.window(second)
         chrome.close()
         chrome.switch_to.window(first)
 
 
 @needs_browser
-def test_names_are_text_and_many_are_pages(chrome):
-    """10,000 VIPs on 64 nodes, one of them named like a script."""
-    scene = scenes.many()
+def test_page_escapes_names_and_paginates_many_vips(chrome):
+    """The scene has 10,000 VIPs on 64 nodes, and one VIP's name is an HTML injection."""
+    scene = scenes.make_large_scene()
     evil = "<img src=x onerror=document.title='seen'>"
     scene.vips[0]["name"] = scene.vips[0]["group"] = evil
-    scene.problem("foreign", f"VIP {evil}: another host has it", vip=evil, command=f"vipctl explain vip {evil}")
-    scene.happened(0, "vip-add", evil, f"VIP {evil} was added")
+    scene.add_problem("foreign", f"VIP {evil}: another host has it", vip=evil, command=f"vipctl explain vip {evil}")
+    scene.add_event(0, "vip-add", evil, f"VIP {evil} was added")
     with scenes.Server(VIPCTL, scene) as url:
         open_page(chrome, url)
-        says(chrome, "#vip-range", "1–10 of 10,000")
-        assert evil in text(chrome, "#vip-table") and evil in text(chrome, "#health")
+        wait_element_shows(chrome, "#vip-range", "1–10 of 10,000")
+        assert evil in get_element_text(chrome, "#vip-table") and evil in get_element_text(chrome, "#health")
         assert chrome.execute_script("return document.querySelectorAll('img').length") == 0 and "seen" not in chrome.title
         assert chrome.execute_script("return document.querySelectorAll('*').length") < 4000
         chrome.execute_script("document.querySelector('#vip-after').click()")
-        says(chrome, "#vip-range", "11–20 of 10,000")
-        press(chrome, "/", "service-9999")
-        says(chrome, "#vips-count", "1 of 10,000")
-        assert_clean(chrome)
+        wait_element_shows(chrome, "#vip-range", "11–20 of 10,000")
+        press_keys(chrome, "/", "service-9999")
+        wait_element_shows(chrome, "#vips-count", "1 of 10,000")
+        assert_no_browser_errors(chrome)
 
 
 @needs_browser
-def test_events_of_an_hour_a_day_or_a_week(chrome):
-    """With what users changed, and the way to the other nodes' pages."""
+def test_page_shows_events_of_an_hour_a_day_or_a_week(chrome):
+    """The test also covers the marks for users' changes, and the links to the other nodes' pages."""
     scene = scenes.Scene()
     for hours, name in ((0.5, "shop"), (5, "api"), (50, "mail")):
         scene.move(next(vip for vip in scene.vips if vip["name"] == name), "web3", "crash", hours)
-        scene.happened(hours, "vip-set", name, f"VIP {name} was changed", who="alice on web1")
-    scene.happened(60, "outage", "prod", "no majority", **{"from": scene.now - 61 * scenes.HOUR, "until": scene.now - 60 * scenes.HOUR})
+        scene.add_event(hours, "vip-set", name, f"VIP {name} was changed", who="alice on web1")
+    scene.add_event(60, "outage", "prod", "no majority", **{"from": scene.now - 61 * scenes.HOUR, "until": scene.now - 60 * scenes.HOUR})
     scene.nodes[0]["address"] = "127.0.0.1:7400"
     with scenes.Server(VIPCTL, scene) as url:
         open_page(chrome, url)
         for range, moves, outages in (("day", 2, 0), ("week", 3, 1), ("hour", 1, 0), ("day", 2, 0)):
             chrome.execute_script(f"document.querySelector('input[name=range][value={range}]').click()")
             count = f"{moves} move{'s' * (moves > 1)}"
-            says(chrome, "#chart-legend", f"{count} after failures", f"{moves} change{'s' * (moves > 1)} by users")
-            says(chrome, "#events-count", count)
-            says(chrome, "#health", f"Outages, last {range}\n{outages}")
+            wait_element_shows(chrome, "#chart-legend", f"{count} after failures", f"{moves} change{'s' * (moves > 1)} by users")
+            wait_element_shows(chrome, "#events-count", count)
+            wait_element_shows(chrome, "#health", f"Outages, last {range}\n{outages}")
             marks = chrome.execute_script("return [...document.querySelectorAll('#chart .change title')].map((mark) => mark.textContent)")
             assert len(marks) == moves and "VIP shop was changed" in marks[-1], marks
         chrome.execute_script("location.hash = 'node/web2'")
-        says(chrome, "#detail", "The page of web2")
+        wait_element_shows(chrome, "#detail", "The page of web2")
         assert chrome.execute_script("return document.querySelector('#detail a[href^=http]').href") == url.replace("127.0.0.1", "10.1.0.2")
-        assert_clean(chrome)
+        assert_no_browser_errors(chrome)
 
 
 @needs_browser
-def test_the_page_is_for_everybody(chrome):
-    """axe finds nothing, with and without an explanation open; and nothing is wider than the window."""
+def test_page_passes_accessibility_checks(chrome):
+    """The accessibility checker axe finds nothing, with and without an open dialog, and nothing is wider than the window."""
     axe = "axe.run().then(({violations}) => arguments[0](violations.map((v) => [v.id, v.nodes.map((n) => [n.html, n.failureSummary])])))"
-    with scenes.Server(VIPCTL, scenes.troubled()) as url:
+    with scenes.Server(VIPCTL, scenes.make_troubled_scene()) as url:
         for width, dark in ((1280, False), (360, True)):
-            chromium.look(chrome, width, 800, dark)
+            chromium.set_viewport(chrome, width, 800, dark)
             open_page(chrome, url)
-            says(chrome, "#event-list", "drain")
+            wait_element_shows(chrome, "#event-list", "drain")
             chrome.execute_script(AXE.read_text())
             assert chrome.execute_async_script(axe) == []
             chrome.execute_script("location.hash = 'vip/shop'")
-            says(chrome, "#detail", "Why it is there")
+            wait_element_shows(chrome, "#detail", "Why it is there")
             assert chrome.execute_async_script(axe) == []
             assert chrome.execute_script("return document.documentElement.scrollWidth") <= width

@@ -1,4 +1,4 @@
-"""A wall clock of its own for a program that a test starts, which the test can set while it runs (wall_clock.c)."""
+"""Gives a program its own wall clock, which the test can set while the program runs (wall_clock.c)."""
 
 import pathlib
 import struct
@@ -13,14 +13,14 @@ DAY_S = 86400
 class WallClock:
     def __init__(self, folder, ahead_s=0):
         handle, self.path = tempfile.mkstemp(dir=folder)
-        self.file = open(handle, "r+b", buffering=0)  # noqa: SIM115: as long as the clock
+        self.file = open(handle, "r+b", buffering=0)  # noqa: SIM115: The file stays open for the lifetime of the clock.
         self.set(ahead_s)
         library = witness.compiled(TOP / "build" / "e2e", pathlib.Path(__file__).with_name("wall_clock.c"), ["-shared", "-fPIC"])
         self.env = {"LD_PRELOAD": str(library), "WALL_CLOCK": self.path}
 
     @property
     def before(self):
-        """The command by way of which a program gets it."""
+        """The command prefix that makes a program use this clock."""
         return ["env", *(f"{name}={value}" for name, value in self.env.items())]
 
     def set(self, ahead_s):

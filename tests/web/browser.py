@@ -1,4 +1,4 @@
-"""Debian's Chromium, driven by its own driver."""
+"""Controls Debian's Chromium through Selenium and chromedriver."""
 
 import base64
 import contextlib
@@ -13,14 +13,14 @@ except ImportError:
 PROGRAMS = ("chromium", "chromedriver")
 
 
-def missing():
-    """Why there is no browser; None: there is one."""
+def describe_missing_browser():
+    """Returns a message that names the missing browser packages, or None if all are installed."""
     absent = [program for program in PROGRAMS if shutil.which(program) is None] + ([] if webdriver else ["python3-selenium"])
     return f"{', '.join(absent)} missing: sudo tests/install browser" if absent else None
 
 
 @contextlib.contextmanager
-def browser():
+def start_browser():
     options = webdriver.ChromeOptions()
     options.binary_location = shutil.which("chromium")
     for argument in ("headless=new", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "disable-background-networking", "no-first-run",
@@ -35,8 +35,8 @@ def browser():
         chrome.quit()
 
 
-def look(chrome, width=1280, height=900, dark=False):
-    """The size of the window, a phone below 500, and the system's colours."""
+def set_viewport(chrome, width=1280, height=900, dark=False):
+    """Sets the window size and the preferred colour scheme. A width below 500 emulates a phone."""
     phone = width < 500
     size = {"width": width, "height": height, "deviceScaleFactor": 2 if phone else 1, "mobile": phone}
     colours = {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}
@@ -44,8 +44,8 @@ def look(chrome, width=1280, height=900, dark=False):
     chrome.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [colours]})
 
 
-def picture(chrome, path, width, height=None, scale=1):
-    """The whole page, or its first `height` pixels, as PNG."""
+def save_screenshot(chrome, path, width, height=None, scale=1):
+    """Saves a PNG screenshot of the whole page, or of its first `height` pixels."""
     height = height or chrome.execute_script("return document.documentElement.scrollHeight")
     clip = {"x": 0, "y": 0, "width": width, "height": height, "scale": scale}
     shot = chrome.execute_cdp_cmd("Page.captureScreenshot", {"captureBeyondViewport": True, "clip": clip})

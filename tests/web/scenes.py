@@ -1,4 +1,5 @@
-"""Made-up clusters for the web page: a server that answers what `vipctl web` would, without a daemon. The page itself is the product's."""
+"""Fictitious clusters for testing the web page. A fake server replies as `vipctl web` would, without a daemon. The page itself is the
+real one."""
 
 import contextlib
 import http.client
@@ -17,7 +18,7 @@ HOUR = 3600 * 1000
 
 
 class Scene:
-    """What a cluster has: `status` and the lists, which a test may change while the page is open."""
+    """The state of a fictitious cluster: its status and its lists. A test may change them while the page is open."""
 
     def __init__(self, nodes=3, vips=8, cluster="prod", names=None):
         self.now = int(time.time() * 1000)
@@ -48,29 +49,30 @@ class Scene:
                 "since_ms": self.now - hours * HOUR, "state_since_ms": self.now - hours * HOUR, "reason": reason, "moved": i,
                 "enabled": True}  # fmt: skip
 
-    def happened(self, hours, kind, subject, text, severity="info", **more):
+    def add_event(self, hours, kind, subject, text, severity="info", **more):
         row = {"at_ms": int(self.now - hours * HOUR), "kind": kind, "subject": subject, "text": text, "severity": severity, "over": False}
         self.events.append({**row, **more})
 
-    def problem(self, check, text, **more):
-        """As the cluster's list has it: a sentence, and what to type."""
+    def add_problem(self, check, text, **more):
+        """Adds a problem in the format of the cluster's status: a message, and optionally a suggested command."""
         self.problems.append({"check": check, "ok": False, "text": text, **more})
 
-    def falls(self, node, hours):
-        """The node dies, and is missed from then on."""
+    def fail_node(self, node, hours):
+        """Marks the node as failed `hours` ago, and adds the matching problem and event."""
         node["status"] = "down"
         since = int(self.now - hours * HOUR)
         at = time.strftime("%H:%M:%S", time.localtime(since / 1000))
-        self.problem("node", f"node {node['name']} is down since {at} (not heard for {int(hours * 60)}m)", node=node["name"],
-                     since_ms=since, effect="until it is back, no other node may fail", command="journalctl -u vipd, there")  # fmt: skip
-        self.happened(hours, "fence", node["name"], f"node {node['name']} failed: it is not heard any more", "warning")
+        self.add_problem("node", f"node {node['name']} is down since {at} (not heard for {int(hours * 60)}m)", node=node["name"],
+                         since_ms=since, effect="until it is back, no other node may fail",
+                         command="journalctl -u vipd, there")  # fmt: skip
+        self.add_event(hours, "fence", node["name"], f"node {node['name']} failed: it is not heard any more", "warning")
 
     def move(self, vip, to, reason, hours=0.0, **more):
-        """The VIP goes there, and its history says so."""
+        """Moves the VIP to the node `to`, and records the move in the history."""
         name = vip["owner"]
         because = {"crash": f"{name} failed", "drain": f"{name} is drained or shuts down", "manual": "moved by hand"}.get(reason, reason)
-        self.happened(hours, "move", vip["name"], f"VIP {vip['name']} moved from {name} to {to}: {because}",
-                      "warning" if reason == "crash" else "info", **{"from": name}, to=to, reason=reason, **more)  # fmt: skip
+        self.add_event(hours, "move", vip["name"], f"VIP {vip['name']} moved from {name} to {to}: {because}",
+                       "warning" if reason == "crash" else "info", **{"from": name}, to=to, reason=reason, **more)  # fmt: skip
         for node in self.nodes:
             node["vips"] += (node["name"] == to) - (node["name"] == name)
         vip.update(owner=to, reason=reason, since_ms=int(self.now - hours * HOUR), state_since_ms=int(self.now - hours * HOUR))
@@ -88,8 +90,8 @@ class Scene:
                 "losses": self.losses, "node": first, "version": "0.3.0", "local": False, "counters": {},
                 **({"maintenance": self.maintenance} if self.maintenance else {})}  # fmt: skip
 
-    def answer(self, path, query):
-        """The JSON of a path below /api; None: there is no such thing."""
+    def build_api_response(self, path, query):
+        """Returns the JSON value for a path below /api, or None if the path does not exist."""
         part = path.split("/")
         if path in ("status", "services", "checks"):
             return getattr(self, path)
@@ -120,8 +122,8 @@ class Scene:
         return {"vip": vip, "nodes": rows, "checks": [], "hosts": "no other host has it; were one to announce it, it would be defended"}
 
 
-def free_port():
-    """One that the kernel gives nobody else before it is used: outgoing connections have those above."""
+def find_free_port():
+    """Returns an unused port below the ephemeral range, so that no outgoing connection takes it before it is used."""
     while True:
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind(("127.0.0.1", random.randrange(10000, 32768)))
@@ -129,10 +131,10 @@ def free_port():
 
 
 class Web:
-    """A running `vipctl web` on loopback, with further options: `url` is its page."""
+    """Runs the real `vipctl web` on loopback with the given options. `url` is the address of its page."""
 
     def __init__(self, program, control, *options, port=None):
-        self.port = port or free_port()
+        self.port = port or find_free_port()
         words = [program, "-s", control, "web", "--listen", f"127.0.0.1:{self.port}", *options]
         self.process = subprocess.Popen([str(word) for word in words], stdout=subprocess.PIPE)
         self.url = self.process.stdout.readline().decode().split(" ")[0]
@@ -141,7 +143,7 @@ class Web:
             raise RuntimeError("vipctl web does not start")
 
     def get(self, path, method="GET", headers=None, **ways):
-        """Status, headers and text."""
+        """Sends an HTTP request, and returns the status, the headers and the body of the response."""
         kind = http.client.HTTPSConnection if ways else http.client.HTTPConnection
         connection = kind("127.0.0.1", self.port, timeout=60, **ways)
         try:
@@ -160,18 +162,18 @@ class Web:
         self.process.stdout.close()
 
 
-def page_of(program):
-    """The page with its headers: it needs no daemon for that."""
+def fetch_real_page(program):
+    """Fetches the real page and its headers from `vipctl web`, which needs no daemon for that."""
     with Web(program, "/nonexistent") as web:
         _, headers, text = web.get("/")
         return text.encode(), {name: headers[name] for name in ("Content-Type", "Content-Security-Policy", "ETag")}
 
 
 class Server:
-    """with Server(VIPCTL, scene) as url: ..."""
+    """Serves the real page with the data of a Scene. Use it as `with Server(VIPCTL, scene) as url: ...`."""
 
     def __init__(self, program, scene):
-        self.page, self.headers = page_of(program)
+        self.page, self.headers = fetch_real_page(program)
         self.edition = 0
         server = self
 
@@ -188,7 +190,7 @@ class Server:
                 self.end_headers()
                 self.wfile.write(b"" if self.command == "HEAD" else body)
 
-            def follow(self):
+            def stream_events(self):
                 self.send_response(200)
                 self.send_header("Content-Type", "text/event-stream")
                 self.send_header("Connection", "close")
@@ -197,7 +199,7 @@ class Server:
                 while not scene.ended and edition == server.edition:
                     event, data = ("away", scene.away) if scene.away else ("status", scene.status)
                     self.wfile.write(f"event: {event}\nid: {scene.index}\ndata: {json.dumps(data)}\n\n".encode())
-                    time.sleep(0.3)  # as the product each second
+                    time.sleep(0.3)  # The real server sends the status once per second.
 
             def do_GET(self):
                 url = urllib.parse.urlsplit(self.path)
@@ -205,12 +207,12 @@ class Server:
                     self.send(200, server.page, server.headers)
                 elif url.path == "/events":
                     try:
-                        self.follow()
+                        self.stream_events()
                     except OSError:
                         self.close_connection = True
                 else:
                     path = urllib.parse.unquote(url.path.removeprefix("/api/"))
-                    found = scene.answer(path, urllib.parse.parse_qs(url.query))
+                    found = scene.build_api_response(path, urllib.parse.parse_qs(url.query))
                     body = json.dumps(found if found is not None else {"error": "there is no such thing", "code": 6}).encode()
                     self.send(200 if found is not None else 404, body, {"Content-Type": "application/json"})
 
@@ -222,10 +224,10 @@ class Server:
         self.server.daemon_threads = True
 
     def upgrade(self, old, new):
-        """As if another version of vipd-web took over, in whose page `old` is `new`."""
+        """Imitates an upgrade of vipd-web to a version whose page has the text `new` in place of `old`."""
         self.page = self.page.replace(old.encode(), new.encode())
         self.headers = {**self.headers, "ETag": '"another"'}
-        self.edition += 1  # which ends the streams
+        self.edition += 1  # This ends the open event streams.
 
     def __enter__(self):
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
@@ -237,45 +239,46 @@ class Server:
         self.server.server_close()
 
 
-# ------------------------------------------------------------------------------------------------------------- scenes
+# The predefined scenes follow.
 
 
-def a_day(scene):
-    """What a quiet day leaves behind: a node that failed at night, one that was drained in the morning."""
+def add_history_of_a_day(scene):
+    """Adds the history of a quiet day: one node failed at night, and another was drained in the morning."""
     a, b, c = (node["name"] for node in scene.nodes[:3])
-    scene.happened(14.2, "fence", b, f"node {b} failed: it is not heard any more", "warning")
+    scene.add_event(14.2, "fence", b, f"node {b} failed: it is not heard any more", "warning")
     for vip in [vip for vip in scene.vips if vip["owner"] == b]:
         scene.move(vip, a if scene.rng.random() < 0.5 else c, "crash", 14.2, held_ms=7, silent_ms=503)
-    scene.happened(14.1, "admit", b, f"node {b} is back", "warning", over=True)
-    scene.happened(6.5, "drain", c, f"node {c} is drained", who="alice on web1")
+    scene.add_event(14.1, "admit", b, f"node {b} is back", "warning", over=True)
+    scene.add_event(6.5, "drain", c, f"node {c} is drained", who="alice on web1")
     for i, vip in enumerate([vip for vip in scene.vips if vip["owner"] == c]):
         scene.move(vip, (a, b)[i % 2], "drain", 6.499 - i / 3600, held_ms=3)
-    scene.happened(6.3, "undrain", c, f"node {c} is no longer drained", who="alice on web1")
+    scene.add_event(6.3, "undrain", c, f"node {c} is no longer drained", who="alice on web1")
     for vip in scene.vips[:2]:
         scene.move(vip, c, "manual", 2.2, held_ms=4)
-    scene.happened(1.1, "vip-set", scene.vips[3]["name"], f"VIP {scene.vips[3]['name']}: prefer changed", who="bob on web2")
+    scene.add_event(1.1, "vip-set", scene.vips[3]["name"], f"VIP {scene.vips[3]['name']}: prefer changed", who="bob on web2")
     until = int(scene.now - 9.7 * HOUR)
-    scene.happened(9.7, "outage", "", "no majority from 03:12:08 to 03:12:21; 8 VIPs were held by nobody", "critical",
-                   **{"from": until - 12900}, until=until, vips=8, took_ms=12900)  # fmt: skip
+    scene.add_event(9.7, "outage", "", "no majority from 03:12:08 to 03:12:21; 8 VIPs were held by nobody", "critical",
+                    **{"from": until - 12900}, until=until, vips=8, took_ms=12900)  # fmt: skip
     scene.move(scene.vips[4], b, "rebalance", 0.4, held_ms=3)
     return scene
 
 
-def with_services(scene):
-    def backend(i, state="up", why=""):
+def add_services(scene):
+    def make_backend_row(i, state="up", why=""):
         connections = 112 + i * 7 if state == "up" else 0
         return {"address": f"10.1.2.{i}", "port": 8080, "weight": 100, "state": state, "connections": connections, "why": why}
 
     common = {"protocol": "tcp", "mode": "nat", "all_failed": False, "node": scene.nodes[0]["name"]}
-    refused = backend(22, "down", "the connection was refused")
+    refused = make_backend_row(22, "down", "the connection was refused")
     scene.services = [
-        {"name": "shop-https", "vips": ["shop"], "ports": [443], "backends": [backend(11), backend(12), backend(13)], **common},
-        {"name": "api", "vips": ["api"], "ports": [80, 443], "backends": [backend(21), refused], **common},
+        {"name": "shop-https", "vips": ["shop"], "ports": [443],
+         "backends": [make_backend_row(11), make_backend_row(12), make_backend_row(13)], **common},
+        {"name": "api", "vips": ["api"], "ports": [80, 443], "backends": [make_backend_row(21), refused], **common},
     ]
     return scene
 
 
-def with_checks(scene, fails=None):
+def add_checks(scene, fails=None):
     nodes = [node["name"] for node in scene.nodes]
     for name, needed in (("haproxy", ["shop", "api"]), ("postgres", ["database"])):
         failing = [fails] if fails and name == "haproxy" else []
@@ -284,41 +287,42 @@ def with_checks(scene, fails=None):
     return scene
 
 
-def calm():
-    return with_checks(with_services(a_day(Scene())))
+def make_healthy_scene():
+    return add_checks(add_services(add_history_of_a_day(Scene())))
 
 
-def troubled():
-    """A node has just failed, another one is being drained, and a check fails."""
-    scene = with_services(a_day(Scene()))
+def make_troubled_scene():
+    """Returns a scene in which one node has just failed, another is being drained, and a check fails."""
+    scene = add_services(add_history_of_a_day(Scene()))
     a, b, c = scene.nodes[:3]
     scene.nodes.append(scene.node(3, "web4"))
-    with_checks(scene, "web4")
-    scene.falls(b, 0.07)
+    add_checks(scene, "web4")
+    scene.fail_node(b, 0.07)
     for vip in [vip for vip in scene.vips if vip["owner"] == b["name"]]:
         scene.move(vip, a["name"], "crash", 0.0699, held_ms=6, silent_ms=498)
     c["status"] = "draining"
-    scene.happened(0.001, "drain", c["name"], f"node {c['name']} is drained", who="alice on web1")
+    scene.add_event(0.001, "drain", c["name"], f"node {c['name']} is drained", who="alice on web1")
     leaving = [vip for vip in scene.vips if vip["owner"] == c["name"]]
     for vip in leaving[:1]:
         scene.move(vip, "web4", "drain", 0.0008, held_ms=3)
-    scene.problem("checks", "check haproxy fails on web4 since 09:12:44: no process of that name", node="web4", since_ms=scene.now - HOUR,
-                  effect="shop and 1 more VIP may not go there", command="vipctl check show haproxy")  # fmt: skip
+    scene.add_problem("checks", "check haproxy fails on web4 since 09:12:44: no process of that name", node="web4",
+                      since_ms=scene.now - HOUR,
+                      effect="shop and 1 more VIP may not go there", command="vipctl check show haproxy")  # fmt: skip
     lost = scene.vips[5]
     lost.update(state="unheld", why="every node that may hold it fails check cache", owner=None)
-    scene.problem("held", f"VIP {lost['name']} is held by nobody since 09:12:44: {lost['why']}", vip=lost["name"],
-                  command=f"vipctl explain vip {lost['name']}")  # fmt: skip
+    scene.add_problem("held", f"VIP {lost['name']} is held by nobody since 09:12:44: {lost['why']}", vip=lost["name"],
+                      command=f"vipctl explain vip {lost['name']}")  # fmt: skip
     return scene
 
 
-def many():
+def make_large_scene():
     scene = Scene(nodes=64, vips=10000, cluster="frankfurt")
     for i in range(700):
         reason = ("rebalance", "drain", "prefer", "crash")[i % 4]
         scene.move(scene.vips[i * 13 % 10000], scene.nodes[(i * 5) % 64]["name"], reason, 23.5 * (i / 700) ** 0.7, held_ms=5)
     scene.nodes[17]["status"] = "drained"
-    scene.falls(scene.nodes[40], 0.5)
+    scene.fail_node(scene.nodes[40], 0.5)
     return scene
 
 
-SCENES = {"calm": calm, "troubled": troubled, "many": many}
+SCENES = {"calm": make_healthy_scene, "troubled": make_troubled_scene, "many": make_large_scene}
