@@ -1,6 +1,6 @@
 /* ACT_LOG: what the core reports to people. A message has the name of a node, unless FIELDS says otherwise. */
 
-#include "daemon/kernel.h"
+#include "daemon/vip/kernel.h"
 
 #include "base/big_endian.h"
 

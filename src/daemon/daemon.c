@@ -6,10 +6,10 @@
 
 #include <sys/resource.h>
 
-#include "daemon/call.h"
-#include "daemon/kernel.h"
+#include "daemon/control/call.h"
+#include "daemon/vip/kernel.h"
 #include "io/process/manager.h"
-#include "daemon/services.h"
+#include "daemon/services/services.h"
 #include "io/peers/credential.h"
 #include "io/peers/openssl.h"
 #include "io/process/host.h"

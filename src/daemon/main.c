@@ -5,9 +5,9 @@
 
 #include "base/file.h"
 #include "io/control/access.h"
-#include "daemon/credential_file.h"
-#include "daemon/kernel.h"
-#include "daemon/services.h"
+#include "daemon/cluster/credential_file.h"
+#include "daemon/vip/kernel.h"
+#include "daemon/services/services.h"
 #include "io/process/confine.h"
 #include "io/process/priority.h"
 #include "io/process/privilege.h"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/backends_private.h"
+#include "daemon/services/backends.h"
 
 #define PORTS_N 3
 #define REFUSED "connection refused"

@@ -14,8 +14,8 @@
 
 #include "base/log.h"
 #include "daemon/daemon.h"
-#include "daemon/call.h"
-#include "daemon/credential_file.h"
+#include "daemon/control/call.h"
+#include "daemon/cluster/credential_file.h"
 #include "daemon/daemon.h"
 #include "io/peers/credential.h"
 

@@ -10,7 +10,7 @@
 
 #include "netns.h"
 
-#include "daemon/kernel.h"
+#include "daemon/vip/kernel.h"
 #include "io/net/requester.h"
 
 #define SHOWN "ip route show proto 118"

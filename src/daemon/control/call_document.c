@@ -1,0 +1,95 @@
+/* Requests that come with a document: it is parsed on a thread of its own, because a large one takes as long as a lease may have left.
+ * The thread has the loop's priority, for both take memory from the same heap, and rests often.
+ *
+ * Happy path: call_read_document() copies the text out of the request and queues the work, one document after the other; once it is through the
+ * call has the tree, or the message that says what is wrong with the text, and is dispatched again. Failure modes: the daemon closes before the thread is
+ * through: the work has a life of its own, and what it made is freed. */
+
+#include "daemon/control/call.h"
+#include "io/process/priority.h"
+
+struct reading
+{
+    struct job job;
+    struct daemon *daemon;
+    uint64_t token; /* of the call; 0: the document is to be freed, which takes long, too */
+    char *text;
+    size_t len;
+    char name[API_SOURCE_SIZE];
+    struct document *document;
+    char error[DOCUMENT_ERROR_SIZE];
+};
+
+static void on_thread(void *ud)
+{
+    struct reading *reading = ud;
+
+    document_free(reading->document);
+    if (!reading->token || document_parse_slowly(reading->name, reading->text, reading->len, priority_breathe, &reading->document, reading->error)) {
+        reading->document = NULL;
+    }
+}
+
+static void on_read(void *ud)
+{
+    AUTO_FREE struct reading *reading = ud;
+    struct call *call = call_find(reading->daemon, reading->token);
+
+    if (call) {
+        call->document = reading->document;
+        TEXT_COPY(call->document_error, reading->error);
+        call_again(call, 0);
+        requests_poll(reading->daemon);
+    } else {
+        document_free(reading->document);
+    }
+    free(reading->text);
+}
+
+/* False: there is no memory. */
+static bool queue_up(struct reading what)
+{
+    struct reading *reading = HEAP_NEW(struct reading, 1);
+
+    if (reading) {
+        *reading = what;
+        reading->job = (struct job){.work = on_thread, .done = on_read, .ud = reading};
+        worker_queue(what.daemon->workers[WORKER_DOCUMENTS], &reading->job);
+    }
+    return reading != NULL;
+}
+
+void call_free_document(struct daemon *d, struct document *document)
+{
+    if (document && !queue_up((struct reading){.daemon = d, .document = document})) {
+        document_free(document);
+    }
+}
+
+bool call_read_document(struct daemon *d, struct call *call)
+{
+    if (!api_has_document(call->request.op) || call->document || call->document_error[0]) {
+        return false;
+    }
+    FOR_CALLS(other, d) { /* each user has one document at a time in work, so that nobody waits for all that another one asks */
+        if (other->uid == call->uid && (other->state == CALL_WORKING || (other->state <= CALL_CONFIRMING && other->document))) {
+            call_let_others(call);
+            return true;
+        }
+    }
+    CALL_ARENA(arena);
+    struct control_reply reply = {0};
+    struct api_view view = requests_view(d, false);
+    struct reading reading = {.daemon = d, .token = call->token};
+    if (api_document_text(&view, &call->request, &arena, &reading.text, &reading.len, reading.name, &reply)) {
+        if (call->kind != API_CHANGE || call_confirm(call)) {
+            call_finish(d, call, &reply);
+        }
+    } else if (queue_up(reading)) {
+        call->state = CALL_WORKING;
+    } else {
+        free(reading.text);
+        call_refuse(d, call, CONTROL_FAILED, NULL, "out of memory");
+    }
+    return true;
+}

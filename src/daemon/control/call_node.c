@@ -1,0 +1,212 @@
+/* Calls that are not for the leader: for one node, to which any other passes them on, or for this one. */
+
+#include "base/buffer.h"
+#include "daemon/control/call.h"
+#include "daemon/vip/kernel.h"
+
+/* ----------------------------------------------------------------
+ * Calls about the cluster's keys: each is for one node, which does it, or passes it on to that node. `vipctl key rotate`
+ * makes of them what a cluster needs, in an order that cuts nobody off. */
+
+#define ID_SIZE 17
+#define KEY_PATIENCE_MS 1000u
+
+/* What the key file has now, which need not be in effect. A child process reads it: its disk may hang, and whoever may look can ask for
+ * this. */
+struct key_file
+{
+    struct config_keys keys;
+    char error[CONFIG_ERROR_SIZE]; /* "": it was read */
+};
+
+static void read_file(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct control_reply *ret)
+{
+    struct key_file file = {0};
+    if (config_load_keys(d->config->key_file, &file.keys, file.error)) {
+        file.keys.n = 0;
+    }
+    memcpy(d->command_bytes, &file, sizeof file);
+    call->command_len = sizeof file;
+}
+
+static void put_id(struct value_arena *arena, struct value *list, uint64_t id)
+{
+    value_push(arena, list, value_string(arena, PHRASE("%016jx", id)));
+}
+
+static void show_keys(struct daemon *d, struct call *call, const struct key_file *file)
+{
+    CALL_ARENA(arena);
+    struct value *result = value_map(&arena), *keys = value_array(&arena), *in_file = value_array(&arena);
+    uint64_t ids[TLS_KEYS_MAX];
+    unsigned n = peers_keys(d->peers, ids), used, other;
+
+    FOR_FIRST(id, ids, n) {
+        put_id(&arena, keys, *id); /* the one in use first */
+    }
+    FOR_FIRST(key, file->keys.key, file->keys.n) {
+        put_id(&arena, in_file, tls_key_id(*key));
+    }
+    peers_by_key(d->peers, &used, &other);
+    value_put_string(&arena, result, "node", d->name);
+    value_put(&arena, result, "keys", keys);
+    if (file->error[0]) {
+        value_put_string(&arena, result, "file_error", file->error);
+    }
+    value_put(&arena, result, "file", in_file);
+    value_put_uint(&arena, result, "connections", used);
+    value_put_uint(&arena, result, "connections_other_key", other);
+    call_finish(d, call, &(struct control_reply){.result = result});
+}
+
+static void answer(struct daemon *d, struct call *call, const struct control_reply *told, const void *bytes, size_t len)
+{
+    struct key_file file = {.error = "the key file was not read in time: does its disk answer?"};
+    const char *key = value_get_string(call->request.args, "key", "");
+
+    if (told && len == sizeof file) {
+        memcpy(&file, bytes, sizeof file);
+    }
+    if (!call_is(call, "key.show")) {
+        log_write(LOG_KEYS_ASKED, "what=%s who=\"uid %u on %s\"", call->request.op, call->uid, call_origin(d, call));
+    }
+    if (call_is(call, "key.renew")) {
+        peers_renew(d->peers);
+    } else if (call_is(call, "key.drop")) {
+        keys_drop(d);
+    }
+    if (call_is(call, "key.accept") && (file.error[0] || keys_accept(d, &file.keys, file.error))) {
+        call_refuse(d, call, CONTROL_FAILED, NULL, "node %s: %s", d->name, file.error);
+    } else if (call_is(call, "key.use") && (strlen(key) != ID_SIZE - 1 || strspn(key, "0123456789abcdef") != ID_SIZE - 1)) {
+        call_refuse(d, call, CONTROL_USAGE, "vipctl key list shows them", "a key is named by 16 hexadecimal digits");
+    } else if (call_is(call, "key.use") && keys_use(d, strtoull(key, NULL, 16))) {
+        call_refuse(d, call, CONTROL_NOT_FOUND, "vipctl key list shows what each node accepts", "node %s does not accept key %s", d->name, key);
+    } else {
+        show_keys(d, call, &file);
+    }
+    explicit_bzero(&file, sizeof file);
+}
+
+static void refuse(struct daemon *d, struct call *call, enum control_code code, const char *name, const char *why)
+{
+    call_refuse(d, call, code, "vipctl node list shows the nodes", "node %.100s cannot be asked: %s", name, why);
+}
+
+void call_no_node(struct daemon *d, struct call *call)
+{
+    refuse(d, call, CONTROL_TIMEOUT, call->kind == API_HOLDER ? members_name(d, call->leader) : value_get_string(call->request.args, "node", "?"), "it does not answer");
+}
+
+/* A connection that is just being made anew is waited for. */
+void call_key(struct daemon *d, struct call *call)
+{
+    const char *name = value_get_string(call->request.args, "node", d->name);
+    int slot = table_node_by_name(d->table, name);
+
+    call_again(call, CALL_AGAIN_MS);
+    if (!call->local || streq(name, d->name)) {
+        (void)call_aside(d, call, &(struct api_view){0}, read_file, answer);
+    } else if (slot == SLOT_NONE) {
+        refuse(d, call, CONTROL_NOT_FOUND, name, "there is no such node");
+    } else if (!call_forward(d, call, d->table->nodes[slot].id, NULL) && daemon_now_ms() >= call->begun_ms + KEY_PATIENCE_MS) {
+        refuse(d, call, CONTROL_FAILED, name, "there is no connection to it");
+    }
+}
+
+/* ----------------------------------------------------------------
+ * Calls for the node that holds a VIP: it announces the VIP again, or they are passed on to it.
+ *
+ * Happy path: this node's table tells the owner, the call goes there, the owner announces and answers. Failure modes: the
+ * table is a moment behind (a VIP that is not there yet, an owner that has just changed): looked at again for a while; the owner
+ * cannot be reached: said so; a script that asks again and again: the burst that goes on is left alone for ANNOUNCE_AGAIN_MS. */
+
+#define HOLDER_PATIENCE_MS 500u
+#define ANNOUNCE_AGAIN_MS 1000u /* from one burst that somebody asked for to the next of that VIP */
+
+static void announce(struct daemon *d, struct call *call, const struct api_view *view, uint16_t vip, struct value_arena *arena, struct control_reply *ret)
+{
+    uint64_t *at_ms = &d->requests->announced_ms[vip];
+    bool due = call->request.dry_run || !*at_ms || daemon_now_ms() - *at_ms >= ANNOUNCE_AGAIN_MS;
+
+    if (due && !call->request.dry_run) {
+        *at_ms = daemon_now_ms();
+        log_write(LOG_ANNOUNCE_ASKED, "vip=%s who=\"uid %u on %s\"", d->table->vips[vip].name, call->uid, call_origin(d, call));
+        addresses_announce(d, vip);
+    }
+    api_announced(view, &call->request, vip, due, arena, ret);
+}
+
+void call_announce(struct daemon *d, struct call *call)
+{
+    CALL_ARENA(arena);
+    struct control_reply reply = {0};
+    struct api_view view = requests_view(d, false);
+    uint16_t vip = 0;
+    uint64_t node = 0;
+    bool patient = daemon_now_ms() < call->begun_ms + MIN((call->until_ms - call->begun_ms) / 2, HOLDER_PATIENCE_MS); /* the reason is told in time */
+    int rv = api_announce(&view, &call->request, call->from != 0, &arena, &vip, &node, &reply);
+
+    if (rv == API_ELSEWHERE && call_forward(d, call, node, NULL)) {
+        return;
+    }
+    if (call->local && patient && (rv == API_ELSEWHERE || (rv && reply.code == CONTROL_NOT_FOUND))) {
+        call_again(call, CALL_AGAIN_MS);
+        return;
+    }
+    if (!rv) {
+        announce(d, call, &view, vip, &arena, &reply);
+    } else if (rv == API_ELSEWHERE) {
+        bool quorum = core_has_quorum(view.core, view.now);
+        api_refuse(&arena, &reply, quorum ? CONTROL_FAILED : CONTROL_NO_QUORUM, "vipctl status tells more",
+                   quorum ? "node %s, which has it, cannot be reached" : "no quorum: node %s, which had it, cannot be reached", members_name(d, node));
+    }
+    call_finish(d, call, &reply);
+}
+
+/* ----------------------------------------------------------------
+ * Clients that follow the events: each has a call that waits for the next ones. */
+
+#define FOLLOWERS_MAX 16      /* each has one of the control socket's connections for as long as it follows */
+#define FOLLOWERS_USER_MAX 12 /* of one user that only looks */
+#define FOLLOWERS_ADMINS 4    /* of root and administrators, when there are as many as may be */
+
+/* False: it was refused, or this node first finds out how far it has to have applied the log, so that no event of before the question is missing. */
+static bool begin_to_follow(struct daemon *d, struct call *call)
+{
+    unsigned n = 0, own = 0, most = FOLLOWERS_MAX + (call->favoured ? FOLLOWERS_ADMINS : 0);
+
+    FOR_CALLS(other, d) {
+        bool follows = other->kind == API_EVENTS && other->state == CALL_WAITS && other->wait_until_ms;
+        n += follows;
+        own += follows && other->uid == call->uid;
+    }
+    if (n >= most || (!call->favoured && own >= FOLLOWERS_USER_MAX)) {
+        call_refuse(d, call, CONTROL_FAILED, "ask another node, or try again", "%u clients%s follow the events of this node already",
+                    n >= most ? most : FOLLOWERS_USER_MAX, n >= most ? "" : " of this user");
+    } else if (call->confirmed || !call_is_patient(call)) {
+        call->wait_until_ms = MIN(call->begun_ms + api_events_ms(&call->request), call->until_ms);
+        call->index = 0;
+    } else if (core_is_leader(d->core)) {
+        (void)call_confirm(call);
+    } else if (!call_forward(d, call, requests_leader(d), &(struct control_request){.op = "leader", .timeout_ms = CALL_READ_PATIENCE_MS})) {
+        call_again(call, CALL_AGAIN_MS);
+    }
+    return call->wait_until_ms != 0;
+}
+
+void call_follow(struct daemon *d, struct call *call)
+{
+    if (!call->wait_until_ms && !begin_to_follow(d, call)) {
+        return;
+    }
+    bool is_behind = d->table->applied < call->needed, is_due = daemon_now_ms() >= call->wait_until_ms;
+    if (!is_due && !is_behind && call->index != d->table->n_history + 1) {
+        struct api_view view = requests_view(d, false);
+        call->index = d->table->n_history + 1;
+        is_due = api_events_due(&view, &call->request);
+    }
+    call->latest_ms = call->wait_until_ms;
+    if (is_due) {
+        call_answer(d, call, !call->confirmed || is_behind);
+    }
+}
